@@ -18,22 +18,17 @@ from dns_node.dns.wire.edns_codes import (
 )
 from dns_node.dns.wire.names import is_subdomain, name_text
 from dns_node.dns.wire.rrset import WireName
-from dns_node.resolver import local_data, referrals
+from dns_node.resolver import local_data, referrals, stale_answers
 from dns_node.resolver.ask_server import question_text
 from dns_node.resolver.budget import BudgetExceeded
+from dns_node.resolver.credibility import Credibility
 from dns_node.resolver.delegation import Delegation
-from dns_node.resolver.lookup_result import (
-    TTL_S_MAX,
-    LookupResult,
-    cache_result,
-    from_cache,
-    from_servers,
-)
+from dns_node.resolver.lookup_result import TTL_S_MAX, LookupResult, cache_result, from_servers
 from dns_node.resolver.name_servers import NameServer
 from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security
 from dns_node.resolver.recall import note_learnt, recall
 from dns_node.resolver.resolution_state import ResolutionState, Subtask
-from dns_node.resolver.stale_answers import find_stale
+from dns_node.resolver.rrset_entry import key_of
 from dns_node.resolver.validation import as_insecure, validate
 from dns_node.resolver.validator import root_key_sentinel
 
@@ -52,42 +47,64 @@ _NO_ANSWER: Final = LookupResult(SERVFAIL)
 
 def resolve(state: ResolutionState) -> Subtask[Outcome]:
     """Return the outcome of the question; never raises."""
-    question, resolver = state.question, state.resolver
     try:
         outcome = yield from _follow(state)
     except BudgetExceeded as error:
-        is_time = error.limit == "time_max_s"
-        state.explain(NO_REACHABLE_AUTHORITY if is_time else OTHER_ERROR, str(error))
-        state.step(str(error))
+        _explain_excess(state, error)
         outcome = None
-    _note_silence(state, is_answered=outcome is not None)
+    if outcome is None or not outcome.is_stale:
+        _note_silence(state, is_answered=outcome is not None)
     if outcome is not None:
         if _is_withheld(state, outcome):
             state.step("the root key sentinel does not match (RFC 8509)")
             return Outcome(SERVFAIL, steps=tuple(state.steps or ()))
         return outcome
-    errors = tuple(state.errors.values())
-    settings, now_s = resolver.settings.cache, state.now_s
-    stale = find_stale(state)
-    hold_s = settings.failure_ttl_s if stale is None else settings.stale_ttl_s
-    if not state.is_known_failure:
-        resolver.cache.put_failure(question, hold_s, now_s, errors, is_cd=state.is_cd)
-    if stale is not None:
-        return stale
+    errors, cache = tuple(state.errors.values()), state.resolver.cache
+    ttl_s = cache.settings.failure_ttl_s
+    if not state.is_known_failure and state.may_ask:
+        cache.put_failure(state.question, ttl_s, state.now_s, errors, is_cd=state.is_cd)
     return Outcome(
         SERVFAIL,
-        ttl_s=settings.failure_ttl_s,
+        ttl_s=ttl_s,
         errors=errors,
         security=Security.BOGUS if state.is_bogus else Security.INDETERMINATE,
         steps=tuple(state.steps or ()),
     )
 
 
+def resolve_at_once(state: ResolutionState) -> Outcome | None:
+    """Return the outcome of the question from the data at hand, expired or not; None when a part of
+    the alias chain is missing."""
+    other = state.fork(None)
+    other.may_ask, other.errors = False, dict(state.errors)
+    other.steps = None if state.steps is None else list(state.steps)
+    try:
+        next(resolve(other))
+    except StopIteration as end:
+        outcome: Outcome = end.value
+        return None if outcome.rcode == SERVFAIL else outcome
+    raise AssertionError("a resolution that asks nobody waits")
+
+
+def look_ahead(state: ResolutionState) -> Subtask[Outcome]:
+    """Resolve the name that is sought, a later one of the alias chain, for `resolve_at_once`.
+    Raises BudgetExceeded."""
+    state.step(f"the alias has no answer yet: looking up {question_text(state.sought)} meanwhile")
+    outcome = yield from _follow(state)
+    return outcome or Outcome(SERVFAIL)
+
+
+def _explain_excess(state: ResolutionState, error: BudgetExceeded) -> None:
+    is_time = error.limit == "time_max_s"
+    state.explain(NO_REACHABLE_AUTHORITY if is_time else OTHER_ERROR, str(error))
+    state.step(str(error))
+
+
 def _note_silence(state: ResolutionState, *, is_answered: bool) -> None:
     """Record that some servers had no answer, even if others had."""
     resolver = state.resolver
     has_fallen_back = state.delegations is resolver.fallback
-    if state.is_refresh or is_answered and not has_fallen_back:
+    if state.is_refresh or not state.may_ask or is_answered and not has_fallen_back:
         return
     route = resolver.delegations.route(state.sought)
     is_from_root = has_fallen_back or not resolver.delegations.is_configured(route)
@@ -103,9 +120,10 @@ def _is_withheld(state: ResolutionState, outcome: Outcome) -> bool:
 
 
 def _follow(state: ResolutionState) -> Subtask[Outcome | None]:
-    """Return the outcome at the end of the alias chain, None when there is none."""
-    first = state.question
-    question, result = first, _NO_ANSWER
+    """Return the outcome at the end of the alias chain from the name that is sought, None when
+    there is none."""
+    first = question = state.sought
+    is_stale = False
     answer: tuple[OwnedRRset, ...] = ()
     proofs: tuple[OwnedRRset, ...] = ()
     security, ttl_s = Security.SECURE, TTL_S_MAX
@@ -114,6 +132,9 @@ def _follow(state: ResolutionState) -> Subtask[Outcome | None]:
         result = yield from _find(state, question)
         if result is _NO_ANSWER:
             return None
+        if result.is_stale:
+            is_stale = True
+            _note_silence(state, is_answered=False)
         answer += result.answer
         security = min(security, result.security)
         ttl_s = min(ttl_s, result.ttl_s)
@@ -135,7 +156,7 @@ def _follow(state: ResolutionState) -> Subtask[Outcome | None]:
     if state.steps is not None and state.validates and validator is not None:
         for line in validator.explain(question.qname, state.now_s):
             state.step(line)
-    return Outcome(
+    outcome = Outcome(
         result.rcode,
         answer,
         result.authority + tuple(one for one in proofs if one not in result.authority),
@@ -144,62 +165,101 @@ def _follow(state: ResolutionState) -> Subtask[Outcome | None]:
         tuple(each for each in state.errors.values() if each.code in _BESIDE_ANSWER),
         steps=tuple(state.steps or ()),
     )
+    return stale_answers.as_stale(state, outcome) if is_stale else outcome
 
 
 def _find(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
     """Return the result for one name of the alias chain, _NO_ANSWER for a failure."""
-    resolver, now_s = state.resolver, state.now_s
-    is_first = question is state.question
     local = None
     if state.local is not None:
         found = local_data.look_up(state, question)
         if isinstance(found, LookupResult):
             return found
         local = found
-    route = state.delegations.route(question)
-    if not (is_first and state.is_refresh):
-        cached = from_cache(
-            resolver.cache,
-            question,
-            now_s,
-            needs_validated=state.validates,
-            allows_stale=True,
-            route=route,
-        )
-        if cached is not None:
-            if not cached.is_stale:
-                if state.steps is not None:
-                    state.step(
-                        f"{question_text(question)} is in the cache for {cached.ttl_s} s more"
-                    )
-                return cached
-            state.has_stale = True
-        failure = resolver.cache.find_failure(question, now_s, is_cd=state.is_cd)
-        if failure is not None:
-            state.is_known_failure = is_first
-            for error in failure.errors:
-                state.explain(error.code, error.text)
-                # Stale data do not stand in for a bogus answer.
-                state.is_bogus |= error.code in BOGUS_CODES
-            state.explain(CACHED_ERROR)
-            state.step(f"{question_text(question)} could not be resolved just now")
-            return _NO_ANSWER
-    if state.validates and resolver.validator is not None:
-        made = resolver.validator.synthesize(question, now_s, route)
-        if made is not None:
-            state.step(f"{question_text(question)} follows from cached proofs (RFC 8198)")
-            return LookupResult(
-                made.rcode, made.answer, made.authority, made.target, made.ttl_s, Security.SECURE
-            )
-    if not (is_first and state.is_refresh) and (yield from recall(state, question)):
-        cached = from_cache(
-            resolver.cache, question, state.now_s, needs_validated=state.validates, route=route
-        )
-        if cached is not None:
+    if question is state.question and state.is_refresh:
+        return _synthesize(state, question, None) or (yield from _ask(state, question, local))
+    cached = stale_answers.find_cached(state, question)
+    if cached is not None and not cached.is_stale:
+        if state.steps is not None:
+            state.step(f"{question_text(question)} is in the cache for {cached.ttl_s} s more")
+        return cached
+    known = state.heard.get(question) or _synthesize(state, question, cached)
+    if known is not None:
+        return known
+    if state.may_ask and (yield from recall(state, question)):
+        cached = stale_answers.find_cached(state, question)
+        if cached is not None and not cached.is_stale:
             state.step(f"{question_text(question)} is in the shared cache")
             return cached
-    found_out = yield from _ask(state, question, local)
-    return found_out
+    if _has_just_failed(state, question):
+        # Stale data does not stand in for a bogus answer.
+        return _NO_ANSWER if cached is None or state.is_bogus else cached
+    if cached is None:
+        return (yield from _ask(state, question, local)) if state.may_ask else _NO_ANSWER
+    at_once = stale_answers.use_at_once(state, question, cached)
+    return at_once or (yield from _renew(state, question, local, cached))
+
+
+def _synthesize(
+    state: ResolutionState, question: Question, stale: LookupResult | None
+) -> LookupResult | None:
+    """Return the result that follows from cached proofs (RFC 8198), None when there is none.  It
+    ends *stale*, the expired result."""
+    resolver = state.resolver
+    if not state.validates or resolver.validator is None:
+        return None
+    made = resolver.validator.synthesize(question, state.now_s, state.delegations.route(question))
+    if made is None:
+        return None
+    state.step(f"{question_text(question)} follows from cached proofs (RFC 8198)")
+    if stale is not None:
+        key = key_of(question.qname, question.qtype)
+        resolver.cache.put_tombstone(key, Credibility.ANSWER, Security.SECURE, state.now_s)
+        note_learnt(resolver, [key])
+    return LookupResult(
+        made.rcode, made.answer, made.authority, made.target, made.ttl_s, Security.SECURE
+    )
+
+
+def _has_just_failed(state: ResolutionState, question: Question) -> bool:
+    """Return whether a failure of *question* is cached (RFC 9520), and explain it."""
+    failure = state.resolver.cache.find_failure(question, state.now_s, is_cd=state.is_cd)
+    if failure is None:
+        return False
+    state.is_known_failure |= question is state.question
+    for error in failure.errors:
+        state.explain(error.code, error.text)
+        state.is_bogus |= error.code in BOGUS_CODES
+    state.explain(CACHED_ERROR)
+    state.step(f"{question_text(question)} could not be resolved just now")
+    return True
+
+
+def _renew(
+    state: ResolutionState, question: Question, local: Delegation | None, stale: LookupResult
+) -> Subtask[LookupResult]:
+    """Ask servers about *question*, whose cached result is *stale*; when they fail, return what the
+    cache has then."""
+    asked_s, is_their_failure = state.now_s, True
+    state.has_stale = state.is_renewing = True
+    state.stale_target = stale.target
+    try:
+        result = yield from _ask(state, question, local)
+    except BudgetExceeded as error:
+        _explain_excess(state, error)
+        result = _NO_ANSWER
+        is_their_failure = question is state.question or error.limit == "time_max_s"
+    finally:
+        state.is_renewing, state.stale_target = False, None
+        state.resolver.overdue.discard((question, state.is_cd))
+    if result is not _NO_ANSWER or state.is_bogus:
+        return result
+    cached = stale_answers.find_cached(state, question)
+    if cached is not None and cached.is_stale:
+        state.step(f"no server answers for {question_text(question)}: using the expired answer")
+        if is_their_failure and not state.is_known_failure:
+            stale_answers.note_failure(state, question, asked_s)
+    return cached or _NO_ANSWER
 
 
 def _ask(
@@ -243,8 +303,10 @@ def _ask(
         for error in validated.errors:
             state.explain(error.code, error.text)
     if not state.delegations.is_parent_side(asked):
-        cache_result(resolver.cache, asked, classified, validated, result, delegation, state.now_s)
-        note_learnt(resolver, asked, classified, result)
+        cache, now_s = resolver.cache, state.now_s
+        keys = cache_result(cache, asked, classified, validated, result, delegation, now_s)
+        note_learnt(resolver, keys)
+    state.heard[question] = result
     return result
 
 

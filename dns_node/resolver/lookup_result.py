@@ -9,7 +9,7 @@ from dns_node.dns.answer.sections import ANSWER, AUTHORITY, Entry, Sections
 from dns_node.dns.wire.codes import NOERROR, NXDOMAIN, YXDOMAIN
 from dns_node.dns.wire.names import NAME_OCTETS_MAX, ROOT
 from dns_node.dns.wire.rrset import RRset, WireName
-from dns_node.dns.wire.rrtypes import ANY, CNAME, KEY, NS, NSEC, RRSIG, SOA
+from dns_node.dns.wire.rrtypes import ANY, CNAME, NS, SOA
 from dns_node.resolver.delegation import Delegation
 from dns_node.resolver.negative_answers import WHOLE_NAME, NegativeAnswer
 from dns_node.resolver.question import OwnedRRset, Question, Security
@@ -23,12 +23,11 @@ from dns_node.resolver.response_kinds import (
     ReferralResponse,
 )
 from dns_node.resolver.rrset_cache import RRsetCache
-from dns_node.resolver.rrset_entry import FoundRRset
+from dns_node.resolver.rrset_entry import FoundRRset, RRsetKey, key_of
 from dns_node.resolver.settings import CacheSettings
+from dns_node.resolver.stale_entries import BESIDE_ALIAS
 from dns_node.resolver.validator.claim import ValidationResult
 
-_BESIDE_ALIAS: Final = frozenset((CNAME, KEY, RRSIG, NSEC, ANY))
-"""Types for which an alias is not followed."""
 TTL_S_MAX: Final = 0x7FFF_FFFF
 
 
@@ -67,8 +66,8 @@ def from_cache(
     found = cache.find(qname, qtype, now_s, allows_stale=allows_stale, route=route)
     if found is not None and not found.is_stale and _may_use(found, needs_validated):
         return _finding(found, found.kept, NOERROR)
-    if qtype not in _BESIDE_ALIAS:
-        alias = cache.find_alias(qname, now_s, allows_stale=allows_stale, route=route)
+    if qtype not in BESIDE_ALIAS:
+        alias = cache.find_alias(qname, now_s, allows_stale=allows_stale, rrtype=qtype, route=route)
         if alias is not None and _may_use(alias, needs_validated):
             aliased = _from_alias(qname, alias)
             if found is None or not alias.is_stale:
@@ -175,28 +174,34 @@ def cache_result(
     result: LookupResult,
     delegation: Delegation,
     now_s: float,
-) -> None:
-    """Cache the result for *question* from the servers of *delegation*.
+) -> list[RRsetKey]:
+    """Cache the result for *question* from the servers of *delegation*; return the keys of its
+    entries.
 
-    Records about the zone's own name servers expire with the delegation.
+    Records about the zone's own name servers expire with the delegation.  What can't be cached
+    still replaces older data (RFC 8767 section 4).
     """
     assert not isinstance(classified, ReferralResponse), "referrals are kept as delegations"
-    if result.security is Security.BOGUS:
-        return
+    keys: list[RRsetKey] = []
+    if result.security is Security.BOGUS or isinstance(classified, NameTooLong):
+        return keys
     is_wildcard = validated is not None and validated.is_wildcard
-    if result.answer and isinstance(classified, PositiveAnswer | AliasResponse):
-        for owned in result.answer:
-            if _stands_alone(owned, is_wildcard):
-                until_s = delegation.limit_s(owned.owner, owned.rrset.rrtype)
-                cache.put(owned, classified.credibility_of(owned), now_s, until_s=until_s)
+    for owned in result.answer:
+        keys.append(key_of(owned.owner, owned.rrset.rrtype))
+        credibility = classified.credibility
+        if isinstance(classified, PositiveAnswer | AliasResponse):
+            credibility = classified.credibility_of(owned)
+        until_s = delegation.limit_s(owned.owner, owned.rrset.rrtype)
+        may_store = _stands_alone(owned, is_wildcard)
+        if not (may_store and cache.put(owned, credibility, now_s, until_s)):
+            cache.put_tombstone(keys[-1], credibility, owned.security, now_s)
     if isinstance(classified, NoDataResponse | NxDomainResponse):
-        for owned in result.answer:
-            if _stands_alone(owned, is_wildcard):
-                cache.put(owned, classified.credibility, now_s)
-        if classified.ttl_s:
-            rrtype = WHOLE_NAME if result.rcode == NXDOMAIN else question.qtype
-            negative = NegativeAnswer(classified.target, rrtype, result.authority, result.security)
-            cache.put_negative(negative, classified.ttl_s, classified.credibility, now_s)
+        rrtype = WHOLE_NAME if result.rcode == NXDOMAIN else question.qtype
+        keys.append(key_of(classified.target, rrtype))
+        negative = NegativeAnswer(classified.target, rrtype, result.authority, result.security)
+        if not cache.put_negative(negative, classified.ttl_s, classified.credibility, now_s):
+            cache.put_tombstone(keys[-1], classified.credibility, result.security, now_s)
+    return keys
 
 
 def _stands_alone(owned: OwnedRRset, is_wildcard: bool) -> bool:

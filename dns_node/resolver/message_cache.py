@@ -11,7 +11,8 @@ The native core has the same cache with the same behaviour:
   and no records.
 * When room is needed, the oldest entry is evicted.  Entries used since they were last considered
   move to the end of the queue instead, at most `CHANCES_MAX` for each new entry.
-* Expired entries stay for *stale_s* more, for `find_stale` only (RFC 8767), unless room is needed.
+* Expired entries stay for *stale_s* more, unless room is needed.  They are never sent: the native
+  core gives those that it has learnt itself to the resolver, for stale answers (RFC 8767).
 * Entries lie in numbered slots; the slot freed last is reused first.  `sweep` continues where it
   stopped the last time.
 """
@@ -193,13 +194,6 @@ class MessageCache:
         is_due = not entry.was_due and is_near_end and entry.uses >= self.prefetch.uses
         entry.was_due |= is_due
         return FoundMessage(entry, age_s, is_due)
-
-    def find_stale(self, key: MessageKey, now_s: float) -> MessageEntry | None:
-        """Return the expired reply under *key*, None when there is none."""
-        entry = self._queue.get(key)
-        if entry is None or not entry.is_over(now_s) or entry.is_over(now_s, self.stale_s):
-            return None
-        return entry
 
     def flush_name(self, qname: WireName) -> int:
         """Remove all replies about *qname*; return their number."""

@@ -8,14 +8,12 @@ from hashlib import blake2b
 import msgspec
 
 from dns_node.dns.wire.rrset import WireName
-from dns_node.dns.wire.rrtypes import CNAME
-from dns_node.resolver.lookup_result import LookupResult
+from dns_node.dns.wire.rrtypes import AAAA, CNAME, A
 from dns_node.resolver.negative_answers import WHOLE_NAME
 from dns_node.resolver.question import Question, Recall, Security
 from dns_node.resolver.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.resolver_state import ResolverState
-from dns_node.resolver.response_kinds import ClassifiedResponse, NoDataResponse, NxDomainResponse
-from dns_node.resolver.rrset_entry import RRsetEntry, key_of
+from dns_node.resolver.rrset_entry import RRsetEntry, RRsetKey, key_of
 from dns_node.resolver.settings import ResolverSettings
 
 GROUP_OCTETS = 8
@@ -34,20 +32,30 @@ def recall(state: ResolutionState, question: Question) -> Subtask[bool]:
     return True
 
 
-def note_learnt(
-    resolver: ResolverState,
-    question: Question,
-    classified: ClassifiedResponse,
-    result: LookupResult,
-) -> None:
-    """Note what servers have said to *question*, for `take_learnt`."""
-    learnt = resolver.learnt
-    if learnt is None:
+def note_learnt(resolver: ResolverState, keys: list[RRsetKey]) -> None:
+    """Tell the other workers that servers have just answered for *keys*: those of this node at
+    once, all by `take_learnt`."""
+    if resolver.learnt is not None:
+        resolver.learnt.update(keys)
+    if resolver.board is None:
         return
-    learnt.update(key_of(owned.owner, owned.rrset.rrtype) for owned in result.answer)
-    if isinstance(classified, NoDataResponse | NxDomainResponse):
-        rrtype = WHOLE_NAME if isinstance(classified, NxDomainResponse) else question.qtype
-        learnt.add(key_of(classified.target, rrtype))
+    for entry in filter(None, map(resolver.cache.entry, keys)):
+        if resolver.validator is None or entry.security is not Security.INDETERMINATE:
+            resolver.board.post(entry)
+
+
+def read_board(resolver: ResolverState, question: Question, now_s: float) -> bool:
+    """Have the resolver's cache hold what the other workers of this node have heard about
+    *question* since; return whether there was anything."""
+    board, cache, has_news = resolver.board, resolver.cache, False
+    if board is None:
+        return False
+    # An address shows that the name exists and is not an alias, whatever type is asked for.
+    for rrtype in dict.fromkeys((question.qtype, CNAME, WHOLE_NAME, A, AAAA)):
+        key = key_of(question.qname, rrtype)
+        entry = board.find(key, cache.entry(key), now_s)
+        has_news |= entry is not None and cache.put_if_newer(entry)
+    return has_news
 
 
 def take_learnt(resolver: ResolverState, now_s: float) -> list[RRsetEntry]:

@@ -6,9 +6,11 @@ that servers send makes it raise.
 """
 
 from collections.abc import Iterable
+from typing import Final
 
 from dns_node.dns.wire.codes import SERVFAIL
 from dns_node.dns.wire.edns_codes import OTHER_ERROR
+from dns_node.resolver.aliases import look_ahead, resolve_at_once
 from dns_node.resolver.budget import Budget, BudgetExceeded
 from dns_node.resolver.question import (
     Ask,
@@ -22,9 +24,12 @@ from dns_node.resolver.question import (
 )
 from dns_node.resolver.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.rrset_entry import RRsetEntry
-from dns_node.resolver.stale_answers import find_stale
+from dns_node.resolver.stale_answers import names_ahead
 
 Action = Ask | Forget | Recall | Outcome
+
+_NUMBERS: Final = 1 << 20
+"""How many numbers each task of a resolution has for its queries."""
 
 
 class Resolution:
@@ -33,14 +38,20 @@ class Resolution:
     There is exactly one outcome.  After a stale one (`Outcome.is_stale`) the resolution may
     continue, to refresh the cache: keep sending its queries and feeding events until `is_over`.  No
     query is outstanding then; the remaining ones were cancelled with `Forget`.
+
+    While the servers of an expired alias keep the client waiting, further tasks look up the names
+    behind it, so that a stale answer has their current data.
     """
 
-    __slots__ = ("_inquiry", "_part", "_was_woken", "is_over", "next_wake_s", "outcome")
+    __slots__ = (
+        "_has_looked_ahead", "_inquiry", "_is_bogus_ahead", "_tasks", "_was_woken", "is_over",
+        "next_wake_s", "outcome",
+    )  # fmt: skip
 
     def __init__(self, state: ResolutionState, part: Subtask[Outcome]):
         self._inquiry = state
-        self._part = part
-        self.is_over = self._was_woken = False
+        self._tasks = {state: part}
+        self.is_over = self._was_woken = self._has_looked_ahead = self._is_bogus_ahead = False
         self.outcome: Outcome | None = None
         self.next_wake_s: float | None = None
         """When to call `wake`, None when that is not needed."""
@@ -68,94 +79,142 @@ class Resolution:
     def begin(self, now_s: float) -> list[Action]:
         """Start the resolution; call this once, before anything else.  With cached data, the
         outcome comes at once."""
-        self._inquiry.now_s = now_s
-        return self._advance(None)
+        return self._advance(self._inquiry, None, now_s)
 
     def feed(self, event: Event, now_s: float) -> list[Action]:
         """Process the event of a query.  Events of queries that are not outstanding are ignored."""
-        state = self._inquiry
-        state.now_s = now_s
-        name_server = state.outstanding.pop(event.number, None)
-        if name_server is None:
-            return []
-        name_server.in_flight -= 1
-        return self._advance(event)
+        for state in self._tasks:
+            name_server = state.outstanding.pop(event.number, None)
+            if name_server is not None:
+                name_server.in_flight -= 1
+                return self._advance(state, event, now_s)
+        return []
 
     def recalled(self, entries: Iterable[RRsetEntry], now_s: float) -> list[Action]:
-        """Go on after a `Recall` with the *entries* that other workers had."""
-        state = self._inquiry
-        state.now_s = now_s
-        if self.is_over or not state.is_recalling:
+        """Go on after one `Recall` with the *entries* that other workers had."""
+        state = next((state for state in self._tasks if state.is_recalling), None)
+        if state is None:
             return []
         state.is_recalling = False
         state.resolver.cache.load(entries, now_s)
-        return self._advance(None)
+        return self._advance(state, None, now_s)
 
     def wake(self, now_s: float) -> list[Action]:
-        """Return a stale answer if the client has waited for long enough.  Call this at
-        `next_wake_s`; earlier calls do nothing."""
-        state = self._inquiry
-        state.now_s = now_s
+        """Prepare a stale answer, or return it if the client has waited for long enough.  Call this
+        at `next_wake_s`; earlier calls do nothing."""
         if self.next_wake_s is None or now_s < self.next_wake_s or self.is_over:
             return []
-        self.next_wake_s = None
-        self._was_woken = True
-        if self.outcome is None and (stale := find_stale(state)) is not None:
-            self.outcome = stale
-            return [stale]
-        return []
+        state = self._inquiry
+        state.now_s = now_s
+        if state.stale_target is not None and not self._has_looked_ahead:
+            actions = self._look_ahead(now_s)
+        elif now_s >= self._client_deadline_s():
+            self._was_woken = True
+            renewing = (task for task in self._tasks if task.is_renewing)
+            state.resolver.overdue.update((task.sought, task.is_cd) for task in renewing)
+            actions = self._answer_at_once(now_s)
+        else:
+            actions = []
+        self._plan_wake()
+        return actions
 
     def stop(self, now_s: float) -> list[Action]:
         """Stop: cancel all outstanding queries, and return SERVFAIL if there was no outcome yet."""
-        self._inquiry.now_s = now_s
         if self.is_over:
             return []
-        self._part.close()
         error = ExtendedError(OTHER_ERROR, "the resolution was cancelled")
-        return self._end(Outcome(SERVFAIL, errors=(error,)))
+        return self._close_all() + self._tell(Outcome(SERVFAIL, errors=(error,)))
 
-    def _advance(self, event: Event | None) -> list[Action]:
-        state = self._inquiry
+    def _advance(self, state: ResolutionState, event: Event | None, now_s: float) -> list[Action]:
+        state.now_s = now_s
         try:
             if event is None:
-                next(self._part)
+                next(self._tasks[state])
             else:
-                self._part.send(event)
+                self._tasks[state].send(event)
         except StopIteration as end:
-            return self._end(end.value)
-        except BudgetExceeded as error:  # a part that has no answer to that itself
-            return self._end(Outcome(SERVFAIL, errors=(ExtendedError(OTHER_ERROR, str(error)),)))
+            return self._end(state, end.value)
+        except BudgetExceeded as error:  # a task that has no answer to that itself
+            errors = (ExtendedError(OTHER_ERROR, str(error)),)
+            return self._end(state, Outcome(SERVFAIL, errors=errors))
         except Exception:
             # A fault of the program: the caller handles it.
-            self.is_over = True
-            for name_server in state.outstanding.values():
-                name_server.in_flight -= 1
-            state.outstanding.clear()
+            self._close_all()
             raise
         actions = state.actions
         state.actions = []
         if not state.outstanding and not state.is_recalling:
             raise AssertionError("a resolution waits for nothing")
-        if state.has_stale and not self._was_woken and self.next_wake_s is None:
-            settings = state.resolver.settings.cache
-            self.next_wake_s = state.budget.began_s + settings.stale_client_timeout_s
+        if state.has_stale:
+            self._plan_wake()
         return actions
 
-    def _end(self, outcome: Outcome) -> list[Action]:
-        state = self._inquiry
+    def _end(self, state: ResolutionState, outcome: Outcome) -> list[Action]:
+        """Take the *outcome* of one task."""
+        actions = self._close(state)
+        if state is not self._inquiry:
+            self._is_bogus_ahead |= state.is_bogus
+            return actions + self._answer_at_once(state.now_s) if self._was_woken else actions
+        if not outcome.is_stale:
+            actions += self._close_all()
+        self.next_wake_s = None
+        return actions + self._tell(outcome)
+
+    def _tell(self, outcome: Outcome) -> list[Action]:
+        if self.outcome is not None:
+            return []
+        self.outcome, self.next_wake_s = outcome, None
+        return [outcome]
+
+    def _close(self, state: ResolutionState) -> list[Action]:
+        """End a task; return the actions that cancel its queries."""
+        self._tasks.pop(state).close()
+        self.is_over = not self._tasks
         for number in list(state.outstanding):
             state.forget(number)
         asked = {action.number for action in state.actions if isinstance(action, Ask)}
-        actions: list[Action] = [
+        return [
             # Queries made and cancelled within one step were never sent.
             action
             for action in state.actions
             if not isinstance(action, Ask | Forget) or action.number not in asked
         ]
-        state.actions = []
-        self.is_over = True
+
+    def _close_all(self) -> list[Action]:
         self.next_wake_s = None
-        if self.outcome is None:
-            self.outcome = outcome
-            actions.append(outcome)
+        return [action for state in list(self._tasks) for action in self._close(state)]
+
+    # ---- stale answers
+
+    def _client_deadline_s(self, share: float = 1.0) -> float:
+        state = self._inquiry
+        return state.budget.began_s + share * state.resolver.settings.cache.stale_client_timeout_s
+
+    def _plan_wake(self) -> None:
+        if self.outcome is not None or self._was_woken:
+            self.next_wake_s = None
+        elif self._inquiry.stale_target is not None and not self._has_looked_ahead:
+            self.next_wake_s = self._client_deadline_s(0.5)
+        else:
+            self.next_wake_s = self._client_deadline_s()
+
+    def _look_ahead(self, now_s: float) -> list[Action]:
+        self._has_looked_ahead = True
+        actions: list[Action] = []
+        for number, question in enumerate(names_ahead(self._inquiry), 1):
+            state = self._inquiry.fork(self.budget)
+            state.sought, state.next_number, state.is_refresh = question, number * _NUMBERS, True
+            self._tasks[state] = look_ahead(state)
+            actions += self._advance(state, None, now_s)
         return actions
+
+    def _answer_at_once(self, now_s: float) -> list[Action]:
+        """Return the outcome from the data at hand, if there is one and nothing newer is bogus."""
+        is_bogus = self._is_bogus_ahead or any(state.is_bogus for state in self._tasks)
+        if self.outcome is not None or is_bogus:
+            return []
+        self._inquiry.now_s = now_s
+        outcome = resolve_at_once(self._inquiry)
+        if outcome is None:
+            return []
+        return ([] if outcome.is_stale else self._close_all()) + self._tell(outcome)

@@ -11,6 +11,7 @@ from typing import Final, TypeVar
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.transport import Transport
 from dns_node.resolver.budget import Budget
+from dns_node.resolver.lookup_result import LookupResult
 from dns_node.resolver.name_servers import NameServer
 from dns_node.resolver.question import (
     Ask,
@@ -34,6 +35,10 @@ FindRRset = Callable[["ResolutionState", Question, int], Subtask[tuple[OwnedRRse
 """`own_lookups.find_rrset`: finds the addresses of a name server, which may need other name servers
 first.  The number is the depth of this recursion."""
 
+Prepare = Callable[[Question], bool]
+"""Has the cache hold what the native core has learnt about a question; returns whether that was
+news."""
+
 FALLBACK_S: Final = 1.5
 """How long to wait for forwarders before falling back to recursion, so that the client still gets
 an answer in time."""
@@ -50,7 +55,10 @@ class ResolutionState:
 
     *answered_by* sent the last response; *is_spoof_proof* says that it can hardly be forged.
     *spare* is the last response of a server that answered as a resolver.  *doubted* are name
-    servers whose glue seems to be wrong.  *has_stale*: the cache holds an expired answer.
+    servers whose glue seems to be wrong.  *has_stale*: the cache holds expired data for a name
+    that was asked about; *is_renewing* says that this is *sought*, and *stale_target* where it
+    leads if it is an alias.  Unless *may_ask*, only data at hand is used.  *heard* is what servers
+    have answered for the names of the alias chain, cacheable or not.
     *is_known_failure*: the failure was cached.  *has_asked_above*: the parent zone was asked again
     for the servers of a zone.  *is_recalling*: other workers are being asked, and nobody else.
 
@@ -73,22 +81,27 @@ class ResolutionState:
         "find_rrset",
         "has_asked_above",
         "has_stale",
+        "heard",
         "in_progress",
         "is_bogus",
         "is_cd",
         "is_known_failure",
         "is_recalling",
         "is_refresh",
+        "is_renewing",
         "is_spoof_proof",
         "local",
+        "may_ask",
         "minimised",
         "next_number",
         "now_s",
         "outstanding",
+        "prepare",
         "question",
         "resolver",
         "sought",
         "spare",
+        "stale_target",
         "steps",
         "until_s",
         "validates",
@@ -107,6 +120,7 @@ class ResolutionState:
         local: LocalData | None = None,
         budget: Budget | None = None,
         client: bytes = b"",
+        prepare: Prepare | None = None,
     ):
         self.resolver = resolver
         self.find_rrset = find_rrset
@@ -134,7 +148,28 @@ class ResolutionState:
         self.doubted: set[WireName] = set()
         self.spare: ClassifiedResponse | None = None
         self.has_stale = self.is_bogus = self.is_known_failure = self.is_spoof_proof = False
-        self.has_asked_above = self.is_recalling = False
+        self.has_asked_above = self.is_recalling = self.is_renewing = False
+        self.prepare = prepare
+        self.may_ask = True
+        self.stale_target: WireName | None = None
+        self.heard: dict[Question, LookupResult] = {}
+
+    def fork(self, budget: Budget | None) -> "ResolutionState":
+        """Return the state of another task for the same question, which draws on *budget*.  The
+        tasks share what they hear, and the steps."""
+        other = ResolutionState(
+            self.resolver,
+            self.question,
+            self.now_s,
+            self.find_rrset,
+            is_cd=self.is_cd,
+            local=self.local,
+            budget=budget,
+            client=self.client,
+            prepare=self.prepare,
+        )
+        other.heard, other.steps, other.began_s = self.heard, self.steps, self.began_s
+        return other
 
     @property
     def asks_with_cd(self) -> bool:

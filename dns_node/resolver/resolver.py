@@ -11,7 +11,7 @@ from dns_node.resolver.name_servers import OVER_TCP_S
 from dns_node.resolver.own_lookups import find_rrset
 from dns_node.resolver.question import Question, Security, Server
 from dns_node.resolver.resolution import Resolution
-from dns_node.resolver.resolution_state import ResolutionState
+from dns_node.resolver.resolution_state import Prepare, ResolutionState
 from dns_node.resolver.resolver_state import LocalData, ResolverState
 
 
@@ -51,6 +51,7 @@ class Resolver(ResolverState):
         local: LocalData | None = None,
         budget: Budget | None = None,
         client: bytes = b"",
+        prepare: Prepare | None = None,
     ) -> Resolution:
         """Return the resolution of *question*, not yet started.
 
@@ -59,7 +60,7 @@ class Resolver(ResolverState):
         answers from our own zones: the question itself, and the names that aliases and delegations
         lead to.  *budget* is what is left of the budget of the client's question when this is a
         later part of it.  *client* is the client's netblock; the limit on outstanding queries per
-        zone is shared fairly among clients.
+        zone is shared fairly among clients.  *prepare* is called for names without a fresh answer.
         """
         state = ResolutionState(
             self,
@@ -72,6 +73,7 @@ class Resolver(ResolverState):
             local=local,
             budget=budget,
             client=client,
+            prepare=prepare,
         )
         return Resolution(state, resolve(state))
 

@@ -7,6 +7,7 @@ from dns_node.dns.answer.access import Networks
 from dns_node.dns.answer.sections import Sections
 from dns_node.dns.wire.names import ROOT
 from dns_node.dns.wire.rrset import WireName
+from dns_node.resolver.answer_board import AnswerBoard
 from dns_node.resolver.delegation import Delegation, Delegations
 from dns_node.resolver.name_servers import NameServer, NameServers
 from dns_node.resolver.outage import Outage
@@ -51,6 +52,11 @@ class ResolverState:
         """Whether other workers can be asked for what they know (`resolver.recall`)."""
         self.learnt: set[RRsetKey] | None = None
         """The keys of cached entries that the others don't have yet; None: nobody wants them."""
+        self.board: AnswerBoard | None = None
+        """The latest answers of all workers of the node; None: this is the only one."""
+        self.overdue: set[tuple[Question, bool]] = set()
+        """The questions, with their flag CD, for which servers are still being asked after a client
+        has waited in vain (`stale_answers`)."""
         self.name_servers = NameServers()
         is_recursive = settings.mode is Mode.RECURSIVE or not settings.upstreams
         has_root = is_recursive or settings.falls_back

@@ -7,7 +7,8 @@
 * There are no names below one that does not exist (RFC 8020).  Data at or below a name, or a
   negative answer for one of its types, shows that the name exists; the most recent information
   counts.
-* Expired entries stay for `stale_max_s` more, for when no server answers (RFC 8767).
+* Expired entries stay for `stale_max_s` more, for when no server answers (RFC 8767), or until
+  servers say something newer (`stale_entries`).
 * Entries lie in numbered slots.  When room is needed, a clock hand moves over the slots and evicts
   entries that were not used since its last pass; at most `CHANCES_MAX` used ones are spared for
   each new entry.  `sweep` has its own hand and removes expired entries.
@@ -21,6 +22,7 @@ from typing import Final
 
 from dns_node.dns.wire.names import ROOT, ancestors, is_subdomain
 from dns_node.dns.wire.rrset import WireName
+from dns_node.dns.wire.rrtypes import A
 from dns_node.resolver.credibility import Credibility
 from dns_node.resolver.negative_answers import (
     PROOFS_SIZE_OCTETS_MAX,
@@ -51,6 +53,13 @@ from dns_node.resolver.rrset_entry import (
     unpack_failure,
 )
 from dns_node.resolver.settings import CacheSettings
+from dns_node.resolver.stale_entries import (
+    find_latest,
+    find_refuted,
+    is_alias,
+    learnt_s_of,
+    tombstone,
+)
 
 RRSET_SIZE_OCTETS_MAX: Final = 65_536
 CHANCES_MAX: Final = 32
@@ -149,6 +158,25 @@ class RRsetCache:
         key = failure_key(question, is_cd)
         return self._put(RRsetEntry(key, pack_failure(errors), now_s + ttl_s, FAILURE), now_s)
 
+    def put_hold(
+        self, question: Question, now_s: float, errors: tuple[ExtendedError, ...], *, is_cd: bool
+    ) -> None:
+        """Record that the expired data for *question* could not be refreshed."""
+        key, until_s = _hold_key(question, is_cd), now_s + self.settings.stale_ttl_s
+        self._put(RRsetEntry(key, pack_failure(errors), until_s, FAILURE), now_s)
+
+    def put_tombstone(
+        self, key: RRsetKey, credibility: Credibility, security: Security, now_s: float
+    ) -> None:
+        """Record an answer for *key* that is not cached: it ends all older ones."""
+        self._put(tombstone(key, credibility | security << SECURITY_SHIFT, now_s), now_s)
+
+    def put_if_newer(self, entry: RRsetEntry) -> bool:
+        """Store *entry*, which others have learnt, unless the cache has a newer one; return whether
+        it was stored."""
+        learnt_s = learnt_s_of(entry)
+        return not self.knows_since(entry.key, learnt_s) and self._put(entry, learnt_s)
+
     def _put(self, entry: RRsetEntry, now_s: float) -> bool:
         key, size_octets = entry.key, entry.size_octets
         if size_octets > min(RRSET_SIZE_OCTETS_MAX, self.size_octets_max // 4):
@@ -159,9 +187,8 @@ class RRsetCache:
                 return False
             self._remove(old)
         self._count(entry, 1)
-        is_believed = entry.state & CREDIBILITY_BITS >= Credibility.ANSWER
-        if self._nxdomains and not entry.hides and is_believed:
-            self._show(entry)
+        for refuted in find_refuted(self._entries, entry, has_nxdomains=self._nxdomains > 0):
+            self._bury(refuted)
         if self.size_octets + size_octets > self.size_octets_max:
             self._make_room(size_octets)
         if self._free:
@@ -174,12 +201,13 @@ class RRsetCache:
         self.size_octets += size_octets
         return True
 
-    def _show(self, entry: RRsetEntry) -> None:
-        """Remove negative answers for the owner of *entry* and the names above it: they exist."""
-        for ancestor in ancestors(entry.owner):
-            hiding = self._entries.get(ancestor + _WHOLE_NAME)
-            if hiding is not None and hiding.is_secure <= entry.is_secure:
-                self._remove(hiding)
+    def _bury(self, entry: RRsetEntry) -> None:
+        """Replace *entry* by a tombstone: what it has ended stays ended."""
+        ended = tombstone(entry.key, entry.state, learnt_s_of(entry))
+        ended.slot = entry.slot
+        self._count(entry, -1)
+        self.size_octets -= len(entry.packed)
+        self._entries[entry.key] = self._slots[entry.slot] = ended
 
     # Finding
 
@@ -199,26 +227,27 @@ class RRsetCache:
         `find_alias`.  Stale data is only used when there is nothing else.
         """
         entry = self._entries.get(key_of(owner, rrtype))
-        if entry is not None and entry.state & CREDIBILITY_BITS < credibility_min:
-            entry = None
-        if entry is not None and now_s < entry.expires_s:
-            if not self._nxdomains or not self._is_hidden(owner, entry, now_s):
-                self.hits += 1
-                return self._found(entry, owner, now_s)
-            entry = None
+        if (
+            entry is not None
+            and now_s < entry.expires_s
+            and entry.packed
+            and entry.state & CREDIBILITY_BITS >= credibility_min
+            and not (self._nxdomains and self._is_hidden(owner, entry, now_s))
+        ):
+            self.hits += 1
+            return self._found(entry, owner, now_s)
         if self._nxdomains:
-            found = self._nxdomain(owner, now_s, credibility_min, route, False)
+            found = self._nxdomain(owner, now_s, credibility_min, route)
             if found is not None:
                 self.hits += 1
                 return found
         self.misses += 1
-        if not allows_stale:
+        if not allows_stale or entry is None and not self._nxdomains:
             return None
-        if entry is not None and now_s < entry.expires_s + self.settings.stale_max_s:
-            return self._found(entry, owner, now_s, is_stale=True)
-        if not self._nxdomains:
+        entry = self._stale(owner, rrtype, now_s, route, credibility_min)
+        if entry is None or is_alias(entry, owner, rrtype):
             return None
-        return self._nxdomain(owner, now_s, credibility_min, route, True)
+        return self._found(entry, entry.owner, now_s, is_stale=True)
 
     def find_alias(
         self,
@@ -226,22 +255,28 @@ class RRsetCache:
         now_s: float,
         *,
         allows_stale: bool = False,
+        rrtype: int = A,
         route: WireName = ROOT,
     ) -> FoundRRset | None:
         """Return the CNAME of *owner* or else the DNAME of the closest name above it, up to
-        *route*."""
-        stale_s = self.settings.stale_max_s if allows_stale else 0
-        suffix = _CNAME_SUFFIX
+        *route*.  A stale one is only used when nothing newer is known about *rrtype* there."""
+        suffix, has_expired, live = _CNAME_SUFFIX, False, None
         for name in ancestors(owner) if self._dnames else (owner,):
             if len(name) < len(route):
                 break
             entry = self._entries.get(name + suffix)
             suffix = _DNAME_SUFFIX
-            if entry is None or now_s >= entry.expires_s + stale_s or entry.state & KIND_BITS:
+            if entry is None or entry.state & KIND_BITS:
                 continue
-            if entry.state & CREDIBILITY_BITS >= Credibility.ANSWER:
-                return self._found(entry, name, now_s, is_stale=now_s >= entry.expires_s)
-        return None
+            if now_s >= entry.expires_s:
+                has_expired = True
+            elif entry.state & CREDIBILITY_BITS >= Credibility.ANSWER:
+                live = self._found(entry, name, now_s)
+                break
+        entry = self._stale(owner, rrtype, now_s, route) if allows_stale and has_expired else None
+        if entry is None or not is_alias(entry, owner, rrtype):
+            return live
+        return self._found(entry, entry.owner, now_s, is_stale=True)
 
     def find_failure(
         self, question: Question, now_s: float, *, is_cd: bool = False
@@ -253,25 +288,64 @@ class RRsetCache:
         entry.state |= USED
         return unpack_failure(question, entry)
 
+    def find_hold(
+        self, question: Question, now_s: float, *, is_cd: bool, route: WireName
+    ) -> ResolutionFailure | None:
+        """Return the recent failure to refresh the expired data for *question*, None when there is
+        none, or servers have answered since."""
+        hold = self._entries.get(_hold_key(question, is_cd))
+        if hold is None or now_s >= hold.expires_s:
+            return None
+        stale = self._stale(question.qname, question.qtype, now_s, route)
+        if stale is None or learnt_s_of(stale) > hold.expires_s - self.settings.stale_ttl_s:
+            return None
+        return unpack_failure(question, hold)
+
+    def entry(self, key: RRsetKey) -> RRsetEntry | None:
+        """Return the entry under *key* as it is: live, expired or a tombstone."""
+        return self._entries.get(key)
+
+    def knows_since(self, key: RRsetKey, since_s: float) -> bool:
+        """Return whether the entry under *key* was learnt at *since_s* or later."""
+        entry = self._entries.get(key)
+        return entry is not None and learnt_s_of(entry) >= since_s
+
+    def _stale(
+        self,
+        owner: WireName,
+        rrtype: int,
+        now_s: float,
+        route: WireName,
+        credibility_min: Credibility = Credibility.ANSWER,
+    ) -> RRsetEntry | None:
+        """Return the latest entry about *owner* and *rrtype* if it may be served as stale."""
+        entries, believes = self._entries, self.believes_unproven_nxdomain
+        entry = find_latest(
+            entries, owner, rrtype, route, credibility_min, believes_unproven_nxdomain=believes
+        )
+        if entry is None or not entry.packed:
+            return None
+        return entry if 0 <= now_s - entry.expires_s < self.settings.stale_max_s else None
+
     def _is_hidden(self, owner: WireName, entry: RRsetEntry, now_s: float) -> bool:
         """Return whether the cache knows, with at least the same security, that the name of *entry*
         does not exist.
 
-        Later data that is no less secure has already removed such a negative answer (`_show`).
+        Later data that is no less secure has already ended such a negative answer (`find_refuted`).
         """
         hiding = self._entries.get(owner + _WHOLE_NAME)
         return (
             hiding is not None
             and hiding is not entry
+            and hiding.hides
             and now_s < hiding.expires_s
             and hiding.is_secure >= entry.is_secure
         )
 
     def _nxdomain(
-        self, owner: WireName, now_s: float, credibility_min: int, route: WireName, is_stale: bool
+        self, owner: WireName, now_s: float, credibility_min: int, route: WireName
     ) -> FoundRRset | None:
         """Return the NXDOMAIN of *owner* or of a name above it, up to *route*."""
-        stale_s = self.settings.stale_max_s if is_stale else 0
         for ancestor in ancestors(owner):
             if len(ancestor) < len(route):
                 break
@@ -279,10 +353,11 @@ class RRsetCache:
             if (
                 entry is not None
                 and entry.state & CREDIBILITY_BITS >= credibility_min
-                and now_s < entry.expires_s + stale_s
+                and now_s < entry.expires_s
+                and entry.packed
                 and (ancestor == owner or self.believes_unproven_nxdomain or entry.is_secure)
             ):
-                return self._found(entry, ancestor, now_s, is_stale=is_stale)
+                return self._found(entry, ancestor, now_s)
         return None
 
     def _found(
@@ -387,7 +462,7 @@ class RRsetCache:
         """Yield the entries that others may use, or those of them with *keys*; the cache must not
         change meanwhile."""
         for entry in self._entries.values() if keys is None else map(self._entries.get, keys):
-            if entry is not None and now_s < entry.expires_s and not entry.is_failure:
+            if entry and now_s < entry.expires_s and entry.packed and not entry.is_failure:
                 yield entry
 
     def load(self, entries: Iterable[RRsetEntry], now_s: float) -> int:
@@ -395,6 +470,13 @@ class RRsetCache:
         their number."""
         number = 0
         for entry in entries:
-            if now_s < entry.expires_s <= now_s + ttl_s_of(entry):
+            ttl_s, own = ttl_s_of(entry), self._entries.get(entry.key)
+            is_ended = own and not own.packed and own.expires_s >= entry.expires_s - ttl_s
+            if now_s < entry.expires_s <= now_s + ttl_s and not is_ended:
                 number += self._put(entry, now_s)
         return number
+
+
+def _hold_key(question: Question, is_cd: bool) -> RRsetKey:
+    """Return a key like that of a failure, with another flag."""
+    return question.qname + (b"\3" if is_cd else b"\2") + question.qtype.to_bytes(2, "big")

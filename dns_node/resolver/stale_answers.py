@@ -1,41 +1,104 @@
-"""Expired answers for when no server answers (RFC 8767)."""
+"""When a resolution uses expired data in place of an answer (RFC 8767).
 
-from dns_node.dns.wire.codes import NOERROR
+Each name of an alias chain is judged on its own: an expired alias whose servers fail still leads to
+the current data of its target.  Expired data is used
+
+* when the servers have failed, and then at once for `stale_ttl_s` (the failure recheck timer);
+* when the client has waited for `stale_client_timeout_s`, and then at once while the servers are
+  still being asked (the client response timer).
+
+Any newer answer ends both (`stale_entries`).
+"""
+
+from collections.abc import Iterator
+
+import msgspec
+
+from dns_node.dns.wire.codes import NXDOMAIN
 from dns_node.dns.wire.edns_codes import STALE_ANSWER, STALE_NXDOMAIN_ANSWER
-from dns_node.resolver.lookup_result import from_cache
-from dns_node.resolver.question import ExtendedError, Outcome, OwnedRRset, Question, Security
+from dns_node.resolver.ask_server import question_text
+from dns_node.resolver.lookup_result import LookupResult, from_cache
+from dns_node.resolver.question import ExtendedError, Outcome, Question
+from dns_node.resolver.recall import read_board
 from dns_node.resolver.resolution_state import ResolutionState
 
 
-def find_stale(state: ResolutionState) -> Outcome | None:
-    """Return the expired answer to the question from the cache (RFC 8767), None when any part of
-    the alias chain is missing."""
-    resolver, question = state.resolver, state.question
-    if not state.has_stale or state.is_bogus:
+def find_cached(state: ResolutionState, question: Question) -> LookupResult | None:
+    """Return the cached result for *question*, fresh or stale, None when there is none.
+
+    A stale one is the latest that the native core and the other workers have heard of.
+    """
+    cached = _from_own_cache(state, question)
+    if cached is not None and not cached.is_stale:
+        return cached
+    has_news = state.prepare is not None and state.prepare(question)
+    if has_news and cached is None:
+        cached = _from_own_cache(state, question)
+    if cached is not None:
+        has_news |= read_board(state.resolver, question, state.now_s)
+    return _from_own_cache(state, question) if has_news else cached
+
+
+def _from_own_cache(state: ResolutionState, question: Question) -> LookupResult | None:
+    return from_cache(
+        state.resolver.cache,
+        question,
+        state.now_s,
+        needs_validated=state.validates,
+        allows_stale=True,
+        route=state.delegations.route(question),
+    )
+
+
+def use_at_once(
+    state: ResolutionState, question: Question, stale: LookupResult
+) -> LookupResult | None:
+    """Return *stale* if the client should not wait for the servers of *question*, else None."""
+    resolver = state.resolver
+    if not state.may_ask or (question, state.is_cd) in resolver.overdue:
+        state.step(f"{question_text(question)} has no answer yet: using the expired one")
+        # The answer may arrive at any moment, and a cached reply would hide it.
+        return msgspec.structs.replace(stale, ttl_s=0)
+    route = state.delegations.route(question)
+    hold = resolver.cache.find_hold(question, state.now_s, is_cd=state.is_cd, route=route)
+    if hold is None:
         return None
-    answer: tuple[OwnedRRset, ...] = ()
-    security = Security.SECURE
-    for _ in range(resolver.settings.limits.aliases_max + 1):
-        result = from_cache(
-            resolver.cache,
-            question,
-            state.now_s,
-            needs_validated=state.validates,
-            allows_stale=True,
-            route=state.delegations.route(question),
-        )
-        if result is None:
-            return None
-        answer += result.answer
-        security = min(security, result.security)
-        if result.target is None:
-            code = STALE_ANSWER if result.rcode == NOERROR else STALE_NXDOMAIN_ANSWER
-            errors = (ExtendedError(code), *state.errors.values())
-            state.step("no server answers: using the expired answer")
-            ttl_s = resolver.settings.cache.stale_ttl_s
-            steps = tuple(state.steps or ())
-            return Outcome(
-                result.rcode, answer, result.authority, security, ttl_s, errors, True, steps
-            )
-        question = Question(result.target, question.qtype, question.qclass)
-    return None
+    for error in hold.errors:
+        state.explain(error.code, error.text)
+    state.step(f"{question_text(question)} had no answer just now: using the expired one")
+    return stale
+
+
+def note_failure(state: ResolutionState, question: Question, asked_s: float) -> None:
+    """Record that the servers, asked since *asked_s*, had no answer to *question*, so that its
+    expired data is used at once for a while."""
+    resolver, budget = state.resolver, state.budget
+    had_time = state.now_s - asked_s >= resolver.settings.cache.stale_client_timeout_s
+    is_cut_short = state.now_s >= budget.deadline_s and not had_time
+    # Else an alias that uses up the budget could keep any target from being refreshed.
+    if question is state.question or not is_cut_short:
+        errors = tuple(state.errors.values())
+        resolver.cache.put_hold(question, state.now_s, errors, is_cd=state.is_cd)
+
+
+def names_ahead(state: ResolutionState) -> Iterator[Question]:
+    """Yield the questions without a fresh answer that follow the expired alias which *state* is
+    asking about."""
+    target, first = state.stale_target, state.question
+    seen = {state.sought.qname}
+    while target is not None and target not in seen:
+        if len(seen) > state.resolver.settings.limits.aliases_max:
+            return
+        seen.add(target)
+        question = Question(target, first.qtype, first.qclass)
+        cached = find_cached(state, question)
+        if cached is None or cached.is_stale:
+            yield question
+        target = None if cached is None else cached.target
+
+
+def as_stale(state: ResolutionState, outcome: Outcome) -> Outcome:
+    """Return *outcome*, which has expired parts, marked as such (RFC 8914 sections 4.4, 4.20)."""
+    code = STALE_NXDOMAIN_ANSWER if outcome.rcode == NXDOMAIN else STALE_ANSWER
+    errors = (ExtendedError(code), *state.errors.values())
+    return msgspec.structs.replace(outcome, errors=errors, is_stale=True)

@@ -75,12 +75,6 @@ class NativeMessageCache:
         parts = (key.qname, key.qtype, key.qclass, key.is_do, key.is_cd)
         return self._cache.put(parts, message, ttl_s, now_s, error)
 
-    def find_stale(self, key: MessageKey, now_s: float) -> tuple[bytes, float, int] | None:
-        """Return (message, when it was put, for how long) of the expired entry of *key*, None
-        when there is none."""
-        parts = (key.qname, key.qtype, key.qclass, key.is_do, key.is_cd)
-        return self._cache.stale(parts, now_s)
-
     def flush_name(self, qname: WireName) -> int:
         """Forget all replies about *qname*; return how many there were."""
         self.flushes += 1

@@ -164,7 +164,7 @@ def test_rfc8767_what_was_known_before_is_told_when_nobody_answers():
     assert played.outcome.is_stale
     assert played.codes[0] == STALE_ANSWER
     assert 1.7 < played.seconds < 1.9
-    assert played.outcome.ttl_s == 30
+    assert {owned.rrset.ttl_s for owned in played.outcome.answer} == {30}
     # Within the next 30 seconds nobody is asked, and the answer comes at once.
     again = world.play(resolver, question("alias.example."))
     assert again.outcome.is_stale

@@ -18,6 +18,9 @@ address or an IPv6 /64); at 53,248 the number of questions that are being resolv
 and 90,112 tables of 16,384 numbers u16 of them by hash of the client and of what is asked, in the
 second table also by hash of both together (`question_slots`).
 
+**Board**, behind the areas if there are several: 32,768 slots of 256 octets for the latest answers
+of the workers' resolvers (`resolver.answer_board`).
+
 **Notice**, 288 octets: its number u64 (from 1), kind u8, 1 if it is only logged u8, size of the
 address u8 (4 or 16), size of the name u8, address 16, name up to 255.
 """
@@ -47,6 +50,9 @@ CLIENTS_AT: Final = 57_344
 NAMES_AT: Final = 90_112
 SLOTS: Final = 16_384
 
+BOARD_SLOT_OCTETS: Final = 256
+BOARD_SIZE_OCTETS: Final = 32_768 * BOARD_SLOT_OCTETS
+
 SECRETS_AT: Final = 64
 OUTAGE_AT: Final = 1024
 SECRETS_MAX: Final = 4
@@ -60,7 +66,7 @@ assert CLIENTS_AT + SLOTS * 2 == NAMES_AT and NAMES_AT + SLOTS * 2 == AREA_SIZE_
 
 def block_size_octets(workers: int) -> int:
     """Return the size of the block of a node with that many workers."""
-    return AREAS_AT + workers * AREA_SIZE_OCTETS
+    return AREAS_AT + workers * AREA_SIZE_OCTETS + (BOARD_SIZE_OCTETS if workers > 1 else 0)
 
 
 def compose_head(hash_key: bytes) -> bytes:

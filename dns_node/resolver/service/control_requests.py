@@ -53,6 +53,8 @@ class Verbs:
         if self._resolving.sharing is not None:
             link = self._resolving.sharing.link
             link.flushed_ms = max(link.flushed_ms, int(message.get("at_ms", 0)))
+        if resolver.board is not None:
+            resolver.board.since_s = self._resolving.now_s
         match message["what"]:
             case "all":
                 return {"removed": messages.flush_all() + resolver.flush()}

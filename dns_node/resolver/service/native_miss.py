@@ -17,12 +17,11 @@ from dns_node.diagnostics.errors import WireError
 from dns_node.dns.wire.codes import AD, NOERROR, NXDOMAIN
 from dns_node.dns.wire.names import ROOT, labels
 from dns_node.resolver.credibility import Credibility
-from dns_node.resolver.lookup_result import from_cache
 from dns_node.resolver.message import parse_response
-from dns_node.resolver.message_cache import MessageKey
 from dns_node.resolver.negative_answers import WHOLE_NAME, NegativeAnswer
 from dns_node.resolver.policy.policy import Policy
 from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security, Server
+from dns_node.resolver.recall import note_learnt
 from dns_node.resolver.resolver import Resolver
 from dns_node.resolver.response_classifier import classify_response
 from dns_node.resolver.response_kinds import NoDataResponse, NxDomainResponse, PositiveAnswer
@@ -127,17 +126,16 @@ class NativeMiss:
 
     # ---- what the core is told
 
-    def prepare(self, question: Question) -> None:
-        """Give the resolver the expired reply to *question* that only the message cache has."""
-        if self.messages is None:
-            return
-        now_s = time.time()
+    def prepare(self, question: Question) -> bool:
+        """Give the resolver the replies to *question* that only the message cache has; return
+        whether they were news."""
+        resolver, now_s, has_news = self._pipeline.resolver, time.time(), False
         for is_do in (False, True):
-            key = MessageKey(question.qname, question.qtype, question.qclass, is_do)
-            stale = self.messages.find_stale(key, now_s)
-            if stale is not None:
-                message, stored_s, _ = stale
-                give_back(self._pipeline.resolver, question, message, stored_s, now_s, is_do=is_do)
+            key = question.qname, question.qtype, question.qclass, is_do, False
+            if (row := self._cache.learnt(key)) is not None:
+                _, message, stored_s, _ = row
+                has_news |= give_back(resolver, question, message, stored_s, now_s, is_do=is_do)
+        return has_news
 
     def feed(self) -> None:
         """Have the resolver know what the core has learnt lately, in steps; of much, a part."""
@@ -171,8 +169,6 @@ class NativeMiss:
                 return
 
     def _give_back_all(self, rows: "list[Row]") -> None:
-        if not self._pipeline.policy.allows_shortcut:
-            return  # the replies are not what servers said
         resolver, now_s = self._pipeline.resolver, time.time()
         for (qname, qtype, qclass, is_do, is_cd), message, stored_s, _ in rows:
             if not is_cd:
@@ -272,52 +268,53 @@ def give_back(
     now_s: float,
     *,
     is_do: bool = False,
-) -> None:
-    """Put *message*, which came at *stored_s*, into the resolver's cache, unless there is an entry
-    for *question* already, live or expired.  *is_do*: it is the reply to clients that set DO.
+) -> bool:
+    """Put *message*, which came at *stored_s*, into the resolver's cache, unless that has something
+    newer; return whether it was news.  *is_do*: it is the reply to clients that set DO.
 
     Replies to the core's questions are in the message cache only.  The resolver needs them for the
     file that outlives a restart, and to answer when no server does (RFC 8767).
     """
     cache, delegations = resolver.cache, resolver.delegations
-    if delegations.is_parent_side(question):
-        return
-    route = delegations.route(question)
-    if from_cache(cache, question, now_s, needs_validated=False, allows_stale=True, route=route):
-        return
+    asked = key_of(question.qname, question.qtype)
+    if delegations.is_parent_side(question) or cache.knows_since(asked, stored_s):
+        return False
     try:
         parsed = parse_response(message)
     except WireError:
-        return
+        return False
     # It was insecure, or was not validated; nothing better can be said of it now.
     known = Security.INDETERMINATE if resolver.validator is None else Security.INSECURE
     if parsed.flags & AD:
         if not is_do:
-            return  # the signatures are with the other reply, to clients that set DO
+            return False  # the signatures are with the other reply, to clients that set DO
         known = Security.SECURE
     scrubbed = classify_response(parsed, question, ROOT, is_forwarder=True)
     if not isinstance(scrubbed, PositiveAnswer | NoDataResponse | NxDomainResponse):
-        return
-    rrsets, learnt = scrubbed.aliases, resolver.learnt
+        return False
+    rrsets, keys = scrubbed.aliases, []
     if isinstance(scrubbed, PositiveAnswer):
         rrsets += scrubbed.answer
-    if known is Security.SECURE and not all(map(_stands_alone, rrsets)):
-        return
-    if isinstance(scrubbed, NoDataResponse | NxDomainResponse) and scrubbed.soa is not None:
+    else:
         authority = tuple(OwnedRRset(held.owner, held.rrset, known) for held in scrubbed.authority)
         rrtype = WHOLE_NAME if isinstance(scrubbed, NxDomainResponse) else question.qtype
         denied = NegativeAnswer(scrubbed.target, rrtype, authority, known)
-        cache.put_negative(denied, scrubbed.ttl_s, Credibility.ANSWER, stored_s)
-        if learnt is not None:
-            learnt.add(key_of(scrubbed.target, rrtype))
+        if not cache.knows_since(key := key_of(scrubbed.target, rrtype), stored_s):
+            keys.append(key)
+            if not cache.put_negative(denied, scrubbed.ttl_s, Credibility.ANSWER, stored_s):
+                cache.put_tombstone(key, Credibility.ANSWER, known, stored_s)
+    may_store = known is not Security.SECURE or all(map(_stands_alone, rrsets))
     for held in rrsets:
+        if cache.knows_since(key := key_of(held.owner, held.rrset.rrtype), stored_s):
+            continue
+        keys.append(key)
         cut = delegations.deepest(held.owner, now_s)
         until_s = math.inf if cut is None else cut.limit_s(held.owner, held.rrset.rrtype)
-        cache.put(
-            OwnedRRset(held.owner, held.rrset, known), Credibility.ANSWER, stored_s, until_s=until_s
-        )
-        if learnt is not None:
-            learnt.add(key_of(held.owner, held.rrset.rrtype))
+        owned = OwnedRRset(held.owner, held.rrset, known)
+        if not (may_store and cache.put(owned, Credibility.ANSWER, stored_s, until_s)):
+            cache.put_tombstone(key, Credibility.ANSWER, known, stored_s)
+    note_learnt(resolver, keys)
+    return bool(keys)
 
 
 def _stands_alone(owned: OwnedRRset) -> bool:

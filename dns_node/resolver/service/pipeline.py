@@ -53,14 +53,18 @@ _OVER: Final = {
     Excess.FRUITLESS: INDEX["recursion_over_fruitless"],
 }
 
+STALE_REPLY_S: Final = 1
+"""How long the message cache keeps a stale reply: it hides any newer answer for that long."""
+
 FAULT: Final = Outcome(SERVFAIL, errors=(ExtendedError(OTHER_ERROR, "internal fault"),))
 
 
 class Shortcut(Protocol):
     """Answers questions without the pipeline where it can (`native_miss.NativeMiss`)."""
 
-    def prepare(self, question: Question) -> None:
-        """Have the resolver know what the shortcut knows of *question*."""
+    def prepare(self, question: Question) -> bool:
+        """Have the resolver know what the shortcut knows of *question*; return whether that was
+        news."""
         ...
 
     def learn(self, question: Question, outcome: Outcome) -> None:
@@ -204,8 +208,6 @@ class Pipeline:
             return
         shared = self.questions.open(step.question, is_cd, take, is_shared=True)
         shared.client = pending.client
-        if self.shortcut is not None and not is_cd:
-            self.shortcut.prepare(step.question)
         local, pending.found = pending.found, None
         if step.question != pending.question:
             local = None
@@ -248,6 +250,7 @@ class Pipeline:
             local=look_up,
             budget=budget,
             client=shared.client,
+            prepare=None if self.shortcut is None or is_cd else self.shortcut.prepare,
         )
 
     # ---- what became of it
@@ -309,7 +312,8 @@ class Pipeline:
         self._encoder.done(composed_s - began_s)
         if may_cache and resolved.message and not self.policy.depends_on_client:
             now_s = self._clock.seconds()
-            self.messages.put(resolved.key, resolved.message, resolved.ttl_s, now_s, resolved.error)
+            ttl_s = STALE_REPLY_S if outcome.is_stale else resolved.ttl_s
+            self.messages.put(resolved.key, resolved.message, ttl_s, now_s, resolved.error)
             self._writer.done(time.perf_counter() - composed_s)
         return resolved.reply
 
@@ -358,7 +362,8 @@ class Pipeline:
                 except Exception as error:
                     self._answering.report("a reply could not be refreshed", error)
 
-            shared = self.questions.open(step.question, is_cd, take, is_shared=True)
+            # A client that joined it would get no stale answer if the servers are silent.
+            shared = self.questions.open(step.question, is_cd, take, is_shared=False)
             resolution = self.resolution(shared, step.question, is_cd=is_cd, is_refresh=True)
             self.questions.begin(shared, resolution)
         elif isinstance(step, Answered) and step.is_shared and not has_local and ruling.is_current:

@@ -16,12 +16,14 @@ from dns_node.diagnostics.metrics import INDEX
 from dns_node.dns.answer.access import Networks
 from dns_node.dns.wire.rrset import WireName
 from dns_node.resolver.anchor_refresh import refresh_trust_anchors
+from dns_node.resolver.answer_board import AnswerBoard
 from dns_node.resolver.message_cache import PREFETCH, Prefetch
 from dns_node.resolver.outage import EXPLANATION
 from dns_node.resolver.policy.decision import ZoneServers
 from dns_node.resolver.policy.known_name_servers import find_name_servers
 from dns_node.resolver.policy.policy import Policy
 from dns_node.resolver.question import Outcome
+from dns_node.resolver.recall import group_of
 from dns_node.resolver.resolver import Resolver
 from dns_node.resolver.root_probe import probe_lost_servers, probe_root_servers
 from dns_node.resolver.service.admission import Admission
@@ -214,7 +216,11 @@ class Resolving:
         resolver = Resolver(
             settings, self._chance, lambda server: (server.address, server.port) in own
         )
-        resolver.outage.shared = self._answering.block.outage
+        block = self._answering.block
+        resolver.outage.shared = block.outage
+        if block.workers > 1:
+            group = group_of(settings)
+            resolver.board = AnswerBoard(block.board, block.hash_key, group, self.now_s)
         if resolver.validator is not None and self._files is not None:
             resolver.validator.load_anchor_rows(self._files.anchors())
         return resolver

@@ -51,17 +51,9 @@ impl Cache {
         Some((PyBytes::new(python, &core.out[..size]), found.is_due, found.error()))
     }
 
-    /// (message, when it was put, for how long) of an expired entry, or None.
-    fn stale<'py>(
-        &self,
-        python: Python<'py>,
-        key: KeyParts<'_>,
-        now_s: f64,
-    ) -> Option<(Bound<'py, PyBytes>, f64, u32)> {
-        self.with(python, |replies| {
-            let (message, stored_s, ttl_s) = replies.cache.find_stale(&native_key(&key), now_s)?;
-            Some((PyBytes::new(python, message), stored_s, ttl_s))
-        })
+    /// The row of what came without Python under *key*, live or expired, or None.
+    fn learnt<'py>(&self, python: Python<'py>, key: KeyParts<'_>) -> Option<RowParts<'py>> {
+        self.with(python, |replies| Some(row_parts(python, replies.cache.row(&native_key(&key))?)))
     }
 
     /// Rows of what came without Python since the last call; of many, some.
@@ -73,7 +65,7 @@ impl Cache {
         })
     }
 
-    /// (rows of what is kept in the slots from *first* on, the next slot, 0 behind the last).
+    /// (rows of what came without Python in the slots from *first* on, the next slot or 0).
     fn rows<'py>(
         &self,
         python: Python<'py>,

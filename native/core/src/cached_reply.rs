@@ -122,9 +122,9 @@ impl CachedReply {
         now_s - self.stored_s >= f64::from(self.ttl_s) + f64::from(stale_s)
     }
 
-    /// The message as it was put, when, and for how long.
-    pub fn as_put(&self) -> (&[u8], f64, u32) {
-        (&self.message, self.stored_s, self.ttl_s)
+    /// Whether it is sent with an extended error.
+    pub fn has_error(&self) -> bool {
+        self.error.is_some()
     }
 
     /// Whether it is kept under *key*.
@@ -136,8 +136,8 @@ impl CachedReply {
             && *self.qname == *key.qname
     }
 
-    /// Its key, the message as it was put, when, and for how long; None when it tells of an error.
-    pub fn row(&self) -> Option<(Key<'_>, &[u8], f64, u32)> {
+    /// Its key, the message as it was put, when, and for how long.
+    pub fn row(&self) -> (Key<'_>, &[u8], f64, u32) {
         let key = Key {
             qname: &self.qname,
             qtype: self.qtype,
@@ -145,8 +145,7 @@ impl CachedReply {
             is_do: self.is_do,
             is_cd: self.is_cd,
         };
-        let (message, stored_s, ttl_s) = self.as_put();
-        self.error.is_none().then_some((key, message, stored_s, ttl_s))
+        (key, &self.message, self.stored_s, self.ttl_s)
     }
 
     /// What it is at *now_s*, when its time is not over.

@@ -18,6 +18,8 @@ const NONE: u32 = u32::MAX;
 struct Entry {
     reply: CachedReply,
     is_used: bool,
+    /// The core has it from a server, and not from Python.
+    is_learnt: bool,
     older: u32,
     newer: u32,
     next_of_name: u32,
@@ -90,12 +92,19 @@ impl MessageCache {
         now_s: f64,
         error: Option<u16>,
     ) -> bool {
+        self.keep(key, CachedReply::new(key, message, ttl_s, now_s, error), false)
+    }
+
+    /// As `put`, for a reply that the core has from a server: Python's resolver does not know it.
+    pub fn put_learnt(&mut self, key: &Key, message: &[u8], ttl_s: u32, now_s: f64) -> bool {
+        self.keep(key, CachedReply::new(key, message, ttl_s, now_s, None), true)
+    }
+
+    fn keep(&mut self, key: &Key, reply: Option<CachedReply>, is_learnt: bool) -> bool {
         if let Some(slot) = self.slot_of(key) {
             self.remove(slot);
         }
-        let Some(reply) = CachedReply::new(key, message, ttl_s, now_s, error) else {
-            return false;
-        };
+        let Some(reply) = reply else { return false };
         let size_octets = reply.size_octets();
         if size_octets > self.size_octets_max / 4 {
             return false;
@@ -107,8 +116,14 @@ impl MessageCache {
         });
         let hash = self.hasher.hash_one(key.qname);
         let next_of_name = self.names.insert(hash, slot).unwrap_or(NONE);
-        self.slots[slot as usize] =
-            Some(Entry { reply, is_used: false, older: NONE, newer: NONE, next_of_name });
+        self.slots[slot as usize] = Some(Entry {
+            reply,
+            is_used: false,
+            is_learnt,
+            older: NONE,
+            newer: NONE,
+            next_of_name,
+        });
         self.enqueue(slot);
         self.size_octets += size_octets;
         true
@@ -130,20 +145,21 @@ impl MessageCache {
         Some(entry.reply.at(now_s, prefetch))
     }
 
-    /// What is kept in the *slots_max* slots from *first* on: key, message, when it was put, and for
-    /// how long; without what tells of an error.
+    /// What the core has learnt itself, live or expired, in the *slots_max* slots from *first* on:
+    /// key, message, when it was put, and for how long.
     pub fn rows(
         &self,
         first: usize,
         slots_max: usize,
     ) -> impl Iterator<Item = (Key<'_>, &[u8], f64, u32)> {
         let entries = self.slots.iter().skip(first).take(slots_max).flatten();
-        entries.filter_map(|entry| entry.reply.row())
+        entries.filter(|entry| entry.is_learnt).map(|entry| entry.reply.row())
     }
 
     /// The entry of *key*, as `rows` returns it.
     pub fn row(&self, key: &Key) -> Option<(Key<'_>, &[u8], f64, u32)> {
-        self.entry(self.slot_of(key)?).reply.row()
+        let entry = self.entry(self.slot_of(key)?);
+        entry.is_learnt.then(|| entry.reply.row())
     }
 
     /// The number of the slots.
@@ -151,11 +167,9 @@ impl MessageCache {
         self.slots.len()
     }
 
-    /// The expired entry of *key*: the message, when it was put, and for how long.
-    pub fn find_stale(&self, key: &Key, now_s: f64) -> Option<(&[u8], f64, u32)> {
-        let reply = &self.entry(self.slot_of(key)?).reply;
-        let is_stale = reply.is_over(now_s) && !reply.is_gone(now_s, self.stale_s);
-        is_stale.then(|| reply.as_put())
+    /// Whether the last reply under *key*, live or expired, had an extended error.
+    pub fn has_error(&self, key: &Key) -> bool {
+        self.slot_of(key).is_some_and(|slot| self.entry(slot).reply.has_error())
     }
 
     /// Forget all replies about *qname*; return how many there were.

@@ -239,6 +239,10 @@ impl<'a> Turn<'a> {
             // One of our zones leads there: Python knows how.
             return Decision::Punt;
         }
+        if self.replies.cache.has_error(&key) {
+            // It failed, or was stale: Python knows when the servers may be asked again.
+            return Decision::Punt;
+        }
         let (who, block) = ((client, self.scratch.facts()), self.limiter.block.as_ref());
         let excess = match misses.begin(&key, query, who, block, self.now) {
             Begun::HandUp => return Decision::Punt,

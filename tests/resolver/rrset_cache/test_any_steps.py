@@ -8,6 +8,7 @@ from dns_node.dns.wire.rrset import RRset
 from dns_node.resolver.credibility import Credibility
 from dns_node.resolver.negative_answers import WHOLE_NAME, NegativeAnswer
 from dns_node.resolver.question import OwnedRRset, Security
+from dns_node.resolver.rrset_entry import key_of
 from tests.resolver.rrset_cache.caches import SECURE, SOA, cache_of
 from tests.resolver.wire import name
 
@@ -22,31 +23,30 @@ STALE_MAX_S = 50
 
 
 class CacheLikeADict(RuleBasedStateMachine):
-    """A cache with room enough for all beside a dict of (strength, heard, over, kept)."""
+    """A cache with room enough for all beside a dict of (strength, heard, over, kept); *kept* is
+    None where something newer has ended an entry."""
 
     @initialize()
     def begin(self):
         self.cache = cache_of(stale_max_s=STALE_MAX_S, ttl_max_s=100, negative_ttl_max_s=40)
         self.model = {}
         self.now_s = 1000.0
-        self.serial = 0
 
     def live(self, key, margin_s=0):
         entry = self.model.get(key)
-        return entry if entry and self.now_s < entry[2] + margin_s else None
+        return entry if entry and entry[3] and self.now_s < entry[2] + margin_s else None
 
     def store(self, key, kept, credibility, ttl_s):
         strength = (kept.security is SECURE, credibility)
         old = self.live(key)
         if not ttl_s or (old and old[0] > strength):
             return False
-        self.serial += 1
-        self.model[key] = (strength, self.serial, self.now_s + ttl_s, kept)
+        self.model[key] = (strength, self.now_s, self.now_s + ttl_s, kept)
         if key[1] != WHOLE_NAME and credibility >= Credibility.ANSWER:
             for ancestor in ancestors(key[0]):
                 hiding = self.model.get((ancestor, WHOLE_NAME))
                 if hiding and hiding[0][0] <= strength[0]:
-                    del self.model[ancestor, WHOLE_NAME]
+                    self.model[ancestor, WHOLE_NAME] = (*hiding[:2], hiding[1], None)
         return True
 
     @rule(owner=SOME_OWNERS, rrtype=SOME_TYPES, credibility=RANKS, security=SECURITIES,
@@ -70,6 +70,11 @@ class CacheLikeADict(RuleBasedStateMachine):
     @rule(slots=st.integers(1, 10))
     def sweep(self, slots):
         self.cache.sweep(self.now_s, slots)
+        self.model = {
+            key: entry
+            for key, entry in self.model.items()
+            if self.now_s < entry[2] + STALE_MAX_S or self.cache.entry(key_of(*key))
+        }
 
     @rule(apex=SOME_OWNERS)
     def flush(self, apex):
@@ -86,18 +91,26 @@ class CacheLikeADict(RuleBasedStateMachine):
             hidden = hiding and hiding[0][0] >= found[0][0]
             if not hidden:
                 return (*found[3:1:-1], False)
-        hidden = bool(found)
         for ancestor in ancestors(owner):
             hiding = self.live((ancestor, WHOLE_NAME))
             if hiding and hiding[0][1] >= credibility_min:
                 return (*hiding[3:1:-1], False)
         if not margin_s:
             return None
-        for key in ((owner, rrtype), *((ancestor, WHOLE_NAME) for ancestor in ancestors(owner))):
-            found = None if hidden and key == (owner, rrtype) else self.live(key, margin_s)
-            if found and found[0][1] >= credibility_min:
-                return (*found[3:1:-1], not self.live(key))
-        return None
+        keys = [(owner, rrtype)]
+        for ancestor in ancestors(owner):
+            keys.append((ancestor, WHOLE_NAME))
+            dname = self.model.get((ancestor, 39))
+            if ancestor != owner and dname and isinstance(dname[3], OwnedRRset):
+                keys.append((ancestor, 39))
+        keys = [key for key in keys if key in self.model]
+        keys = [key for key in keys if self.model[key][0][1] >= credibility_min]
+        ages = {key: (self.model[key][1], bool(self.model[key][3])) for key in keys}
+        latest = max(keys, key=ages.get, default=None)
+        found = self.live(latest, margin_s)
+        if not found or self.live(latest) or latest[1] == 39 and latest[0] != owner:
+            return None
+        return (*found[3:1:-1], True)
 
     @rule(owner=SOME_OWNERS, rrtype=SOME_TYPES, credibility_min=RANKS, allows_stale=st.booleans())
     def find(self, owner, rrtype, credibility_min, allows_stale):

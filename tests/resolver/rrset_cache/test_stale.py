@@ -14,13 +14,13 @@ def test_rfc8767_what_is_over_is_told_for_a_while_where_it_is_asked_for():
     assert cache.find(WWW, 1, 1300, allows_stale=True) is None
 
 
-def test_a_fresh_absence_comes_before_stale_data():
+def test_a_newer_absence_comes_before_stale_data_also_when_it_has_expired():
     cache = cache_of()
     cache.put(ADDRESS, Credibility.AUTHORITATIVE, 0)
     cache.put_negative(negative("example.com"), 60, Credibility.AUTHORITY, 301)
     found = cache.find(WWW, 1, 302, allows_stale=True)
     assert found.kept.is_nxdomain and not found.is_stale
-    assert cache.find(WWW, 1, 400, allows_stale=True).kept.rrset.rdatas == ADDRESS.rrset.rdatas
+    assert cache.find(WWW, 1, 400, allows_stale=True).kept.is_nxdomain
 
 
 def test_a_stale_absence_is_told_too():

@@ -136,7 +136,8 @@ impl Server {
         if is_do >= is_secure && replies.learnt.len() < LEARNT_MAX {
             replies.learnt.push(compose_due(&message.key));
         }
-        let is_cached = replies.cache.put(&message.key, message.octets, message.ttl_s, now.s, None);
+        let is_cached =
+            replies.cache.put_learnt(&message.key, message.octets, message.ttl_s, now.s);
         is_cached.then_some(if is_empty { Substance::Nothing } else { Substance::Records })
     }
 

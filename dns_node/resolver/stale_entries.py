@@ -1,0 +1,97 @@
+"""Decides which expired entry of the RRset cache may stand in for an answer (RFC 8767).
+
+Several entries can speak about one question: its RRset, a CNAME at the name, a DNAME or an NXDOMAIN
+further up.  Only the one that servers sent last counts.  An answer that can't be cached, such as
+one with a TTL of 0, leaves a tombstone: an entry without data, which keeps older entries from being
+served or stored again.
+"""
+
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+from dns_node.dns.wire.names import ancestors
+from dns_node.dns.wire.rrset import WireName
+from dns_node.dns.wire.rrtypes import ANY, CNAME, DNAME, KEY, NSEC, RRSIG
+from dns_node.resolver.credibility import Credibility
+from dns_node.resolver.negative_answers import WHOLE_NAME
+from dns_node.resolver.rrset_entry import (
+    CREDIBILITY_BITS,
+    KIND_BITS,
+    NEGATIVE,
+    SECURITY_BITS,
+    RRsetEntry,
+    RRsetKey,
+    key_of,
+    ttl_s_of,
+)
+
+BESIDE_ALIAS: Final = frozenset((CNAME, KEY, RRSIG, NSEC, ANY))
+"""Types for which an alias is not followed."""
+
+TOMBSTONE: Final = KIND_BITS
+"""The kind of a tombstone.  It has no data, and expires at the time of the answer."""
+
+
+def tombstone(key: RRsetKey, state: int, learnt_s: float) -> RRsetEntry:
+    """Return the tombstone of an answer from *learnt_s*, with the credibility and security in
+    *state*."""
+    return RRsetEntry(key, b"", learnt_s, state & (CREDIBILITY_BITS | SECURITY_BITS) | TOMBSTONE)
+
+
+def learnt_s_of(entry: RRsetEntry) -> float:
+    """Return when servers sent *entry*, which must not be a failure."""
+    return entry.expires_s - ttl_s_of(entry) if entry.packed else entry.expires_s
+
+
+def is_alias(entry: RRsetEntry, owner: WireName, rrtype: int) -> bool:
+    """Return whether *entry*, which speaks about *owner* and *rrtype*, leads to another name."""
+    return not entry.state & KIND_BITS and entry.key != key_of(owner, rrtype)
+
+
+def find_latest(
+    entries: Mapping[RRsetKey, RRsetEntry],
+    owner: WireName,
+    rrtype: int,
+    route: WireName,
+    credibility_min: Credibility,
+    *,
+    believes_unproven_nxdomain: bool,
+) -> RRsetEntry | None:
+    """Return the entry about *owner* and *rrtype* that servers sent last, None when there is none.
+
+    It may be a tombstone.  Names above *route* do not count.
+    """
+    candidates = [entries.get(key_of(owner, rrtype))]
+    for name in ancestors(owner):
+        if len(name) < len(route):
+            break
+        denial = entries.get(key_of(name, WHOLE_NAME))
+        if denial is not None and (name == owner or believes_unproven_nxdomain or denial.is_secure):
+            candidates.append(denial)
+        if rrtype not in BESIDE_ALIAS:
+            alias = entries.get(key_of(name, CNAME if name == owner else DNAME))
+            if alias is not None and alias.state & KIND_BITS != NEGATIVE:
+                candidates.append(alias)
+    return max(
+        (each for each in candidates if each and each.state & CREDIBILITY_BITS >= credibility_min),
+        key=lambda each: (learnt_s_of(each), bool(each.packed)),
+        default=None,
+    )
+
+
+def find_refuted(
+    entries: Mapping[RRsetKey, RRsetEntry], entry: RRsetEntry, *, has_nxdomains: bool
+) -> Iterator[RRsetEntry]:
+    """Yield the older entries that *entry* proves wrong: an NXDOMAIN at or above its owner, unless
+    that is more secure, and an expired CNAME beside it."""
+    owner, rrtype = entry.owner, entry.rrtype
+    if rrtype == WHOLE_NAME or entry.state & CREDIBILITY_BITS < Credibility.ANSWER:
+        return
+    for name in ancestors(owner) if has_nxdomains else ():
+        denial = entries.get(key_of(name, WHOLE_NAME))
+        is_weak = denial is not None and denial.hides and denial.is_secure <= entry.is_secure
+        if denial is not None and is_weak and learnt_s_of(denial) <= learnt_s_of(entry):
+            yield denial
+    alias = None if rrtype in BESIDE_ALIAS else entries.get(key_of(owner, CNAME))
+    if alias is not None and not alias.state & KIND_BITS and alias.expires_s <= learnt_s_of(entry):
+        yield alias
