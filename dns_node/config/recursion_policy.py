@@ -8,6 +8,7 @@ from dns_node.config.block_lists import allowed_name, block_list
 from dns_node.config.section import read_section, section_shape
 from dns_node.config.typed_values import (
     UNREADABLE,
+    Networks,
     Reading,
     Shape,
     boolean,
@@ -23,7 +24,7 @@ from dns_node.config.typed_values import (
 from dns_node.config.upstream import Upstream, domain_name, upstream
 
 _PREFIX_LENGTHS = (32, 40, 48, 56, 64, 96)
-_PRIVATE = [
+PRIVATE_NETWORKS = [
     "0.0.0.0/8", "10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16",
     "172.16.0.0/12", "192.168.0.0/16", "::/128", "::1/128", "fc00::/7", "fe80::/10",
 ]  # fmt: skip
@@ -142,7 +143,7 @@ class PolicySection:
         is_live=True,
     )
     private_networks: tuple[str, ...] = setting(
-        list_of(network()), "The internal networks.", _PRIVATE, is_live=True
+        list_of(network()), "The internal networks.", PRIVATE_NETWORKS, is_live=True
     )
     private_names: tuple[str, ...] = setting(
         list_of(domain_name()),
@@ -151,10 +152,10 @@ class PolicySection:
         [],
         is_live=True,
     )
-    dns64: tuple[str, ...] = setting(
+    dns64: Networks = setting(
         list_of(dns64_prefix()),
         "The prefixes for the IPv6 addresses that are given to names with only IPv4 addresses "
-        "(RFC 6147).",
+        "(RFC 6147), in the cluster's zones too. Only clients in `access.recursion` get them.",
         [],
         is_live=True,
     )

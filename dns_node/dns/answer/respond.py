@@ -22,6 +22,7 @@ from dns_node.dns.answer.closest_zone import NO_ROUTES, Routes, closest_zone_for
 from dns_node.dns.answer.cookies import NO_SECRETS, CookieSecrets, answer_cookie
 from dns_node.dns.answer.denial import HashCollisionError
 from dns_node.dns.answer.designation import OWNER, designate, find_designated
+from dns_node.dns.answer.dns64 import Prefix, Prefixes, rewrite
 from dns_node.dns.answer.edns import compose_opt, reply_size_octets_max
 from dns_node.dns.answer.lookup import look_up
 from dns_node.dns.answer.query import Query, parse
@@ -61,6 +62,7 @@ from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.netblock import address_octets
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import (
+    AAAA,
     ANY,
     AXFR,
     IXFR,
@@ -68,6 +70,7 @@ from dns_node.dns.wire.rrtypes import (
     MAILB,
     NXNAME,
     OPT,
+    PTR,
     SVCB,
     TKEY,
     TSIG,
@@ -111,7 +114,7 @@ class AnswerSettings(msgspec.Struct, frozen=True):
     resolved, and find the resolvers of *designated* (SVCB rdata).  *routes* are the suffixes whose
     names other servers answer for them.  *expired* are the apexes of copied zones that are too old:
     their names get SERVFAIL.  Without *cookie_secrets* COOKIE options are ignored.
-    *has_relay*: there is a process for `Relay`.
+    *has_relay*: there is a process for `Relay`.  *dns64*: the prefixes for clients in *recursion*.
     """
 
     config: WorkerSettings = WorkerSettings(identity=Identity(version=None, server_id=None))
@@ -122,6 +125,7 @@ class AnswerSettings(msgspec.Struct, frozen=True):
     has_relay: bool = False
     expired: frozenset[WireName] = frozenset()
     routes: Routes = NO_ROUTES
+    dns64: Prefixes = ()
 
     @property
     def identity(self) -> bytes:
@@ -142,6 +146,7 @@ def answer_settings(config: WorkerSettings) -> AnswerSettings:
         recursion=Networks(config.access.recursion),
         routes=frozenset(parse_name(route.suffix) for route in config.recursion.routes),
         designated=find_designated(config.encrypted_dns.name, config.ports),
+        dns64=tuple(map(Prefix, config.recursion.policy.dns64)),
     )
 
 
@@ -240,6 +245,8 @@ def respond(
     is_do = edns is not None and edns.is_do
     try:
         sections = look_up(view, qname, qtype, is_do, leads_onward, routes)
+        if settings.dns64 and leads_onward and qtype in (AAAA, PTR):
+            sections = _with_dns64(sections, view, query, is_do, settings)
     except HashCollisionError:
         return exchange.error(SERVFAIL, OTHER_ERROR)
     if sections.onward == OWNER and query.qtype == SVCB and settings.designated:
@@ -248,6 +255,18 @@ def respond(
         cookie, has_good_cookie = exchange.cookie, exchange.has_good_cookie
         return Recurse(query, sections.onward, sections, client, cookie, has_good_cookie)
     return exchange.reply(sections, NOT_AUTHORITATIVE if sections.rcode == REFUSED else None)
+
+
+def _with_dns64(
+    found: Sections, view: View, query: Query, is_do: bool, settings: AnswerSettings
+) -> Sections:
+    if is_do and query.flags & CD:
+        return found  # The client validates, and needs the original data (RFC 6147 section 5.5).
+
+    def ask(name: WireName, rrtype: int) -> Sections:
+        return look_up(view, name, rrtype, is_do, True, settings.routes)
+
+    return rewrite(found, query.qname, query.qtype, settings.dns64, ask, is_do)
 
 
 def respond_servfail(

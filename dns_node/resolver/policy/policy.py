@@ -20,7 +20,7 @@ from dns_node.resolver.policy.decision import (
     Resolve,
     ZoneServers,
 )
-from dns_node.resolver.policy.dns64 import EXCLUDED, Dns64
+from dns_node.resolver.policy.dns64 import Dns64
 from dns_node.resolver.policy.rebinding import RebindingProtection
 from dns_node.resolver.policy.rpz import FindNameServers, Rpz, Steps
 from dns_node.resolver.policy.rpz_match import PolicyZone
@@ -42,7 +42,6 @@ class PolicySettings(msgspec.Struct, frozen=True):
     private_networks: tuple[str, ...] = ()
     private_names: tuple[WireName, ...] = ()
     dns64_prefixes: tuple[str, ...] = ()
-    dns64_excluded: tuple[str, ...] = EXCLUDED
     rpz_breaks_dnssec: bool = False
 
 
@@ -108,7 +107,7 @@ class Policy:
             )
         self._dns64: Dns64 | None = None
         if has_dns64:
-            self._dns64 = Dns64(settings.dns64_prefixes, settings.dns64_excluded)
+            self._dns64 = Dns64(settings.dns64_prefixes)
         self._rebinding: RebindingProtection | None = None
         if settings.private_networks:
             # A route for the root covers every name: it does not mark any as private.

@@ -62,6 +62,11 @@ impl Networks {
         }
     }
 
+    /// Say whether the list has no entry.
+    pub fn is_empty(&self) -> bool {
+        !self.is_any && self.groups.is_empty()
+    }
+
     /// Say whether *address* is in one of the networks.
     #[inline]
     pub fn lists(&self, address: IpAddr) -> bool {

@@ -369,6 +369,9 @@ pub struct PolicySection {
     /// Whether addresses in `private_networks` are removed from resolved answers, so that names on
     /// the Internet can't lead to internal hosts.
     pub rebinding_protection: bool,
+    /// The prefixes for the IPv6 addresses that are given to names with only IPv4 addresses (RFC
+    /// 6147), in the cluster's zones too. Only clients in `access.recursion` get them.
+    pub dns64: Networks,
     /// How often to load the lists again.
     pub block_lists_refresh_s: u32,
     /// Whether policy zones also change signed answers for clients that ask for signatures; such
@@ -381,6 +384,7 @@ impl Default for PolicySection {
         PolicySection {
             special_names: true,
             rebinding_protection: false,
+            dns64: Networks::of(&[]),
             block_lists_refresh_s: 86400,
             rewrite_signed: false,
         }

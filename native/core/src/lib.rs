@@ -21,6 +21,7 @@ pub mod counters;
 pub mod data_file;
 pub mod decision;
 pub mod denial;
+pub mod dns64;
 pub mod edns;
 pub mod exchange;
 pub mod find;

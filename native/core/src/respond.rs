@@ -3,6 +3,7 @@
 use crate::client::Client;
 use crate::data_file::Damage;
 use crate::decision::Decision;
+use crate::dns64::may_rewrite;
 use crate::edns::{
     reply_size_octets_max, INVALID_QUERY_TYPE, NOT_AUTHORITATIVE, NOT_READY, OTHER_ERROR,
     PROHIBITED,
@@ -204,6 +205,13 @@ impl Exchange<'_> {
             // Python knows the way where a route leads out of one of our zones.
             scratch.is_outside =
                 rcode == REFUSED && (routes.is_empty() || !has_zone(view, scratch.owners.name())?);
+            scratch.entries = recycle(entries);
+            return Ok(Decision::Punt);
+        }
+        if leads_onward
+            && !self.settings.config.recursion.policy.dns64.is_empty()
+            && may_rewrite(query.qtype, query.qname(), rcode, &entries)
+        {
             scratch.entries = recycle(entries);
             return Ok(Decision::Punt);
         }

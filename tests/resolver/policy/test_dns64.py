@@ -5,7 +5,7 @@ import pytest
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rdata import type_text
 from dns_node.resolver.policy.decision import Answered, Dropped, PolicyRequest
-from dns_node.resolver.policy.dns64 import Dns64, check_prefix
+from dns_node.resolver.policy.dns64 import Dns64
 from dns_node.resolver.question import ExtendedError, Outcome, Security
 from tests.resolver.policy.outcomes import lines, negative, positive, question
 
@@ -78,6 +78,15 @@ def test_rfc6147_5_1_4_mapped_addresses_count_as_none():
          "www.example. A": positive("www.example. 300 A 192.0.2.1")},
     )  # fmt: skip
     assert lines(decision.outcome.answer) == ["www.example. 300 AAAA 2001:db8:64::c000:201"]
+
+
+@pytest.mark.parametrize("others", [[], ["2001:db8::1"]])
+def test_rfc6147_5_1_4_mapped_addresses_are_never_sent(others):
+    found = positive("www.example. 300 AAAA " + " | ".join(["::ffff:192.0.2.1", *others]))
+    given = {"www.example. AAAA": found, "www.example. A": negative()}
+    decision, _ = answer(question("www.example.", "AAAA"), given)
+    assert lines(decision.outcome.answer) == [f"www.example. 300 AAAA {one}" for one in others]
+    assert decision.outcome.rcode == 0
 
 
 def test_rfc6147_5_1_5_aliases_stay_before_the_address():
@@ -175,34 +184,6 @@ def test_rfc7050_ipv4only_arpa_tells_the_prefix():
     assert lines(decision.outcome.answer)[0] == "ipv4only.arpa. 9 AAAA 64:ff9b::c000:aa"
 
 
-def test_rfc6147_5_3_1_the_ptr_of_such_an_address_is_an_alias_to_that_of_the_ipv4_address():
-    digits = "20010db8006400000000000" + "0c0000221"
-    name = ".".join(reversed(digits)) + ".ip6.arpa."
-    ptr = "33.2.0.192.in-addr.arpa."
-    decision, _ = answer(
-        question(name, "PTR"), {f"{ptr} PTR": positive(f"{ptr} 9 PTR www.example.")}
-    )
-    assert lines(decision.outcome.answer) == [
-        f"{name} 300 CNAME {ptr}",
-        f"{ptr} 9 PTR www.example.",
-    ]
-
-
-def test_other_reverse_names_are_resolved():
-    for name in ("1." + "0." * 31 + "ip6.arpa.", "8.b.d.ip6.arpa.", "x." * 32 + "ip6.arpa."):
-        found = negative(rcode=3)
-        decision, _ = answer(question(name, "PTR"), {f"{name} PTR": found})
-        assert decision.outcome is found
-
-
 def test_what_policy_drops_stays_dropped():
     decision, _ = answer(question("a.example.", "AAAA"), {"a.example. AAAA": Dropped("rule")})
     assert decision == Dropped("rule")
-
-
-@pytest.mark.parametrize(
-    "text", ["2001:db8::/65", "2001:db8:0:0:1234::/96", "2001:db8:0:0:ff00::/96"]
-)
-def test_a_prefix_that_rfc6052_does_not_know_is_refused(text):
-    with pytest.raises(ValueError):
-        check_prefix(text)

@@ -53,6 +53,14 @@ def test_an_absent_name_is_absent_and_kept_too(own_zones):
         assert server.asked.count(("nothing.example.", 1)) == 1
 
 
+def test_dns64_covers_our_zones_and_the_aliases_that_leave_them(own_zones):
+    policy = {"dns64": ["2001:db8:64::/96"]}
+    with Upstream() as server, WorkerProcess(own_zones, **stub(server, policy=policy)) as worker:
+        for name, address in (("www.ours.", "c000:250"), ("away.ours.", "c000:201")):
+            assert ask(worker, name, "AAAA").answer[-1][0].address == f"2001:db8:64::{address}"
+        assert not ask(worker, "www.ours.", "AAAA", flags=0).answer
+
+
 def test_our_zones_answer_first_and_lead_on(own_zones):
     with Upstream() as server, WorkerProcess(own_zones, **stub(server)) as worker:
         reply = ask(worker, "www.ours.")
