@@ -205,14 +205,12 @@ def _load_ecdsa(
 
 class Algorithms(msgspec.Struct, frozen=True):
     """The supported algorithms and digest types; a zone without any of them is insecure (RFC 4035
-    section 5.2)."""
+    section 5.2).  SHA-1 is among the digests: validators still have to support it (RFC 9904)."""
 
     signing: frozenset[int] = ALGORITHMS
-    digests: frozenset[int] = frozenset((SHA256, SHA384))
+    digests: frozenset[int] = frozenset(DIGESTS)
 
     @classmethod
     def chosen(cls, accepts_sha1: bool) -> "Algorithms":
-        """Return those of a validator that accepts SHA-1, or does not."""
-        if accepts_sha1:
-            return cls(ALGORITHMS | SHA1_ALGORITHMS, frozenset(DIGESTS))
-        return cls()
+        """Return those of a validator that accepts signatures with SHA-1, or does not."""
+        return cls(ALGORITHMS | SHA1_ALGORITHMS) if accepts_sha1 else cls()

@@ -31,9 +31,19 @@ def test_rfc9905_what_sha1_signed_counts_only_for_those_who_say_so(accepts_sha1,
         assert validated.errors[0].code == UNSUPPORTED_DNSKEY_ALGORITHM
 
 
+def test_rfc9904_a_zone_whose_only_ds_has_sha1_is_validated():
+    child = SignedZone("example.", "www A 192.0.2.1")
+    world = World(SignedZone(".", children=(child,), digest="SHA1"), child)
+    assert world.security("www.example.") is Security.SECURE
+    claim = world.said(question("www.example.", "A"))
+    forged = with_rrset(claim.answer[0], rdatas=(bytes(4),))
+    claim = msgspec.structs.replace(claim, answer=(forged,))
+    assert world.validate(claim).security is Security.BOGUS
+
+
 def test_a_ds_digest_that_is_not_known_makes_insecure():
     child = SignedZone("example.", "www A 192.0.2.1")
-    root = SignedZone(".", children=(child,), digest="SHA1")
+    root = SignedZone(".", "example NS ns.example.\nexample DS 1 13 99 " + "00" * 32)
     validated = World(root, child).ask("www.example.")
     assert validated.security is Security.INSECURE
     assert validated.errors[0].code == UNSUPPORTED_DS_DIGEST_TYPE

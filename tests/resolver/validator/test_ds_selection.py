@@ -32,12 +32,15 @@ def test_what_is_not_known_is_as_if_it_were_not_there():
     assert choose_ds(records, Algorithms(), 8)[0] == [ds(13), ds(13, SHA384)]
     assert choose_ds([ds(253)], ALL, 8) == ([], UNSUPPORTED_DNSKEY_ALGORITHM)
     assert choose_ds([ds(13, 99)], ALL, 8) == ([], UNSUPPORTED_DS_DIGEST_TYPE)
-    assert choose_ds([ds(13, SHA1)], Algorithms(), 8)[0] == []
 
 
 def test_rfc4509_sha1_does_not_count_beside_a_better_digest():
-    assert choose_ds([ds(13, SHA1), ds(13)], ALL, 8)[0] == [ds(13)]
-    assert choose_ds([ds(13, SHA1)], ALL, 8)[0] == [ds(13, SHA1)]
+    assert choose_ds([ds(13, SHA1), ds(13)], Algorithms(), 8)[0] == [ds(13)]
+
+
+@pytest.mark.parametrize("others", [[], [ds(253)], [ds(5)], [ds(13, 99)]])
+def test_rfc9904_sha1_counts_if_no_better_record_is_usable(others):
+    assert choose_ds([ds(13, SHA1), *others], Algorithms(), 8)[0] == [ds(13, SHA1)]
 
 
 def test_of_many_records_eight_are_used():
