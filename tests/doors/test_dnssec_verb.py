@@ -35,7 +35,7 @@ def test_orders_are_read(words, order, wish):
 
 @pytest.mark.parametrize(
     "words",
-    ["maybe", "on sha", "on 5", "on zsk", "off 13", "step now", f"roll ED25519:{TEXT}",
+    ["maybe", "statusoff", "on sha", "on 5", "on zsk", "off 13", "step now", f"roll ED25519:{TEXT}",
      "on ED25519:?", f"on ED25519:{TEXT}", "on RSASHA256:AAAA", "on ECDSAP256SHA256:"],
 )  # fmt: skip
 def test_others_are_refused(words):

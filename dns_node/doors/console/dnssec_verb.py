@@ -57,7 +57,7 @@ def _usage() -> InputError:
 def read_dnssec(text: str, default_ttl_s: int) -> SigningRequest:
     """Read ``zone [order [keys]]``."""
     name, word, *others = [*text.split(), "", ""][: max(2, len(text.split()))]
-    word = word.lower().replace("status", "")
+    word = "" if word.lower() == "status" else word.lower()
     if word == "zonemd" and [other.lower() for other in others] == ["off"]:
         word, others = "no-zonemd", []
     if not name or word not in ("", *ORDERS):
