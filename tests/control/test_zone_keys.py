@@ -1,5 +1,7 @@
 """A rollover is safe for every resolver, whatever its caches may legally hold."""
 
+import hashlib
+
 import msgspec
 import pytest
 from hypothesis import event, given
@@ -179,6 +181,35 @@ def test_the_parent_is_told_the_new_key_only_when_all_can_know_it():
         keys = next_step(APEX, keys, now_ms, None) or keys
     assert keys.find(WANTED) == new  # Without the parent it goes no further.
     assert needs_operator(keys, now_ms) and "YOUR TURN" in describe_step(keys, now_ms)
+
+
+def ds(pair, digest_type):
+    hasher = {1: hashlib.sha1, 4: hashlib.sha384}.get(digest_type, hashlib.sha256)
+    return ds_rdata(APEX, pair)[:3] + bytes((digest_type,)) + hasher(APEX + pair.dnskey).digest()
+
+
+OLD, NEW = key(13, b"o"), key(13, b"n")
+
+
+@pytest.mark.parametrize(
+    ("records", "goes_on"),
+    [
+        ([ds(NEW, 4)], True),
+        ([ds(NEW, 1)], True),
+        ([ds(NEW, 1), ds(NEW, 2), ds(NEW, 4)], True),
+        ([ds(NEW, 2), ds(NEW, 99)], True),
+        ([], False),
+        ([ds(NEW, 99)], False),
+        ([ds(NEW, 2), ds(OLD, 4)], False),
+        ([ds(NEW, 2), ds(OLD, 99)], False),
+        ([ds(NEW, 2), ds(NEW, 4)[:-4] + bytes(4)], False),
+    ],
+)
+def test_a_ds_record_of_any_digest_counts_if_all_are_for_the_new_key(records, goes_on):
+    keys = begin_rollover(active_keys([OLD]), [NEW], 60, 0)
+    while not keys.find(WANTED):
+        keys = next_step(APEX, keys, keys.until_ms, None)
+    assert (next_step(APEX, keys, 10**9, (frozenset(records), 60)) is not None) == goes_on
 
 
 def test_a_record_with_an_endless_ttl_does_not_hold_up_a_new_key():

@@ -1,7 +1,10 @@
 """Which DS records the servers of the parent zone have for a zone.  Blocks: call it in a thread."""
 
-from collections.abc import Iterator
+import errno
+from collections.abc import Collection, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from functools import partial
 from typing import Final
 
 import dns.exception
@@ -12,8 +15,14 @@ import dns.query
 import dns.rcode
 import dns.rdatatype
 
+from dns_node.dns.wire.rrtypes import AAAA, DS, NS, A
+
 TIMEOUT_S: Final = 3.0
-SERVERS_MAX: Final = 8
+SERVERS_MAX: Final = 13
+ADDRESSES_MAX: Final = 2
+"""For each server and IP version."""
+_NO_ROUTE: Final = (errno.ENETUNREACH, errno.EAFNOSUPPORT, errno.EADDRNOTAVAIL)
+"""The errors of a machine that lacks an IP version."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,46 +37,90 @@ class ParentDs:
     problem: str = ""
 
 
-def ask_parent(zone: str, host: str, port: int) -> ParentDs:
-    """Return what the parent's servers, which the resolver at *host* and *port* finds, say about
-    *zone*."""
+def ask_parent(
+    zone: str, host: str, port: int, address_types: Collection[int] = (A, AAAA)
+) -> ParentDs:
+    """Return what the parent's servers say about *zone*.  The resolver at *host* and *port* finds
+    them, and their addresses of *address_types*."""
     name = dns.name.from_text(zone)
     try:
-        servers = list(_find_servers(name, host, port))
-        if not servers:
-            return ParentDs(problem="the servers of the parent zone can't be found")
-        found = [_ask(name, address) for address in servers[:SERVERS_MAX]]
+        servers = _find_servers(name, host, port)
     except (dns.exception.DNSException, OSError) as error:
-        return ParentDs(problem=f"the servers of the parent zone don't answer ({error})")
-    sets = [records for records, _ in found]
-    ttl_s = max(ttl_s for _, ttl_s in found)
+        return ParentDs(problem=f"the servers of the parent zone can't be found ({error})")
+    ask = partial(_ask_server, name, host, port, address_types)
+    with ThreadPoolExecutor(SERVERS_MAX) as threads:
+        return join_replies(dict(zip(servers, threads.map(ask, servers), strict=True)))
+
+
+def join_replies(replies: Mapping[str, Sequence[ParentDs]]) -> ParentDs:
+    """Return what all servers say, given the *replies* from the addresses of each.
+
+    One address speaks for a server whose others are silent.  A server without replies has no
+    address that this machine can reach, and is left out: it would hold up every step for ever.
+    """
+    for server, found in replies.items():
+        if found and all(each.problem for each in found):
+            why = found[0].problem
+            return ParentDs(problem=f"{server}, a server of the parent zone, fails ({why})")
+    good = [each for found in replies.values() for each in found if not each.problem]
+    if not good:
+        return ParentDs(problem="no server of the parent zone can be reached from this node")
+    sets = [each.records for each in good]
+    ttl_s = max(each.ttl_s for each in good)
     return ParentDs(frozenset().union(*sets), frozenset.intersection(*sets), ttl_s)
 
 
-def _find_servers(name: dns.name.Name, host: str, port: int) -> Iterator[str]:
-    """Yield the addresses of the servers of the closest zone above *name*."""
-
-    def resolve(asked: dns.name.Name, rrtype: str) -> list[str]:
-        query = dns.message.make_query(asked, rrtype)
-        reply, _ = dns.query.udp_with_fallback(query, host, TIMEOUT_S, port)
-        wanted = dns.rdatatype.from_text(rrtype)
-        return [str(each) for found in reply.answer if found.rdtype == wanted for each in found]
-
-    above = name
-    while above != dns.name.root:
-        above = above.parent()
-        if servers := resolve(above, "NS"):
-            for server in servers:
-                yield from resolve(dns.name.from_text(server), "A")
-            return
+def _find_servers(name: dns.name.Name, host: str, port: int) -> list[str]:
+    """Return the names of the servers of the closest zone above *name*."""
+    while name != dns.name.root:
+        name = name.parent()
+        answer = _exchange(name, NS, host, port).answer
+        found = [each for each in answer if each.rdtype == NS and each.name == name]
+        if found:
+            return sorted(str(server) for server in found[0])[:SERVERS_MAX]
+    return []
 
 
-def _ask(name: dns.name.Name, address: str) -> tuple[frozenset[bytes], int]:
-    query = dns.message.make_query(name, dns.rdatatype.DS)
-    query.flags &= ~dns.flags.RD
-    reply, _ = dns.query.udp_with_fallback(query, address, TIMEOUT_S)
+def _ask_server(
+    name: dns.name.Name, host: str, port: int, address_types: Collection[int], server: str
+) -> list[ParentDs]:
+    """Return the replies from those addresses of *server* to which this machine has a route."""
+    addresses: list[str] = []
+    for rrtype in address_types:
+        try:
+            answer = _exchange(dns.name.from_text(server), rrtype, host, port).answer
+        except (dns.exception.DNSException, OSError):
+            continue  # Its name may be in a zone that needs the other IP version.
+        found = (str(each) for rrset in answer if rrset.rdtype == rrtype for each in rrset)
+        addresses += sorted(found)[:ADDRESSES_MAX]
+    replies = []
+    for address in addresses:
+        try:
+            replies.append(_ask_address(name, address))
+        except (dns.exception.DNSException, OSError) as error:
+            if getattr(error, "errno", None) not in _NO_ROUTE:
+                replies.append(ParentDs(problem=f"{address}: {error}"))
+    return replies
+
+
+def _ask_address(name: dns.name.Name, address: str) -> ParentDs:
+    reply = _exchange(name, DS, address, 53, is_recursive=False)
+    if not reply.flags & dns.flags.AA:
+        # A referral has no DS record either, but proves nothing.
+        return ParentDs(problem=f"{address}: it is not authoritative")
+    found = [each for each in reply.answer if each.rdtype == DS and each.name == name]
+    records = frozenset(bytes(record.to_wire()) for each in found for record in each)
+    return ParentDs(records, records, max((each.ttl for each in found), default=0))
+
+
+def _exchange(
+    name: dns.name.Name, rrtype: int, host: str, port: int, *, is_recursive: bool = True
+) -> dns.message.Message:
+    """Return the reply to a question.  Raises OSError, and DNSException also for rcodes that say
+    nothing about the name."""
+    flags = dns.flags.RD if is_recursive else 0
+    query = dns.message.make_query(name, dns.rdatatype.RdataType.make(rrtype), flags=flags)
+    reply, _ = dns.query.udp_with_fallback(query, host, TIMEOUT_S, port)
     if reply.rcode() not in (dns.rcode.NOERROR, dns.rcode.NXDOMAIN):
         raise dns.exception.DNSException(dns.rcode.to_text(reply.rcode()))
-    found = [each for each in reply.answer if each.rdtype == dns.rdatatype.DS]
-    records = frozenset(bytes(record.to_wire()) for each in found for record in each)
-    return records, max((each.ttl for each in found), default=0)
+    return reply

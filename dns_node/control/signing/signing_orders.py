@@ -33,6 +33,7 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.dns.dnssec.signing import BadSignatureError
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
+from dns_node.dns.wire.rrtypes import AAAA, A
 from dns_node.store.reader import LmdbReader
 
 Plan = Callable[[LmdbReader], Edits | None]
@@ -158,8 +159,10 @@ async def ask_about_ds(api: NodeApi, apex: WireName) -> ParentDs:
     place = next(iter(api.launch.node.query_loc), None)
     if place is None:
         return ParentDs(problem="this node does not answer DNS")
-    host = "127.0.0.1" if place.is_wildcard else place.host
-    return await deferToThread(ask_parent, name_text(apex), host, place.port)
+    host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(place.host, place.host)
+    recursion = api.settings.recursion
+    types = [rrtype for rrtype, is_on in ((A, recursion.ipv4), (AAAA, recursion.ipv6)) if is_on]
+    return await deferToThread(ask_parent, name_text(apex), host, place.port, types)
 
 
 async def _find_hindrance(api: NodeApi, apex: WireName) -> str:

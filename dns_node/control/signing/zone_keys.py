@@ -23,7 +23,8 @@ from typing import Final
 import msgspec
 
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.dns.dnssec.keys import digest_of
+from dns_node.dns.dnssec.keys import DIGESTS, ZoneKey, digest_of
+from dns_node.dns.dnssec.records import parse_ds
 from dns_node.dns.dnssec.signing import CSK, KSK, ZSK, SigningKey
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import RRset, WireName
@@ -132,6 +133,20 @@ def ds_rdata(apex: WireName, key: SigningKey) -> bytes:
     return ds.tag.to_bytes(2, "big") + bytes((ds.algorithm, ds.digest_type)) + ds.digest
 
 
+def refers_only_to(apex: WireName, records: Collection[bytes], keys: Iterable[SigningKey]) -> bool:
+    """Return whether the DS *records* vouch for each of *keys*, with any digest type, and for no
+    other key.  A digest of an unknown type can't vouch, but is no obstacle if it names the key."""
+    found = [parse_ds(rdata) for rdata in records]
+    public = [ZoneKey(key.dnskey) for key in keys]
+    names = {(key.tag, key.algorithm) for key in public}
+    return all(any(key.matches(apex, ds) for ds in found) for key in public) and all(
+        any(key.matches(apex, ds) for key in public)
+        if ds.digest_type in DIGESTS
+        else (ds.tag, ds.algorithm) in names
+        for ds in found
+    )
+
+
 def own_rrsets(apex: WireName, keys: ZoneKeys) -> tuple[RRset, ...]:
     """Return what the apex has because the zone is signed: the keys, and the records with which a
     parent can follow them (RFC 7344)."""
@@ -234,7 +249,7 @@ def next_step(
     if keys.find(WANTED):
         if keys.until_ms:
             return _switched(keys, now_ms)
-        if parent is None or parent[0] != {ds_rdata(apex, key) for key in keys.for_parent}:
+        if parent is None or not refers_only_to(apex, parent[0], keys.for_parent):
             # Whoever has the old DS record in a cache still needs the old key.
             return None
         return _moved(keys, {}, _after(now_ms, max(parent[1], KEY_TTL_S)), now_ms)
