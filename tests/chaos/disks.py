@@ -60,6 +60,11 @@ class Disk:
                 if time.monotonic() > end_s:
                     raise
                 time.sleep(0.05)
+        # A mount namespace that some program has made meanwhile keeps the dead file system, and
+        # `mount` would find it again by its image.
+        fresh = self._image.with_suffix(".new")
+        run("cp", "--sparse=always", str(self._image), str(fresh))
+        fresh.replace(self._image)
         self._mount()
         self.is_dead = False
         self.power_losses += 1
@@ -100,7 +105,7 @@ def make_disks(folders: list[Path], images: Path, cleanup: Cleanup) -> list[Disk
     """Return a disk for each of *folders*, their images in memory below *images*: a sync is fast
     unless a fault makes it slow."""
     images.mkdir(parents=True)
-    size = f"size={(SIZE_MIB + 16) * len(folders)}m"
+    size = f"size={3 * SIZE_MIB * len(folders)}m"
     run("mount", "-t", "tmpfs", "-o", size, "chaos", str(images))
     cleanup.later(run, "umount", "-l", str(images))
     return [Disk(folder, images / str(n), cleanup) for n, folder in enumerate(folders)]

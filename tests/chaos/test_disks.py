@@ -2,10 +2,12 @@
 
 import os
 import random
+import subprocess
 import threading
 import time
 from collections.abc import Iterator
 from pathlib import Path
+from subprocess import PIPE
 from types import SimpleNamespace
 from typing import Any
 
@@ -45,6 +47,17 @@ def test_a_power_loss_takes_what_was_not_synced(disk: Disk) -> None:
     disk.power_on()
     assert os.listdir(disk.folder) == ["kept"]
     assert (disk.folder / "kept").read_text() == "one"
+
+
+def test_a_disk_comes_back_although_another_mount_namespace_has_it(disk: Disk) -> None:
+    with subprocess.Popen(
+        ["unshare", "--mount", "cat"], stdin=PIPE, stdout=PIPE, bufsize=0
+    ) as other:
+        other.stdin.write(b"!")
+        assert other.stdout.read(1) == b"!"
+        disk.lose_power()
+        disk.power_on()
+        write(disk.folder / "late", "one", is_synced=True)
 
 
 def test_a_frozen_disk_lets_no_sync_end(disk: Disk) -> None:
