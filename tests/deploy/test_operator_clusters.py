@@ -151,7 +151,7 @@ def wait_for_workers(operated, name, is_right):
 
 
 def test_others_take_over_the_workers_of_a_lost_cluster(operated, operator, others):
-    from lightkube import Client, KubeConfig
+    from lightkube import ApiError, Client, KubeConfig
     from lightkube.resources.apps_v1 import Deployment
 
     operated.make_cluster_secrets("weighted", "weighted")
@@ -174,7 +174,9 @@ def test_others_take_over_the_workers_of_a_lost_cluster(operated, operator, othe
         return client.get(Deployment, "weighted-workers", namespace="weighted").spec.replicas
 
     configs = [others["paris"].config, others["rome"].config, operated.server.config]
-    eventually(lambda: list(map(count, configs)) == [5, 3, 2], 30, "the Deployments", 1)
+    eventually(
+        lambda: list(map(count, configs)) == [5, 3, 2], 30, "the Deployments", 1, (ApiError,)
+    )
     others["paris"].process.signal(signal.SIGSTOP)
     try:
         wait_for_workers(

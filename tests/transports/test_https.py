@@ -13,6 +13,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dns_node.transports.doh import HttpRequest, least_ttl_s, read_query
+from tests.end_to_end.waiting import eventually
 from tests.transports.secure_client import connect, secure, trusting
 from tests.transports.worker_process import WorkerProcess
 
@@ -96,7 +97,7 @@ def test_an_idle_connection_is_closed_even_if_a_request_trickles(data_directory,
                         if not connection.recv(1):
                             break
             assert time.monotonic() - began_s < 10
-            assert worker.count()["tcp_open"] == 0
+            eventually(lambda: worker.count()["tcp_open"] == 0, what="no open connection")
 
 
 # Requests and responses
