@@ -6,7 +6,8 @@ not in CI: there nobody would see that they were not run.
 A module leaves no thread behind: one that went on would read from whatever gets the numbers of
 its closed sockets.
 
-Hypothesis judges no times: they are those of a machine that does other things too."""
+Hypothesis judges no times: they are those of a machine that does other things too.  In CI
+it tries the same examples in every run, so that a change fails there only for its own faults."""
 
 import os
 import shutil
@@ -23,7 +24,12 @@ from tests.needs import how_to_get, missing, named, note_programs, programs_of
 # Not every user has the folders of the system's programs on the PATH.
 os.environ["PATH"] += ":/usr/local/sbin:/usr/sbin:/sbin"
 
-settings.register_profile("dns-node", deadline=None, suppress_health_check=[HealthCheck.too_slow])
+settings.register_profile(
+    "dns-node",
+    deadline=None,
+    suppress_health_check=[HealthCheck.too_slow],
+    derandomize=os.environ.get("CI") == "true",
+)
 settings.register_profile("quick", settings.get_profile("dns-node"), max_examples=QUICK)
 settings.load_profile("dns-node")
 

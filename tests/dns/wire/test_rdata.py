@@ -87,7 +87,10 @@ def test_reading_undoes_writing(data):
 
 
 ADDRESS_TEXTS = st.one_of(
-    ADDRESSES, ADDRESSES_6, ADDRESSES.map("::ffff:{}".format), st.from_regex("[0-9a-f:. ]{2,20}")
+    ADDRESSES,
+    ADDRESSES_6,
+    ADDRESSES.map("::ffff:{}".format),
+    st.text("0123456789abcdef:. ", min_size=2, max_size=20),
 )
 
 
