@@ -61,12 +61,12 @@ def measure_cluster(folder: Path) -> str:
     site = Site(folder)
     try:
         site.cluster.done(0, "ADD:", "www.bench.example", "A", "192.0.2.1")
-        port = site.cluster.ports[0]
-        alone = measure_dns(folder, port, 5)
+        port, processor = site.cluster.ports[0], max(os.sched_getaffinity(0))
+        alone = measure_dns(folder, port, 5, processor)
         servers = [site.database.backend(), site.bind.backend("1"), site.nsd.backend("2")]
         began_s = time.monotonic()
         site.cluster.done(1, "SETTINGS", "backends.servers", json.dumps(servers))
-        beside = measure_dns(folder, port, 5)
+        beside = measure_dns(folder, port, 5, processor)
         site.wait_fed(0, ZONES + 1)
         took_s = time.monotonic() - began_s
     finally:

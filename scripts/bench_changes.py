@@ -19,6 +19,7 @@ import time
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
+from urllib.request import urlopen
 
 sys.path[:0] = [str(Path(__file__).parent), str(Path(__file__).parent / "bench")]
 
@@ -118,9 +119,7 @@ def measure_etcd(directory: Path, wanted: argparse.Namespace) -> None:
             return compose("POST /v3/kv/put", "", body)
 
         def is_there() -> None:
-            endpoint = f"http://127.0.0.1:{ports[0]}"
-            command = ["etcdctl", "--endpoints", endpoint, "put", "key", "value"]
-            subprocess.run(command, check=True, capture_output=True, env={"ETCDCTL_API": "3"})
+            urlopen(f"http://127.0.0.1:{ports[0]}/v3/kv/put", b'{"key": "a2V5"}', 5).close()
 
         until(is_there)
         print("etcd")
@@ -183,7 +182,7 @@ def main() -> int:
         if shutil.which("etcd"):
             measure_etcd(directory, options)
         else:
-            print("etcd is not installed: apt install etcd-server etcd-client")
+            print("etcd is not installed: apt install etcd-server")
     finally:
         shutil.rmtree(directory)
     return 0
