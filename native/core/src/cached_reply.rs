@@ -280,13 +280,15 @@ fn lay_out(key: &Key, message: &[u8]) -> Option<Layout> {
     Some(Layout { ttl_offsets, required_size_octets: required_size_octets as u16, ttl_s_min })
 }
 
-fn name_end_in(message: &[u8], mut offset: usize) -> Option<usize> {
+fn name_end_in(message: &[u8], start: usize) -> Option<usize> {
+    let mut offset = start;
     loop {
         let length = *message.get(offset)?;
         if length >= 0xC0 {
-            return Some(offset + 2);
+            let target = usize::from(length & 0x3F) << 8 | usize::from(*message.get(offset + 1)?);
+            return (target < start).then_some(offset + 2);
         }
-        if length > 63 {
+        if length > 63 || offset - start > 254 {
             return None;
         }
         offset += usize::from(length) + 1;
