@@ -25,6 +25,9 @@ _ROWS_AT_ONCE: Final = 1000
 _Row = tuple[bytes, bytes]
 _END: Final = (b"\xff", b"")
 
+_Written = tuple[int, bytes, bytes]
+"""The TTL of a record, and the spelling of its owner and data."""
+
 
 @dataclass(frozen=True, slots=True)
 class Extent:
@@ -87,20 +90,23 @@ class _Count:
         self.show("+", entry.owner, entry.after, come)
 
     def show(
-        self, sign: str, owner: WireName, rrset: RRset | None, wanted: frozenset[tuple[int, bytes]]
+        self, sign: str, owner: WireName, rrset: RRset | None, wanted: frozenset[_Written]
     ) -> None:
         """Show the *wanted* records of *rrset* if they are among the first."""
         lines = self.lines[sign]
         if rrset is None or not self.is_shown or len(lines) >= FIRST_MAX:
             return
-        shown = (rdata for rdata in rrset.rdatas if (rrset.ttl_s, rdata) in wanted)
+        name, head = name_text(rrset.spelled_owner or owner), (rrset.ttl_s, rrset.spelled_owner)
+        shown = (rdata for rdata in rrset.written_rdatas if (*head, rdata) in wanted)
         for rdata in islice(shown, FIRST_MAX - len(lines)):
             text = rrset_text(RRset(rrset.rrtype, rrset.ttl_s, (rdata,)))
-            lines.append(shortened(f"{sign} {name_text(owner)} {text}", _LINE_CHARACTERS_MAX))
+            lines.append(shortened(f"{sign} {name} {text}", _LINE_CHARACTERS_MAX))
 
 
-def _records(rrset: RRset | None) -> frozenset[tuple[int, bytes]]:
-    return frozenset() if rrset is None else frozenset((rrset.ttl_s, each) for each in rrset.rdatas)
+def _records(rrset: RRset | None) -> frozenset[_Written]:
+    if rrset is None:
+        return frozenset()
+    return frozenset((rrset.ttl_s, rrset.spelled_owner, each) for each in rrset.written_rdatas)
 
 
 def find_extent(

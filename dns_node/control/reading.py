@@ -96,7 +96,7 @@ def rrsets_of(node: Node) -> Iterator[RRset]:
         rrset = node[rrtype]
         yield rrset
         if rrset.signatures:
-            yield RRset(RRSIG, rrset.ttl_s, rrset.signatures)
+            yield RRset(RRSIG, rrset.ttl_s, rrset.signatures, spelled_owner=rrset.spelled_owner)
 
 
 def list_settings(

@@ -20,8 +20,8 @@ class ZoneDiff(msgspec.Struct, frozen=True, array_like=True):
 
     A zone id of 0 (and serial -1) means that there was no zone before, or is none after.  Two
     different ids other than 0 mean that the contents were replaced as a whole (publish, restore);
-    *diff* is then empty, as it is for a zone that was dropped or was created by an import.  The SOA
-    is in *diff* only if more than its serial changed.
+    *diff* then has only what was changed in restored contents.  It is empty for a zone that was
+    dropped or was created by an import.  The SOA is in *diff* only if more than its serial changed.
     """
 
     apex: WireName

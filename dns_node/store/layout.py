@@ -25,12 +25,13 @@ from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.zone.node_row import owner_key, parse_owner_key
 from dns_node.dns.zone.view import SourceHeader, SourceKey, ZoneHeader
 
-STORE_SCHEMA = 1
-"""The newest schema that this release reads, for the store's octets and for log entries."""
+STORE_SCHEMA = 2
+"""The newest schema that this release reads, for the store's octets and for log entries.  Schema 2
+keeps the letter case of names."""
 OLDEST_SCHEMA = 1
 """The oldest schema that this release reads, that of the previous release.  A new store starts with
-it.  A log entry switches the cluster to a newer schema once every member reads that
-(`members.membership`)."""
+it.  A log entry switches the cluster to a newer schema once every member reads that: in a new
+cluster, the first entry (`members.membership`)."""
 
 _U16 = struct.Struct("!H")
 _U32 = struct.Struct("!I")

@@ -90,8 +90,10 @@ def _go_back(transaction: WriteTransaction, revision: int, zone: ZoneDiff) -> No
     header = transaction.zone(zone.apex)
     if (0 if header is None else header.zone_id) != zone.zone_id_after:
         raise _misfit(revision, zone)
-    if header is not None and zone.zone_id_before == zone.zone_id_after:
+    if header is not None and zone.diff:
         _put_rrsets_back(transaction, revision, zone, header)
+        header = transaction.zone(zone.apex)
+    if zone.zone_id_before == zone.zone_id_after:
         return
     if header is not None:
         # An earlier revision may have published it, since UNDO can publish old ids again.

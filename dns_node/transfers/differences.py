@@ -133,13 +133,12 @@ def _find_changes(
     for change in _search_back(view, apex, horizon):
         if not change.zone_id_before or not change.zone_id_after:
             return None  # There was no zone for a while.
-        before = before_of[change.zone_id_before]
         for entry in change.diff:
-            node = before.setdefault(entry.owner, {})
+            node = before_of[change.zone_id_after].setdefault(entry.owner, {})
             rrsets += entry.rrtype not in node
             node[entry.rrtype] = entry.before
         if change.serial_before == serial:
-            return change.zone_id_before, before
+            return change.zone_id_before, before_of[change.zone_id_before]
         if rrsets > rrsets_max + SMALL_RECORDS:
             return None
     return None

@@ -99,7 +99,7 @@ def test_a_store_older_than_the_schema_before_is_refused_with_the_way_up(node):
 
 
 def test_a_node_that_has_a_newer_store_does_not_start_and_says_why(node):
-    set_schema(node, 2)
+    set_schema(node, STORE_SCHEMA + 1)
     raft, query = free_ports(2)
     locations = {"raft_loc": f"127.0.0.1:{raft}", "query_loc": f"127.0.0.1:{query}"}
     config = node.parent / "config.json"
@@ -149,9 +149,9 @@ def test_journal_identity_and_log_entries_of_newer_formats_are_refused(node, tmp
     with pytest.raises(InputError, match="format 2; this release reads 1"):
         open_identity(tmp_path)
     with pytest.raises(UnknownSchemaError):
-        parse_entry(b"\x02\x90")
+        parse_entry(bytes((STORE_SCHEMA + 1, 0x90)))
 
 
 def test_the_schema_stands_in_the_first_two_octets_of_the_state_in_every_schema():
-    state = layout.compose_state(1, 2, 3, 4, 5, 6, bytes(32))
+    state = layout.compose_state(1, 2, 3, 4, 5, 6, bytes(32), STORE_SCHEMA)
     assert int.from_bytes(state[:2], "big") == STORE_SCHEMA

@@ -61,7 +61,7 @@ def edit_of(line: str) -> object:
 @pytest.mark.parametrize("line", [
     "ADD: www.example.com A 192.0.2.1", "add www.example.com. A 192.0.2.1",
     "Add:\twww.example.com\tA\t192.0.2.1", "  ADD:www.example.com   IN  A 192.0.2.1  ",
-    "ADD : WWW.example.COM a 192.0.2.1",
+    "ADD : www.example.com a 192.0.2.1",
 ])  # fmt: skip
 def test_verbs_in_any_case_the_colon_optional_blanks_or_tabs(line: str) -> None:
     assert edit_of(line) == Add(WWW, 1, None, (A,), 3600)

@@ -1,4 +1,4 @@
-"""A release after this one, made of a copy of it: schema 2, with one operation more.
+"""A release after this one, made of a copy of it: the next schema, with one operation more.
 
 Each edit must fit exactly once, so that a change of this release that the recipe for the next one
 (CONTRIBUTING.md, "Change the storage format") does not know of is noticed.

@@ -31,7 +31,7 @@ LIMITS = ZoneLimits(records_per_type=3, types_per_name=3)
 
 OWNERS = st.one_of(
     st.sampled_from(["@", "", "", "*", "a", "b", "a.b", "x.a.b", "ns", "b.example.com."]),
-    st.sampled_from(["1.2.3.4", "b.example.org."]),
+    st.sampled_from(["1.2.3.4", "b.example.org.", "A", "B.Example.COM.", "NS"]),
     HOST_TEXTS,
 )
 ODD_DATA = st.sampled_from([
@@ -64,7 +64,7 @@ ODD_RECORDS = st.one_of(
     st.builds(FORM, OWNERS, HEADS, EVERYDAY, ODD_ENDS),
 )
 DIRECTIVES = st.sampled_from([
-    "$ORIGIN sub", "$ORIGIN example.com.", "$TTL 99", "$TTL 1h", "$GENERATE 1-3 g$ A 192.0.2.$",
+    "$ORIGIN Sub", "$ORIGIN example.com.", "$TTL 99", "$TTL 1h", "$GENERATE 1-3 g$ A 192.0.2.$",
     "; nothing", "", "   ", "\x0c", "$TTL", "$INCLUDE x", "$NOTHING", "( ", ")", '"', "\xa0",
 ])  # fmt: skip
 LINES = st.tuples(
@@ -162,7 +162,7 @@ def test_the_difference_to_stored_rows_is_that_of_the_definition(tmp_path_factor
     store.do(PublishRows(b"s", APEX, "new", before.digest(), "0", "/z"))
     zone_id = store.reader.zone(APEX).zone_id
     expected = difference(store.reader.walk(zone_id), dict(after.items()))
-    removes, adds = find_difference(store.reader, zone_id, after)
+    removes, adds, _ = find_difference(store.reader, zone_id, after)
     assert sorted(removes) == sorted(expected[0])
     assert sorted(adds) == sorted(expected[1])
     store.close()

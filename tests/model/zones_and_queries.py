@@ -31,6 +31,7 @@ from dns_node.dns.wire.rrtypes import (
     TXT,
     A,
 )
+from dns_node.dns.wire.spelling import SPELLED_TYPES, spelled_rrset
 from tests.dns.answer.dict_view import DictZone
 
 LABELS = [b"a", b"b", b"www", b"*", b"ns", b"\0", b"\1", b"\1\2", b"z" * 63, b"0", b"\xff"]
@@ -142,10 +143,28 @@ def some_zones(random):
             owner = wire(some_labels(random), apex)
             if owner not in rows:
                 rows[owner] = a_node(random, False, is_signed)
+        if random.randrange(2) == 0:
+            add_capitals(random, rows)
         if random.randrange(3) == 0:
             add_chain(random, apex, rows)
         zones.append(DictZone(apex, rows, number * 7))
     return zones
+
+
+def add_capitals(random, rows):
+    """Spell some owners, and some names in the data, with capitals."""
+
+    def spell(octets):
+        return random.choice([bytes, bytes.upper, bytes.title])(octets)
+
+    for owner, node in rows.items():
+        for rrtype, rrset in node.items():
+            rdatas = rrset.rdatas
+            if rrtype in SPELLED_TYPES:
+                rdatas = [spell(rdata) for rdata in rdatas]
+            node[rrtype] = spelled_rrset(
+                spell(owner), rrtype, rrset.ttl_s, rdatas, rrset.signatures
+            )
 
 
 def add_chain(random, apex, rows):

@@ -83,9 +83,11 @@ export function absolute(text: string, zone: string): string {
   const name = text.trim();
   if (name === "" || name === "@") return zone;
   if (name.endsWith(".")) return name;
-  const bare = zone.replace(/\.$/, "");
-  return name === bare || name.endsWith(`.${bare}`) ? `${name}.` : `${name}.${zone}`;
+  return isIn(`${name}.`, zone) ? `${name}.` : `${name}.${zone}`;
 }
+
+/** Return whether the absolute *name*, in any letter case, is that of *zone* or ends with it. */
+export const isIn = (name: string, zone: string) => zone === "." || `.${name}`.toLowerCase().endsWith(`.${zone}`);
 
 /** Where the data of a type have the name of a host. */
 const HOST_AT: Record<string, number> = { CNAME: 0, NS: 0, PTR: 0, DNAME: 0, MX: 1, HTTPS: 1, SVCB: 1, SRV: 3, NAPTR: 5 };
@@ -100,8 +102,7 @@ export function qualify(type: string, data: string, zone: string): string {
 
 /** Return *name* without its zone, "@" for the zone itself. */
 export function relative(name: string, zone: string): string {
-  if (name === zone) return "@";
-  return name.endsWith(`.${zone}`) ? name.slice(0, -zone.length - 1) : name;
+  return isIn(name, zone) ? name.slice(0, -zone.length).replace(/\.$/, "") || "@" : name;
 }
 
 export type Line = { name: string; ttl?: number; type: string; data: string };

@@ -62,9 +62,10 @@ class Situation:
 
 @dataclass(frozen=True, slots=True)
 class BeginCluster:
-    """Propose the first command, with these members."""
+    """Propose the first command, with these members, and the *schema* that they all read."""
 
     members: tuple[Member, ...]
+    schema: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -205,7 +206,8 @@ def _form(situation: Situation) -> BeginCluster:
                 locations.get(node, ""),
             )
             for node in sorted(situation.voters | followers, key=id_order)
-        )
+        ),
+        min([situation.reads, *(situation.peers[node].reads for node in keys)]),
     )
 
 

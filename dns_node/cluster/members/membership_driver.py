@@ -365,9 +365,10 @@ class MembershipDriver:
 
     async def _make(self, change: MembershipStep) -> Any:
         match change:
-            case BeginCluster(members):
+            case BeginCluster(members, schema):
                 own = [m if m.node != self._node else self._own(m) for m in members]
-                return await self._log.propose((FormCluster(self._new_uuid(), tuple(own)),))
+                formed = FormCluster(self._new_uuid(), tuple(own))
+                return await self._log.propose((formed, RaiseSchema(schema)))
             case PutRow(member):
                 return await self._log.propose((PutMember(member),))
             case DropRow(node):

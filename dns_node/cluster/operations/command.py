@@ -8,8 +8,9 @@ class (`operation`).
 
 The schema is that of the cluster (`RaiseSchema`).  A release that adds an operation, or a field
 whose non-default values have an effect, raises `STORE_SCHEMA` and sets `since` of the operation:
-every node refuses it until all members can read it.  The effect of an existing operation may depend
-on the schema of the store, never on the release.
+every node refuses it until all members can read it.  Or the field is ignored until then
+(`older_schema`).  The effect of an existing operation may depend on the schema of the store, never
+on the release.
 """
 
 import zlib
@@ -184,7 +185,7 @@ def find_malformed_value(command: Command, *, are_operations_sound: bool = False
             return "a suggested zone is malformed"
         if (template.soa.rrtype, len(template.soa.rdatas), template.ns.rrtype) != (SOA, 1, NS):
             return "a suggested zone needs one SOA and its NS"
-        if has_bad_data(template.soa) or has_bad_data(template.ns):
+        if has_bad_data(template.apex, template.soa) or has_bad_data(template.apex, template.ns):
             return "the SOA or NS of a suggested zone is malformed"
     for condition in command.preconditions:
         if condition.is_malformed():
@@ -196,7 +197,7 @@ def find_malformed_value(command: Command, *, are_operations_sound: bool = False
     return ""
 
 
-def compose_entry(commands: Sequence[Command | msgspec.Raw], schema: int = OLDEST_SCHEMA) -> bytes:
+def compose_entry(commands: Sequence[Command | msgspec.Raw], schema: int = STORE_SCHEMA) -> bytes:
     """Return the payload of one log entry for a cluster at *schema*; a command may be encoded
     already (`compose_command`)."""
     encoded = _encoder.encode(commands)

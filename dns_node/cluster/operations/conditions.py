@@ -14,6 +14,7 @@ from dns_node.dns.wire.names import ROOT, name_text
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import SOA_OCTETS_MIN, with_serial
+from dns_node.dns.wire.spelling import without_spelling
 from dns_node.dns.zone.owner import describe_origin
 from dns_node.dns.zone.signed import is_signed
 from dns_node.store.rows import AccountRow, StateView
@@ -68,8 +69,8 @@ class ZoneSerialIs(Condition, frozen=True, tag="serial"):
 
 class RRsetIs(Condition, frozen=True, tag="is"):
     """Holds when the RRset of *rrtype* at *owner* in the zone at *apex* equals *rrset* (None: it
-    does not exist).  The serial of a SOA is not compared.  UNDO reports each one that does not hold
-    as a conflict."""
+    does not exist).  Letter case and the serial of a SOA are not compared.  UNDO reports each one
+    that does not hold as a conflict."""
 
     apex: WireName
     owner: WireName
@@ -243,6 +244,7 @@ def find_unmet(view: StateView, preconditions: tuple[Precondition, ...]) -> list
 
 
 def _comparable(rrset: RRset | None) -> RRset | None:
+    rrset = without_spelling(rrset)
     is_soa = rrset is not None and rrset.rrtype == SOA and len(rrset.rdatas) == 1
     if rrset is None or not is_soa or len(rrset.rdatas[0]) < SOA_OCTETS_MIN:
         return rrset

@@ -18,6 +18,7 @@ from dns_node.dns.wire.soa import (
     soa_serial,
     with_serial,
 )
+from dns_node.dns.wire.spelling import without_spelling
 from dns_node.dns.zone.check import ZoneFinding, check_node, node_octets
 from dns_node.dns.zone.copied import is_copied
 from dns_node.dns.zone.node_row import DIGEST_MODULUS, node_hash
@@ -264,7 +265,7 @@ def _publish(
     diff: list[RRsetDiff],
 ) -> ZoneDiff:
     published = zone.published
-    serial = _serial(draft, zone, command, bool(changed))
+    serial = _serial(draft, zone, command, diff)
     apex_node = draft.edit(zone, zone.apex)
     soa_before = (zone.originals[zone.apex] or {}).get(SOA)
     soa = apex_node[SOA] = with_serial(apex_node[SOA], serial)
@@ -296,12 +297,15 @@ def _publish(
     if zone.is_new:
         if published is not None:
             draft.give_up_rows(published.zone_id, zone.apex, published)
-        if draft.view.dead_zone(zone.zone_id) is not None:
+        is_restored = draft.view.dead_zone(zone.zone_id) is not None
+        if is_restored:
             draft.effects.dead[zone.zone_id] = None
         if zone.created_from is not None:
             name = name_text(zone.apex)
             draft.notes.append(f"zone {name} created (SOA, NS from the configuration)")
-        if published is not None or zone.is_imported:
+        # Earlier revisions had the restored rows too: the way back to them needs the difference.
+        is_told = is_restored and draft.meta.schema > 1
+        if zone.is_imported or (published is not None and not is_told):
             diff = []
     return ZoneDiff(
         zone.apex,
@@ -313,7 +317,7 @@ def _publish(
     )
 
 
-def _serial(draft: Draft, zone: DraftZone, command: Command, is_changed: bool) -> int:
+def _serial(draft: Draft, zone: DraftZone, command: Command, diff: list[RRsetDiff]) -> int:
     """Return the new serial of the zone: that of its primary server, of its file or of its signed
     SOA, if there is one.  Otherwise it is later than every serial that was published at this apex,
     and not before the floors (that of the proposer, and the SOA that the user wrote)."""
@@ -323,11 +327,14 @@ def _serial(draft: Draft, zone: DraftZone, command: Command, is_changed: bool) -
     if zone.is_copy:
         return own
     published = zone.published
-    is_whole = zone.is_new and not is_changed
+    is_whole = zone.is_new and not diff
     if is_whole and published is not None and published.digest == zone.tally.digest:
         return published.serial  # the same contents were loaded again
     if is_signed(apex_node):
-        if published is not None and not is_later(own, published.serial):
+        is_respelled = diff and all(
+            without_spelling(entry.before) == without_spelling(entry.after) for entry in diff
+        )
+        if published is not None and not is_later(own, published.serial) and not is_respelled:
             draft.refuse(_stale_signed(zone.apex, own, published.serial))
         return own
     if zone.file_serial is not None:

@@ -93,7 +93,7 @@ def _strip(draft: Draft, zone: DraftZone) -> None:
 
 def _unsigned(node: Node) -> dict[int, RRset]:
     return {
-        rrtype: RRset(rrtype, rrset.ttl_s, rrset.rdatas)
+        rrtype: rrset.with_signatures(())
         for rrtype, rrset in node.items()
         if rrtype not in _OF_SIGNING
     }

@@ -6,8 +6,12 @@ octets, whose order differs between processes.
 """
 
 import struct
+from collections.abc import Callable
 from traceback import walk_tb
 from types import FrameType
+
+import msgspec
+from msgspec.structs import replace
 
 from dns_node.cluster.operations.command import (
     OPERATION_ID_OCTETS,
@@ -27,9 +31,11 @@ from dns_node.cluster.operations.economical_view import TooMuchWorkError, econom
 from dns_node.cluster.operations.effects import Effects, StageChange
 from dns_node.cluster.operations.finalize import finalize
 from dns_node.cluster.operations.new_zones import judge_new_zones
+from dns_node.cluster.operations.older_schema import encode_for_schema_1
 from dns_node.cluster.operations.operation import UnknownSchemaError
 from dns_node.cluster.operations.rights import find_missing_right, find_signed_change
-from dns_node.cluster.operations.staging import RunStaged
+from dns_node.cluster.operations.staged_rows import parse_rows
+from dns_node.cluster.operations.staging import RunStaged, StageRows
 from dns_node.store.rows import StateView
 
 FAULTS = (
@@ -83,8 +89,7 @@ def _is_damage(frames: list[FrameType]) -> bool:
 
 
 def _judge(store: StateView, command: Command) -> tuple[Outcome, Effects]:
-    view = economical(store, lambda: len(compose_command(command)))
-    meta = view.meta()
+    meta = store.meta()
     if made_at(command.operation_id) < meta.operations_horizon:
         return TOO_OLD, Effects()
     needed = needed_schema(command)
@@ -92,6 +97,10 @@ def _judge(store: StateView, command: Command) -> tuple[Outcome, Effects]:
         return Rejected((too_new(needed, meta.schema),)), Effects()
     if not command.operations:
         return Rejected(("the command is empty",)), Effects()
+    compose: Callable[[Command], bytes] = compose_command
+    if meta.schema == 1:
+        command, compose = _as_of_schema_1(command), encode_for_schema_1
+    view = economical(store, lambda: len(compose(command)))
     judged = judge_new_zones(view, command)
     wrong = find_malformed_value(command, are_operations_sound=judged is not None)
     if wrong:
@@ -121,6 +130,16 @@ def _judge(store: StateView, command: Command) -> tuple[Outcome, Effects]:
     if wrong := find_signed_change(view, command, judged[1]):
         return Rejected((wrong,)), Effects()
     return judged
+
+
+def _as_of_schema_1(command: Command) -> Command:
+    """Return *command* without what the previous release ignores."""
+    command = parse_command(encode_for_schema_1(command))
+    first = command.operations[0]
+    if isinstance(first, StageRows) and (rows := parse_rows(first.rows)) is not None:
+        first = replace(first, rows=msgspec.Raw(encode_for_schema_1(rows)))
+        return replace(command, operations=(first, *command.operations[1:]))
+    return command
 
 
 def too_new(needed: int, schema: int) -> str:

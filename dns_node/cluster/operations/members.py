@@ -229,7 +229,8 @@ class RaiseSchema(LogOperation, frozen=True, tag="schema"):
             draft.note(f"the cluster is at schema {draft.meta.schema} already")
             return
         draft.effects.schema = self.schema
-        draft.others.append(f"schema {draft.meta.schema} -> {self.schema}")
+        if draft.effects.cluster_uuid is None:  # Otherwise the cluster begins with it.
+            draft.others.append(f"schema {draft.meta.schema} -> {self.schema}")
 
 
 class Trim(LogOperation, frozen=True, tag="trim"):

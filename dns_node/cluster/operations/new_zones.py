@@ -99,7 +99,7 @@ def _is_plain(change: Import) -> bool:
     source = change.source
     is_usual = change.mode == "adopt" or (change.mode == "new" and change.has_serial)
     is_right = 0 < len(source.node) <= NODE_MAX and len(source.path) <= PATH_MAX
-    return is_usual and is_right and not change.removes
+    return is_usual and is_right and not change.removes and not change.respelled
 
 
 def _is_below_signed(view: StateView, apexes: list[WireName]) -> bool:

@@ -3,7 +3,7 @@
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from typing import ClassVar, Final
+from typing import ClassVar, Final, Self
 
 from dns_node.cluster.operations.draft import Draft, DraftZone
 from dns_node.cluster.operations.economical_view import TooMuchWorkError
@@ -20,17 +20,18 @@ from dns_node.cluster.operations.operation import ITEM_OCTETS, RECORDS_MIN, SLOW
 from dns_node.cluster.operations.well_formed import (
     TTL_S_MAX,
     describe_bad_data,
+    has_bad_data,
     is_name,
     is_record,
 )
 from dns_node.cluster.operations.wording import LINES_MAX, record_text, rrset_name
 from dns_node.diagnostics.errors import InputError
-from dns_node.dns.wire.embedded_names import is_well_formed
 from dns_node.dns.wire.names import ROOT, is_subdomain, labels, name_text, parent
 from dns_node.dns.wire.rdata import is_meta_type, type_text
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import ANY, DS, NS, NSEC3PARAM, SOA, ZONEMD
 from dns_node.dns.wire.soa import SOA_OCTETS_MIN, is_later, soa_serial, with_serial
+from dns_node.dns.wire.spelling import part_of, spell_like, spelled_rrset
 from dns_node.dns.zone import apex as zone_apex
 from dns_node.dns.zone.check import RRSET_RECORDS_MAX
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
@@ -116,12 +117,25 @@ class Add(_RecordOperation, frozen=True, tag="add"):
     """Add *rdatas* to the RRset of *rrtype* at *owner*.
 
     *ttl_s* sets the TTL of the whole RRset; with None it keeps its TTL, or gets *default_ttl_s* if
-    it is new.  Existing records only cause a note.
+    it is new.  Existing records only cause a note, unless they are spelled otherwise now.  The
+    spelled forms are as in `RRset`.
     """
 
     ttl_s: int | None
     rdatas: tuple[bytes, ...]
     default_ttl_s: int = 3600
+    spelled_owner: bytes = b""
+    spelled_rdatas: tuple[bytes, ...] = ()
+
+    @classmethod
+    def of(
+        cls, owner: bytes, rrtype: int, ttl_s: int | None, rdatas: Iterable[bytes],
+        default_ttl_s: int = 3600,
+    ) -> Self:  # fmt: skip
+        """Return the operation for an *owner* and *rdatas* that are spelled."""
+        new = spelled_rrset(owner, rrtype, 0, rdatas)
+        spelling = new.spelled_owner, new.spelled_rdatas
+        return cls(owner.lower(), rrtype, ttl_s, new.rdatas, default_ttl_s, *spelling)
 
     def find_fault(self) -> str:
         return _find_bad_value(self)
@@ -133,22 +147,23 @@ class Add(_RecordOperation, frozen=True, tag="add"):
         owner, rrtype = self.owner, self.rrtype
         if rrtype == SOA:
             # A zone has one SOA, so adding another one replaces it (RFC 2136 section 3.4.2.2).
-            Replace(owner, rrtype, self.ttl_s, self.rdatas, self.default_ttl_s).carry_out(draft)
+            written = self.spelled_owner or owner, rrtype, self.ttl_s, _records(self).written_rdatas
+            Replace.of(*written, self.default_ttl_s).carry_out(draft)
             return
         zone = _zone_to_write(draft, owner, rrtype, self.rdatas)
         if zone is None:
             return
         node = draft.edit(zone, owner)
         old = node.get(rrtype)
-        fresh = add_to(node, rrtype, self.ttl_s, self.rdatas, self.default_ttl_s)
+        fresh = add_to(node, _records(self), self.ttl_s)
         if old is None:
             return
         if old.ttl_s != fresh.ttl_s:
             what = rrset_name(owner, rrtype)
             draft.note(f"the TTL of {what} is now {fresh.ttl_s}, was {old.ttl_s}")
-            return
-        known = (rdata for rdata in self.rdatas if holds(old.rdatas, rdata))
-        _note_records(draft, "exists already", owner, rrtype, known)
+        elif old is fresh or old.rdatas != fresh.rdatas:
+            known = (rdata for rdata in self.rdatas if holds(old.rdatas, rdata))
+            _note_records(draft, "exists already", owner, rrtype, known)
 
 
 class Remove(_RecordOperation, frozen=True, tag="remove"):
@@ -201,13 +216,26 @@ class Replace(_RecordOperation, frozen=True, tag="replace"):
 
     With *ttl_s* None it keeps its TTL, or gets *default_ttl_s* if it is new.  With *apex*, the
     change applies to exactly that zone, also at and below a zone cut.  UNDO uses this to restore
-    former data, which may include a CNAME beside other data from a legacy file.
+    former data, which may include a CNAME beside other data from a legacy file.  The spelled forms
+    are as in `RRset`.
     """
 
     ttl_s: int | None
     rdatas: tuple[bytes, ...]
     default_ttl_s: int = 3600
     apex: WireName | None = None
+    spelled_owner: bytes = b""
+    spelled_rdatas: tuple[bytes, ...] = ()
+
+    @classmethod
+    def of(
+        cls, owner: bytes, rrtype: int, ttl_s: int | None, rdatas: Iterable[bytes],
+        default_ttl_s: int = 3600, apex: WireName | None = None,
+    ) -> Self:  # fmt: skip
+        """Return the operation for an *owner* and *rdatas* that are spelled."""
+        new = spelled_rrset(owner, rrtype, 0, rdatas)
+        spelling = new.spelled_owner, new.spelled_rdatas
+        return cls(owner.lower(), rrtype, ttl_s, new.rdatas, default_ttl_s, apex, *spelling)
 
     def find_fault(self) -> str:
         if self.apex is not None and not is_name(self.apex):
@@ -253,13 +281,15 @@ class Replace(_RecordOperation, frozen=True, tag="replace"):
         old = (draft.node(zone, self.owner) or {}).get(self.rrtype)
         default_ttl_s = self.default_ttl_s if old is None else old.ttl_s
         ttl_s = default_ttl_s if self.ttl_s is None else self.ttl_s
-        fresh = RRset(self.rrtype, ttl_s, tuple(sorted(set(self.rdatas))))
+        fresh = spell_like(
+            RRset(self.rrtype, ttl_s, tuple(sorted(set(self.rdatas)))), _records(self)
+        )
         if self.rrtype == SOA:
             put_soa(draft, zone, self.owner, fresh)
             if self.apex is None and old is not None and not draft.problems:
                 _note_serial(draft, soa_serial(fresh.rdatas[0]), soa_serial(old.rdatas[0]))
             return
-        if old is not None and (old.ttl_s, old.rdatas) == (fresh.ttl_s, fresh.rdatas):
+        if old is not None and old.with_signatures(()) == fresh:
             _note_records(draft, "exists already", self.owner, self.rrtype, fresh.rdatas)
             return
         draft.edit(zone, self.owner)[self.rrtype] = fresh
@@ -281,9 +311,15 @@ def _find_bad_value(change: Add | Replace) -> str:
         return "type, TTL or record data is out of range"
     if not 0 <= change.default_ttl_s <= TTL_S_MAX:
         return "the TTL is out of range"
-    if not all(is_well_formed(change.rrtype, rdata) for rdata in change.rdatas):
+    if has_bad_data(change.owner, _records(change)):
         return describe_bad_data(change.owner, change.rrtype)
     return ""
+
+
+def _records(change: Add | Replace) -> RRset:
+    """Return the records of *change*, in its order, with the TTL for a new RRset."""
+    spelling = change.spelled_owner, change.spelled_rdatas
+    return RRset(change.rrtype, change.default_ttl_s, change.rdatas, (), *spelling)
 
 
 def _note_records(
@@ -295,20 +331,16 @@ def _note_records(
         draft.note(f"{what}: {record_text(owner, rrtype, rdata)}")
 
 
-def add_to(
-    node: dict[int, RRset],
-    rrtype: int,
-    ttl_s: int | None,
-    rdatas: tuple[bytes, ...],
-    default_ttl_s: int,
-) -> RRset:
-    """Return the RRset of *rrtype* with *rdatas* added.  Signatures stay only on an RRset that did
-    not change."""
+def add_to(node: dict[int, RRset], added: RRset, ttl_s: int | None) -> RRset:
+    """Return the RRset of *node* with the records of *added*, spelled as there.  Without *ttl_s* it
+    keeps its TTL, or gets that of *added*.  Signatures stay only on an RRset that did not
+    change."""
+    rrtype, rdatas = added.rrtype, added.rdatas
     old = node.get(rrtype)
     if old is None:
-        ttl_s = default_ttl_s if ttl_s is None else ttl_s
+        ttl_s = added.ttl_s if ttl_s is None else ttl_s
         rdatas = rdatas if len(rdatas) == 1 else tuple(sorted(set(rdatas)))
-        fresh = node[rrtype] = RRset(rrtype, ttl_s, rdatas)
+        fresh = node[rrtype] = spell_like(RRset(rrtype, ttl_s, rdatas), added)
         return fresh
     ttl_s = old.ttl_s if ttl_s is None else ttl_s
     merged = _merged(old.rdatas, rdatas)
@@ -318,9 +350,9 @@ def add_to(
             f"more than {RRSET_RECORDS_MAX} {type_text(rrtype)} records would be at one name; no "
             "message holds them."
         )
-    if ttl_s != old.ttl_s or merged != old.rdatas:
-        node[rrtype] = RRset(rrtype, ttl_s, merged)
-    return node[rrtype]
+    is_same = ttl_s == old.ttl_s and merged == old.rdatas
+    fresh = node[rrtype] = spell_like(old if is_same else RRset(rrtype, ttl_s, merged), old, added)
+    return fresh
 
 
 def holds(rdatas: tuple[bytes, ...], rdata: bytes) -> bool:
@@ -346,7 +378,7 @@ def remove_from(node: dict[int, RRset], rrtype: int, rdatas: tuple[bytes, ...] |
     if not kept:
         del node[rrtype]
     elif kept != old.rdatas:
-        node[rrtype] = RRset(rrtype, old.ttl_s, kept)
+        node[rrtype] = part_of(old, kept)
 
 
 def _without(old: tuple[bytes, ...], rdatas: tuple[bytes, ...]) -> tuple[bytes, ...]:

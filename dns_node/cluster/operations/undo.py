@@ -15,6 +15,7 @@ from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import with_serial
+from dns_node.dns.wire.spelling import spell_like
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
 from dns_node.dns.zone.signed import is_signed
 from dns_node.store.history import HistoryRow, RRsetDiff, ZoneDiff
@@ -145,7 +146,7 @@ def _plain(rrset: RRset | None) -> RRset | None:
     """Return *rrset* without signatures and serial."""
     if rrset is None:
         return None
-    plain = RRset(rrset.rrtype, rrset.ttl_s, rrset.rdatas)
+    plain = rrset.with_signatures(())
     return with_serial(plain, 0) if rrset.rrtype == SOA else plain
 
 
@@ -197,14 +198,17 @@ def _without_change(old: RRset | None, entry: RRsetDiff) -> RRset | None:
     )
     rdatas = kept - (after - before) | (before - after)
     model = entry.before or old
-    return RRset(entry.rrtype, model.ttl_s, tuple(sorted(rdatas))) if model and rdatas else None
+    if model is None or not rdatas:
+        return None
+    return spell_like(RRset(entry.rrtype, model.ttl_s, tuple(sorted(rdatas))), old, model)
 
 
 def _put_back(apex: WireName, entry: RRsetDiff) -> Replace:
     if entry.before is None:
         return Replace(entry.owner, entry.rrtype, None, (), apex=apex)
     before = entry.before
-    return Replace(entry.owner, entry.rrtype, before.ttl_s, before.rdatas, apex=apex)
+    owner = before.spelled_owner or entry.owner
+    return Replace.of(owner, entry.rrtype, before.ttl_s, before.written_rdatas, apex=apex)
 
 
 def _why_missing(view: StateView, revision: int) -> str:

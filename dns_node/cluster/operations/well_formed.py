@@ -11,6 +11,7 @@ from dns_node.cluster.operations.wording import rrset_name
 from dns_node.dns.wire.embedded_names import is_well_formed
 from dns_node.dns.wire.names import end_of_name
 from dns_node.dns.wire.rrset import RRset, WireName
+from dns_node.dns.wire.spelling import is_spelling_of
 from dns_node.store.rows import STAGE_OCTETS_MAX
 
 RDATA_OCTETS_MAX = 65_000
@@ -29,7 +30,7 @@ def find_bad_row(
     command may always name existing rows."""
     if any(not is_name(owner) or is_bad_rrset(rrset) for owner, rrset in rows):
         return "a record is malformed"
-    bad = next((row for row in written if has_bad_data(row[1])), None)
+    bad = next((row for row in written if has_bad_data(*row)), None)
     return "" if bad is None else describe_bad_data(bad[0], bad[1].rrtype)
 
 
@@ -38,9 +39,11 @@ def describe_bad_data(owner: WireName, rrtype: int) -> str:
     return f"{rrset_name(owner, rrtype)}: the record data are malformed"
 
 
-def has_bad_data(rrset: RRset) -> bool:
-    """Return whether the data of a record are malformed."""
-    return not all(is_well_formed(rrset.rrtype, rdata) for rdata in rrset.rdatas)
+def has_bad_data(owner: WireName, rrset: RRset) -> bool:
+    """Return whether the data of a record at *owner* are malformed, or its spelling is
+    another's."""
+    is_right = all(is_well_formed(rrset.rrtype, rdata) for rdata in rrset.rdatas)
+    return not is_right or not is_spelling_of(owner, rrset)
 
 
 def is_bad_rrset(rrset: RRset) -> bool:

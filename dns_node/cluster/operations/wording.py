@@ -51,6 +51,6 @@ def rrset_text(rrset: RRset | None) -> str:
     """Return ``300 A 192.0.2.1, 192.0.2.2`` (at most three of them), or ``absent``."""
     if rrset is None:
         return "absent"
-    shown = ", ".join(_data_text(rrset.rrtype, rdata) for rdata in rrset.rdatas[:3])
+    shown = ", ".join(_data_text(rrset.rrtype, rdata) for rdata in rrset.written_rdatas[:3])
     more = f" and {len(rrset.rdatas) - 3} more" if len(rrset.rdatas) > 3 else ""
     return f"{rrset.ttl_s} {type_text(rrset.rrtype)} {shown}{more}"

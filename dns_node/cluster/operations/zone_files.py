@@ -18,6 +18,7 @@ from dns_node.dns.wire.names import is_subdomain, name_text
 from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import CNAME, DNAME, NS, SOA
 from dns_node.dns.wire.soa import soa_serial
+from dns_node.dns.wire.spelling import spell_like
 from dns_node.dns.zone import apex as zone_apex
 from dns_node.dns.zone.copied import has_own_serials, is_copied
 from dns_node.dns.zone.node_row import DIGEST_MODULUS, node_hash
@@ -64,6 +65,9 @@ class Import(LogOperation, frozen=True, tag="import"):
     as in `SourceHeader`; once true, it stays true.  A zone that was signed elsewhere is only
     imported as a whole (``new``, ``replace``) and unchanged.  An import that *is_noted* is only
     remembered: the same command changes the zone, in signed form.
+
+    *respelled* are RRsets of the file with records that it had before in another letter case.
+    Those that the zone still has take that spelling; the others don't come back.
     """
 
     source: SourceKey
@@ -74,6 +78,7 @@ class Import(LogOperation, frozen=True, tag="import"):
     has_serial: bool = False
     is_listed: bool = False
     is_noted: bool = False
+    respelled: tuple[tuple[WireName, RRset], ...] = ()
 
     is_for_voters = False
 
@@ -89,11 +94,12 @@ class Import(LogOperation, frozen=True, tag="import"):
         if not _is_source_key(self.source):
             return "the source is malformed"
         native = find_module()
-        if native is not None and not self.removes:
+        if native is not None and not self.removes and not self.respelled:
             pairs = _encoder.encode(self.adds)
             if native.are_sound_pairs(pairs, self.source.origin):
                 return ""
-        return find_bad_row((*self.adds, *self.removes), self.adds)
+        written = (*self.adds, *self.respelled)
+        return find_bad_row((*written, *self.removes), written)
 
     def carry_out(self, draft: Draft) -> None:
         """Update the zone, and the record of the source's last import."""
@@ -127,7 +133,7 @@ class Import(LogOperation, frozen=True, tag="import"):
         if self.is_noted:
             _note_file(self, draft.zone_at(origin))
             return
-        is_same = self.mode == "update" and not self.adds and not self.removes
+        is_same = self.mode == "update" and not (self.adds or self.removes or self.respelled)
         if is_same or self.mode in ("adopt", "undo"):
             return
         zone = draft.zone_at(origin)
@@ -144,7 +150,7 @@ class Import(LogOperation, frozen=True, tag="import"):
             _carry_into(draft, self, zone)
 
     def count_items(self) -> int:
-        return 1 + len(self.adds) + len(self.removes)
+        return 1 + len(self.adds) + len(self.removes) + len(self.respelled)
 
     def find_read(self) -> tuple[WireName, bool] | None:
         return (self.source.origin, True) if self.mode == "replace" else None
@@ -181,7 +187,7 @@ class Import(LogOperation, frozen=True, tag="import"):
 
     def without_signatures(self) -> Self:
         adds = tuple(
-            (owner, RRset(rrset.rrtype, rrset.ttl_s, rrset.rdatas))
+            (owner, rrset.with_signatures(()))
             for owner, rrset in self.adds
             if rrset.rrtype not in OF_SIGNER
         )
@@ -294,6 +300,9 @@ def _carry_into(draft: Draft, change: Import, zone: DraftZone) -> None:
         if rrset.rrtype in (CNAME, DNAME):
             node.pop(rrset.rrtype, None)  # one alone may be there, and the last reload wins
         _add_rrset(node, rrset)
+    for owner, rrset in change.respelled:
+        if draft.node(zone, owner):
+            _respell(draft.edit(zone, owner), rrset)
     if change.has_serial:
         zone.file_serial = _serial_in_file(draft, change)
 
@@ -335,9 +344,13 @@ def _clear(draft: Draft, zone: DraftZone, named: set[WireName]) -> None:
 
 
 def _add_rrset(node: dict[int, RRset], rrset: RRset) -> None:
-    fresh = add_to(node, rrset.rrtype, rrset.ttl_s, rrset.rdatas, rrset.ttl_s)
-    if fresh.rdatas == rrset.rdatas:
+    if add_to(node, rrset, rrset.ttl_s).rdatas == rrset.rdatas:
         node[rrset.rrtype] = rrset
+
+
+def _respell(node: dict[int, RRset], model: RRset) -> None:
+    if old := node.get(model.rrtype):
+        node[model.rrtype] = spell_like(old, old, model)
 
 
 def _remember(draft: Draft, change: Import, known: SourceHeader | None) -> None:
@@ -358,13 +371,15 @@ def _remember(draft: Draft, change: Import, known: SourceHeader | None) -> None:
         return
     before: dict[WireName, Node | None] = {}
     after: _Nodes = {}
-    for owner, _ in (*change.removes, *change.adds):
+    for owner, _ in (*change.removes, *change.adds, *change.respelled):
         before[owner] = draft.view.node(known.zone_id, owner)
         after[owner] = dict(before[owner] or {})
     for owner, rrset in change.removes:
         remove_from(after[owner], rrset.rrtype, rrset.rdatas)
     for owner, rrset in change.adds:
         _add_rrset(after[owner], rrset)
+    for owner, rrset in change.respelled:
+        _respell(after[owner], rrset)
     digest = int.from_bytes(known.digest, "big")
     for owner, node in after.items():
         digest += node_hash(owner, node) - node_hash(owner, before[owner] or {})

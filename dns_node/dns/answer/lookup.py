@@ -137,7 +137,8 @@ class _Step:
             self.sections.rcode = YXDOMAIN  # RFC 6672 section 2.2
             return None
         # The CNAME has the DNAME's TTL and no signature (RFC 6672 sections 3.1 and 5.3.1).
-        cname = RRset(CNAME, rrset.ttl_s, (synthesized,))
+        spelled = tuple(synthesized[: -len(target)] + each for each in rrset.spelled_rdatas[:1])
+        cname = RRset(CNAME, rrset.ttl_s, (synthesized,), spelled_rdatas=spelled)
         self.sections.put(ANSWER, name, cname)
         return None if qtype in (CNAME, ANY) else synthesized
 
@@ -146,7 +147,7 @@ class _Step:
         if not sections.entries[ANSWER]:
             sections.is_authoritative = False
         # The NS RRset of a cut is the child's: the parent never signs it (RFC 4035 section 2.2).
-        ns = RRset(NS, node[NS].ttl_s, node[NS].rdatas)
+        ns = node[NS].with_signatures(())
         sections.put(AUTHORITY, referral.cut, ns)
         if self.is_do and not self.leads_onward:
             if DS in node:

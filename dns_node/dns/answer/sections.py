@@ -9,6 +9,8 @@ The octets of a reply are defined here exactly, so that another implementation c
   the additional section that is not required is left out whole when it does not fit, and the next
   one is tried.
 * Names are compressed as `wire.compression` says; the question's letters stay as they were sent.
+* Data are written as they are spelled.  So is the owner, unless the question's name ends with it,
+  or the RRset is that of a wildcard.
 * The second and later records of an RRset and its RRSIGs repeat the first owner name as a pointer
   to it when it begins below 0x4000 and is not the root; these pointers are not counted.  When the
   first owner name was itself nothing but a pointer, that pointer is repeated.
@@ -79,11 +81,11 @@ class Sections:
 class ReplyWriter(NameWriter):
     """Writes a reply of at most *size_octets_max* without its OPT; see the module for the rules."""
 
-    __slots__ = ("_counts", "_size_octets_max")
+    __slots__ = ("_counts", "_qname", "_size_octets_max")
 
     def __init__(self, question: bytes, qname: WireName, size_octets_max: int):
         super().__init__(question, qname)
-        self._size_octets_max = size_octets_max
+        self._qname, self._size_octets_max = qname, size_octets_max
         self._counts = [0, 0, 0]
 
     def add(self, section: int, entry: Entry, with_signatures: bool, rrclass: int = 1) -> bool:
@@ -91,7 +93,10 @@ class ReplyWriter(NameWriter):
         octets, rrset = self.octets, entry.rrset
         mark = len(octets), len(self._written), self._pointers_left
         repeated = b""
-        groups = [(rrset.rrtype, rrset.rdatas)]
+        owner, spelled = entry.owner, rrset.spelled_owner
+        if spelled and spelled.lower() == owner and not self._qname.endswith(owner):
+            owner = spelled
+        groups = [(rrset.rrtype, rrset.spelled_rdatas or rrset.rdatas)]
         if with_signatures and rrset.signatures:
             groups.append((RRSIG, rrset.signatures))
         number = 0
@@ -103,7 +108,7 @@ class ReplyWriter(NameWriter):
                 if repeated:
                     octets += repeated
                 else:
-                    repeated = self._write_owner(entry.owner)
+                    repeated = self._write_owner(owner)
                 octets += fixed_octets
                 if plan is None:
                     octets += len(rdata).to_bytes(2, "big")
@@ -139,7 +144,7 @@ class ReplyWriter(NameWriter):
         del self._written[added:]
         self._pointers_left = pointers_left
 
-    def _write_owner(self, name: WireName) -> bytes:
+    def _write_owner(self, name: bytes) -> bytes:
         """Write the owner name; return what later records of the RRset write in its place."""
         start = len(self.octets)
         self.write_name(name)

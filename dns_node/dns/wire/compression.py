@@ -9,7 +9,8 @@ points backwards from where its name, or the part that was followed last, begins
 * The question's name stands uncompressed at octet 12.  A name is written from its longest suffix
   down: the first suffix (other than the root) that was written at an offset below 0x4000 is
   replaced by a pointer to where it was written first.  Every suffix that is written out below
-  0x4000 can be pointed to from then on, in lower case.  Names are compared in lower case.
+  0x4000 can be pointed to from then on.  Suffixes are compared octet for octet, so that capitals
+  are kept (RFC 5936 section 3.4); the question's name counts as lower case.
 * All owner names are compressed, and the names in the rdata of the types of RFC 1035 (NS, MD, MF,
   CNAME, SOA, MB, MG, MR, PTR, MINFO, MX); in no other rdata (RFC 3597 section 4).
 * After `POINTERS_WRITTEN_MAX` pointers names are written out, and can't be pointed to.
@@ -22,6 +23,7 @@ from dns_node.dns.wire.codes import HEADER_SIZE_OCTETS
 from dns_node.dns.wire.names import LABEL_OCTETS_MAX, NAME_OCTETS_MAX
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import MX, NAPTR, TYPES
+from dns_node.dns.wire.spelling import SPELLED_TYPES
 
 POINTERS_READ_MAX: Final = 32
 """Compression pointers that are followed in one name."""
@@ -71,11 +73,11 @@ class NameReader:
 
     def __init__(self, octets: bytes, size_octets_max: int):
         self.octets = octets
-        self._known: dict[int, WireName] = {}
+        self._known: dict[int, bytes] = {}
         self._size_octets_left = size_octets_max
 
-    def read_name(self, offset: int) -> tuple[WireName, int]:
-        """Return the name at *offset* in lower case, and the offset behind it."""
+    def read_name(self, offset: int) -> tuple[bytes, int]:
+        """Return the name at *offset* as it is spelled, and the offset behind it."""
         octets, known_names = self.octets, self._known
         start = segment = offset
         head, end, pointers = b"", 0, 0
@@ -83,10 +85,10 @@ class NameReader:
             length = octets[offset]
             if not length:
                 offset += 1
-                tail = name = octets[segment:offset].lower()
+                tail = name = octets[segment:offset]
                 if segment != start:
                     known_names[segment] = tail
-                    name = head.lower() + tail
+                    name = head + tail
                 break
             if length <= LABEL_OCTETS_MAX:
                 offset += length + 1
@@ -100,7 +102,7 @@ class NameReader:
             end = end or offset + 2
             known = known_names.get(target)
             if known is not None:
-                name = head.lower() + known
+                name = head + known
                 break
             pointers += 1
             if pointers > POINTERS_READ_MAX or len(head) > NAME_OCTETS_MAX - 1:
@@ -116,7 +118,7 @@ class NameReader:
 
     def read_rdata(self, rrtype: int, offset: int, end: int) -> bytes:
         """Return the rdata between *offset* and *end*, of a type of `RDATA_NAMES`, with its names
-        written out."""
+        written out as they are spelled."""
         octets = self.octets
         start = offset
         before, names, rest_min, rest_max = place = RDATA_NAMES[rrtype]
@@ -132,7 +134,7 @@ class NameReader:
         rdata = octets[start:offset]
         for _ in range(names):
             name, offset = self.read_name(offset)
-            rdata += name
+            rdata += name if rrtype in SPELLED_TYPES else name.lower()
         if not rest_min <= end - offset <= rest_max:
             raise WireError(f"the data at octet {start} of type {rrtype} has a wrong size")
         return rdata + octets[offset:end] if rest_max else rdata
@@ -155,7 +157,7 @@ class NameWriter:
             self._offsets[qname[offset:]] = HEADER_SIZE_OCTETS + offset
             offset += qname[offset] + 1
 
-    def write_name(self, name: WireName) -> None:
+    def write_name(self, name: bytes) -> None:
         """Write *name*, compressed where that is possible."""
         octets, offsets = self.octets, self._offsets
         if self._pointers_left:

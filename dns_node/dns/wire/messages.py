@@ -16,6 +16,7 @@ from dns_node.dns.wire.codes import (
     IN,
     NOERROR,
     OPCODE_MASK,
+    QR,
     QUERY,
     RCODE_MASK,
     UPDATE,
@@ -24,6 +25,7 @@ from dns_node.dns.wire.compression import COMPRESSED_NAMES, RDATA_NAMES, NameRea
 from dns_node.dns.wire.edns import Edns, compose_opt, parse_opt
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import AAAA, OPT, TSIG, A
+from dns_node.dns.wire.spelling import fold_rdata
 from dns_node.dns.wire.tsig import Tsig, compose_tsig, parse_tsig
 
 _FLAGS_MASK: Final = 0xFFFF & ~(OPCODE_MASK | RCODE_MASK)
@@ -58,13 +60,16 @@ class Question(msgspec.Struct, frozen=True, gc=False):
 
 
 class Record(msgspec.Struct, frozen=True, gc=False):
-    """One record; *rdata* is in canonical form (RFC 4034 section 6.2)."""
+    """One record; *owner* and *rdata* are in canonical form (RFC 4034 section 6.2).  Their spelled
+    forms are empty unless they have capitals (`spelling`)."""
 
     owner: WireName
     rrtype: int
     rrclass: int
     ttl_s: int
     rdata: bytes
+    spelled_owner: bytes = b""
+    spelled_rdata: bytes = b""
 
 
 class Message(msgspec.Struct, frozen=True, gc=False):
@@ -92,7 +97,8 @@ class Message(msgspec.Struct, frozen=True, gc=False):
 def parse(octets: bytes, limits: MessageLimits = RESPONSE_LIMITS) -> Message:
     """Return the message that *octets* hold; raises WireError when they hold none.
 
-    A TTL with the highest bit set is 0 (RFC 2181 section 8).
+    A TTL with the highest bit set is 0 (RFC 2181 section 8).  In a response, whatever points to the
+    question is in lower case: its capitals are the asker's, and perhaps random.
     """
     try:
         message_id, word, questions, answers, authorities, additionals = _HEADER.unpack_from(octets)
@@ -105,7 +111,7 @@ def parse(octets: bytes, limits: MessageLimits = RESPONSE_LIMITS) -> Message:
         offset = HEADER_SIZE_OCTETS
         question = None
         if questions:
-            qname, offset = reader.read_name(offset)
+            qname, offset = reader.read_question_name(is_response=bool(word & QR))
             offset += 4
             qtype, qclass = struct.unpack_from(">HH", octets, offset - 4)
             question = Question(qname, qtype, qclass)
@@ -136,6 +142,15 @@ class _Reader(NameReader):
         self.tsig: Tsig | None = None
         self.rcode_high = 0
 
+    def read_question_name(self, *, is_response: bool) -> tuple[WireName, int]:
+        """Return the name of the question, and the offset behind it."""
+        spelled, end = self.read_name(HEADER_SIZE_OCTETS)
+        qname = spelled.lower()
+        if is_response and qname != spelled and end - HEADER_SIZE_OCTETS == len(qname):
+            self.octets = self.octets[:HEADER_SIZE_OCTETS] + qname + self.octets[end:]
+            self._known[HEADER_SIZE_OCTETS] = qname
+        return qname, end
+
     def read_records(
         self, offset: int, number: int, *, is_additional: bool = False
     ) -> tuple[tuple[Record, ...], int]:
@@ -146,12 +161,13 @@ class _Reader(NameReader):
         found = []
         for _ in range(number):
             start = offset
-            owner = None
+            written = None
             if octets[offset] >= 0xC0:
-                owner = names.get((octets[offset] & 0x3F) << 8 | octets[offset + 1])
+                written = names.get((octets[offset] & 0x3F) << 8 | octets[offset + 1])
                 offset += 2
-            if owner is None:
-                owner, offset = self.read_name(start)
+            if written is None:
+                written, offset = self.read_name(start)
+            owner, spelled = written.lower(), b""
             rrtype, rrclass, ttl_s, rdata_size = _FIXED.unpack_from(octets, offset)
             offset += 10
             end = offset + rdata_size
@@ -165,6 +181,8 @@ class _Reader(NameReader):
             elif rrtype in RDATA_NAMES:
                 is_there = rdata_size or not self.is_update
                 rdata = self.read_rdata(rrtype, offset, end) if is_there else b""
+                if (folded := fold_rdata(rrtype, rdata)) != rdata:
+                    spelled, rdata = rdata, folded
             elif rrtype in (OPT, TSIG):
                 self._read_pseudo_record(rrtype, owner, offset, end, is_additional)
                 offset = end
@@ -174,7 +192,8 @@ class _Reader(NameReader):
             offset = end
             if ttl_s > _TTL_S_MAX:
                 ttl_s = 0
-            found.append(Record(owner, rrtype, rrclass, ttl_s, rdata))
+            written = b"" if written == owner else written
+            found.append(Record(owner, rrtype, rrclass, ttl_s, rdata, written, spelled))
         if len(found) > self.limits.rrset_records_max:
             self._check_rrsets(found)
         return tuple(found), offset
@@ -239,12 +258,13 @@ def _compose_records(question: bytes, qname: WireName, records: tuple[Record, ..
     writer = NameWriter(question, qname)
     octets = writer.octets
     for record in records:
-        writer.write_name(record.owner)
+        writer.write_name(record.spelled_owner or record.owner)
         fixed = record.rrtype << 48 | record.rrclass << 32 | record.ttl_s
         octets += fixed.to_bytes(8, "big")
-        if record.rdata and record.rrtype in COMPRESSED_NAMES:
-            writer.write_rdata(record.rdata, *COMPRESSED_NAMES[record.rrtype])
+        rdata = record.spelled_rdata or record.rdata
+        if rdata and record.rrtype in COMPRESSED_NAMES:
+            writer.write_rdata(rdata, *COMPRESSED_NAMES[record.rrtype])
         else:
-            octets += len(record.rdata).to_bytes(2, "big")
-            octets += record.rdata
+            octets += len(rdata).to_bytes(2, "big")
+            octets += rdata
     return bytes(octets[HEADER_SIZE_OCTETS:])

@@ -1,12 +1,14 @@
 """Domain names: text to wire form and back, and how names lie in the tree.
 
 The one form inside the program is `WireName`: uncompressed, ASCII letters lower case (RFC 4343
-section 3), with the final zero octet.  Text is read as in master files (RFC 1035 section 5.1);
-labels with other letters are taken through UTS 46 to IDNA 2008 A-labels (RFC 5891).
+section 3), with the final zero octet; `spelling` says how capitals are kept beside it.  Text is
+read as in master files (RFC 1035 section 5.1); labels with other letters are taken through UTS 46
+to IDNA 2008 A-labels (RFC 5891).
 """
 
 import ipaddress
 import re
+import string
 from collections.abc import Iterable, Iterator
 
 from dns_node.diagnostics.utf8 import describe_octet
@@ -20,7 +22,7 @@ _PLAIN = re.compile(r"[A-Za-z0-9_*/-]{1,63}(?:\.[A-Za-z0-9_*/-]{1,63})*\.?")
 _SPELLED = re.compile(r"(?:\\.|[^\\\s\"();])+", re.DOTALL)
 _LENGTH_OCTETS = [bytes((octets,)) for octets in range(256)]
 _LOWER = bytes(range(65)) + bytes(range(97, 123)) + bytes(range(91, 256))
-_LABEL_PLAIN = frozenset(b"abcdefghijklmnopqrstuvwxyz0123456789-_*/")
+_LABEL_PLAIN = frozenset(f"{string.ascii_letters}{string.digits}-_*/".encode())
 
 
 class BadText(ValueError):
@@ -32,7 +34,12 @@ class BadName(BadText):
 
 
 def parse_name(text: str, origin: WireName | None = None) -> WireName:
-    """Return the wire form of *text*, letters lower case.
+    """Return what `spell_name` returns, letters lower case."""
+    return spell_name(text, origin).lower()
+
+
+def spell_name(text: str, origin: bytes | None = None) -> bytes:
+    """Return the wire form of *text*, letters as they are written.
 
     A name without a final dot is relative to *origin*, or absolute if that is None.  ``@`` is the
     origin itself, also behind other labels.  Raises BadName when a label is empty or over 63
@@ -41,7 +48,7 @@ def parse_name(text: str, origin: WireName | None = None) -> WireName:
     """
     if _PLAIN.fullmatch(text):
         absolute = text[-1] == "."
-        parts = text.lower().encode().split(b".")
+        parts = text.encode().split(b".")
         if absolute:
             parts.pop()
         wire = b"".join([_LENGTH_OCTETS[len(part)] + part for part in parts])
@@ -49,7 +56,7 @@ def parse_name(text: str, origin: WireName | None = None) -> WireName:
     elif text == "@" or (text.endswith(".@") and not text.endswith("\\.@")):
         if origin is None:
             raise BadName("@ stands for the origin, and there is none here; write the whole name")
-        return parse_name(text[:-2], origin) if text[:-2] else origin
+        return spell_name(text[:-2], origin) if text[:-2] else origin
     else:
         wire = _parse_unusual(text, origin)
     if len(wire) > NAME_OCTETS_MAX:
@@ -60,7 +67,7 @@ def parse_name(text: str, origin: WireName | None = None) -> WireName:
     return wire
 
 
-def _parse_unusual(text: str, origin: WireName | None) -> WireName:
+def _parse_unusual(text: str, origin: bytes | None) -> bytes:
     import dns.exception  # most processes never need it, and it takes long to load
     import dns.name
 
@@ -77,7 +84,7 @@ def _parse_unusual(text: str, origin: WireName | None) -> WireName:
     except (dns.exception.DNSException, ValueError) as error:
         raise BadName(f"{_shown(text)} {_why(error)}") from None
     own = tuple(label for label in name.labels if label)
-    wire = b"".join(_LENGTH_OCTETS[len(label)] + label.translate(_LOWER) for label in own)
+    wire = b"".join(_LENGTH_OCTETS[len(label)] + label for label in own)
     return wire + (ROOT if name.is_absolute() or origin is None else origin)
 
 
@@ -123,7 +130,7 @@ def _label_text(label: bytes) -> str:
 
 def relative_text(name: WireName, origin: WireName) -> str:
     """Return *name* as a master file below *origin* would write it: ``@``, a relative name, or an
-    absolute one when it is not at or below *origin*."""
+    absolute one when it is not at or below *origin*, or spells that otherwise."""
     if name == origin:
         return "@"
     if origin == ROOT or not is_subdomain(name, origin):

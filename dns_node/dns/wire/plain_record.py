@@ -12,8 +12,7 @@ import dns.exception
 import dns.ipv4
 import dns.ipv6
 
-from dns_node.dns.wire.names import BadName, parse_name
-from dns_node.dns.wire.rrset import WireName
+from dns_node.dns.wire.names import BadName, spell_name
 from dns_node.dns.wire.rrtypes import AAAA, CNAME, MX, NS, PTR, TXT, A
 
 _LINE = re.compile(
@@ -38,8 +37,8 @@ def split_plain(line: str) -> tuple[str, int | None, int, str] | None:
     return owner or "", None if ttl is None else int(ttl), _TYPES[kind], data
 
 
-def plain_rdata(rrtype: int, text: str, origin: WireName) -> bytes | None:
-    """Return the canonical rdata of *text*, which `split_plain` gave, or None."""
+def plain_rdata(rrtype: int, text: str, origin: bytes) -> bytes | None:
+    """Return the spelled rdata of *text*, which `split_plain` gave, or None."""
     if rrtype in ADDRESSES:
         return plain_address(rrtype, text)
     try:
@@ -50,8 +49,8 @@ def plain_rdata(rrtype: int, text: str, origin: WireName) -> bytes | None:
             preference, _, exchange = text.partition(" ")
             if not exchange or not preference.isdigit() or int(preference) > _PREFERENCE_MAX:
                 return None
-            return int(preference).to_bytes(2) + parse_name(exchange.strip(), origin)
-        return parse_name(text, origin) if _NAME.fullmatch(text) else None
+            return int(preference).to_bytes(2) + spell_name(exchange.strip(), origin)
+        return spell_name(text, origin) if _NAME.fullmatch(text) else None
     except BadName:
         return None
 

@@ -2,7 +2,7 @@
 in the form of RFC 3597, for those it does not.
 
 Canonical means uncompressed, with the names inside in lower case where RFC 4034 section 6.2 says
-so: equal records are equal octets.
+so: equal records are equal octets.  The functions named ``spell_…`` keep the capitals (`spelling`).
 """
 
 import difflib
@@ -21,7 +21,7 @@ import dns.rdtypes.ANY.LOC
 import dns.tokenizer
 
 from dns_node.diagnostics.utf8 import describe_octet, escape_octets
-from dns_node.dns.wire.names import ROOT, BadName, BadText, parse_name
+from dns_node.dns.wire.names import ROOT, BadName, BadText, spell_name
 from dns_node.dns.wire.own_types import REPLACED_BY_MX
 from dns_node.dns.wire.pasted_text import is_quoted, straighten_quotes
 from dns_node.dns.wire.plain_record import ADDRESSES, plain_address
@@ -43,6 +43,7 @@ from dns_node.dns.wire.rrtypes import (
     A,
     RRType,
 )
+from dns_node.dns.wire.spelling import SPELLED_TYPES, fold_rdata
 
 SOA_TIMERS = (1, 3600, 600, 604_800, 300)
 """Serial, refresh, retry, expire and minimum of a SOA that is written without them."""
@@ -108,7 +109,12 @@ def check_data_type(rrtype: int, *, signatures: bool = False) -> None:
 
 
 def parse_rdata(rrtype: int, text: str, origin: WireName | None = None) -> bytes:
-    """Return the canonical rdata that *text* writes, in any of the forms that a user may type.
+    """Return the canonical form of what `spell_rdata` returns."""
+    return fold_rdata(rrtype, spell_rdata(rrtype, text, origin))
+
+
+def spell_rdata(rrtype: int, text: str, origin: bytes | None = None) -> bytes:
+    """Return the spelled rdata that *text* writes, in any of the forms that a user may type.
 
     These are the master file's (names relative to *origin*; None: all names are absolute), the
     form of RFC 3597, and those of ``zfX.txt``: ``["mx.example.", 5]`` for MX, ``["mname",
@@ -132,7 +138,7 @@ def parse_rdata(rrtype: int, text: str, origin: WireName | None = None) -> bytes
         return _compose_strings(rrtype, text, strings)
     if why := describe_octet(text):
         raise BadRdata(f"{type_text(rrtype)} data: {why}")
-    octets = parse_master_rdata(rrtype, text, origin)
+    octets = spell_master_rdata(rrtype, text, origin)
     _check_mailbox(rrtype, text)
     return octets
 
@@ -140,7 +146,14 @@ def parse_rdata(rrtype: int, text: str, origin: WireName | None = None) -> bytes
 def parse_master_rdata(
     rrtype: int, text: str, origin: WireName | None = None, *, signatures: bool = False
 ) -> bytes:
-    """Return the canonical rdata that *text* writes in a master file (RFC 1035 section 5.1).
+    """Return the canonical form of what `spell_master_rdata` returns."""
+    return fold_rdata(rrtype, spell_master_rdata(rrtype, text, origin, signatures=signatures))
+
+
+def spell_master_rdata(
+    rrtype: int, text: str, origin: bytes | None = None, *, signatures: bool = False
+) -> bytes:
+    """Return the spelled rdata that *text* writes in a master file (RFC 1035 section 5.1).
 
     Names are relative to *origin* (None: the root).  RRSIG is allowed with *signatures*.
     Raises BadType, BadRdata.
@@ -155,7 +168,8 @@ def parse_master_rdata(
             _IN, dns.rdatatype.RdataType.make(rrtype), text, base, False,
             idna_codec=dns.name.IDNA_2008_Practical,
         )  # fmt: skip
-        octets = canonical(rdata)
+        is_spelled = rrtype in SPELLED_TYPES
+        octets = (rdata.to_wire() or b"") if is_spelled else canonical(rdata)
         if isinstance(rdata, dns.rdtypes.ANY.LOC.LOC):
             # dnspython cuts the altitude where it should round: 8.29 m became 8.28 m.
             octets = octets[:-4] + (round(rdata.altitude) + _SEA_LEVEL_CM).to_bytes(4)
@@ -189,7 +203,7 @@ def rdata_text(rrtype: int, rdata: bytes) -> str:
         if rrtype in ADDRESSES:
             return str(ADDRESSES[rrtype].inet_ntoa(rdata))
         text = _from_wire(rrtype, rdata).to_text(relativize=False)
-        if rrtype in _PLAIN_TEXT or parse_master_rdata(rrtype, text, signatures=True) == rdata:
+        if rrtype in _PLAIN_TEXT or spell_master_rdata(rrtype, text, signatures=True) == rdata:
             return text
     except (BadText, dns.exception.DNSException, ValueError):
         pass
@@ -234,7 +248,7 @@ def _parse_list(rrtype: int, text: str, origin: WireName | None) -> bytes:
             exchange, preference = items
             if type(preference) is not int or not 0 <= preference <= 65_535:
                 raise ValueError(f"the preference {preference!r} is no number of 0 to 65535")
-            return preference.to_bytes(2) + parse_name(exchange, origin)
+            return preference.to_bytes(2) + spell_name(exchange, origin)
         mname, rname, *rest = items
         # Timers may follow one by one or as one list.
         timers = rest[0] if len(rest) == 1 and isinstance(rest[0], list) else rest
@@ -243,7 +257,7 @@ def _parse_list(rrtype: int, text: str, origin: WireName | None) -> bytes:
             raise ValueError("after the two names come five numbers or nothing")
         _check_mailbox(rrtype, f"{mname} {rname}")
         numbers = b"".join(n.to_bytes(4) for n in timers)
-        return parse_name(mname, origin) + parse_name(rname, origin) + numbers
+        return spell_name(mname, origin) + spell_name(rname, origin) + numbers
     except BadText as error:
         raise BadRdata(f"{type_text(rrtype)}: {error}") from None
     except (ValueError, TypeError, RecursionError) as error:

@@ -32,8 +32,10 @@ def with_serial(rrset: RRset, serial: int) -> RRset:
     (rdata,) = rrset.rdatas
     if soa_serial(rdata) == serial:
         return rrset
-    fresh = rdata[:-20] + serial.to_bytes(4, "big") + rdata[-16:]
-    return RRset(rrset.rrtype, rrset.ttl_s, (fresh,))
+    numbers = serial.to_bytes(4, "big") + rdata[-16:]
+    spelled = tuple(each[:-20] + numbers for each in rrset.spelled_rdatas)
+    fresh = (rdata[:-20] + numbers,)
+    return RRset(rrset.rrtype, rrset.ttl_s, fresh, (), rrset.spelled_owner, spelled)
 
 
 def negative_ttl_s(rrset: RRset) -> int:

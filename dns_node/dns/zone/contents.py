@@ -8,9 +8,10 @@ from dataclasses import dataclass, field
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import name_text
-from dns_node.dns.wire.rdata import covered_type, make_rrset, type_text
+from dns_node.dns.wire.rdata import covered_type, type_text
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import RRSIG, SOA
+from dns_node.dns.wire.spelling import spelled_rrset
 from dns_node.dns.zone.check import DEFAULT_LIMITS, ZoneFinding, ZoneLimits, check_zone
 from dns_node.dns.zone.chunks import decode, search
 from dns_node.dns.zone.logical_lines import BadLine, LogicalLines
@@ -38,10 +39,10 @@ class ZoneContents:
 @dataclass(slots=True)
 class Inherited:
     """The state that a line inherits from earlier lines; an included file does not change it for
-    the including one."""
+    the including one.  Its names are as they were spelled."""
 
-    origin: WireName | None
-    owner: WireName | None = None
+    origin: bytes | None
+    owner: bytes | None = None
     default_ttl_s: int | None = None
     last_ttl_s: int | None = None
 
@@ -120,7 +121,8 @@ class ZoneBuilder:
 
     def __init__(self) -> None:
         self.files: list[str] = []
-        # For each RRset: TTL, place, then the rdatas in the order of the file.
+        # For each RRset: TTL, place, spelled owner, then the spelled rdatas in the order of the
+        # file.
         self.nodes: dict[WireName, dict[int, list[int | bytes]]] = {}
         self.signatures: dict[tuple[WireName, int], tuple[int, list[bytes]]] = {}
         self.warnings: list[str] = []
@@ -142,20 +144,21 @@ class ZoneBuilder:
         """Return ``file:line``."""
         return f"{self.files[place >> _LINE_BITS]}:{place & ((1 << _LINE_BITS) - 1)}"
 
-    def add(self, owner: WireName, rrtype: int, ttl_s: int, rdata: bytes, place: int) -> None:
-        """Add one record.  If the TTLs in an RRset differ, use the lowest, with a warning (RFC 2181
-        section 5.2)."""
+    def add(self, spelled: bytes, rrtype: int, ttl_s: int, rdata: bytes, place: int) -> None:
+        """Add one record, whose owner and data are spelled.  If the TTLs in an RRset differ, use
+        the lowest, with a warning (RFC 2181 section 5.2)."""
+        owner = spelled if spelled.islower() else spelled.lower()
         node = self.nodes.get(owner)
         if rrtype == RRSIG:
             key = (owner, covered_type(rdata))
             self.signatures.setdefault(key, (place, []))[1].append(rdata)
             return
         if node is None:
-            self.nodes[owner] = {rrtype: [ttl_s, place, rdata]}
+            self.nodes[owner] = {rrtype: [ttl_s, place, spelled, rdata]}
             return
         entry = node.get(rrtype)
         if entry is None:
-            node[rrtype] = [ttl_s, place, rdata]
+            node[rrtype] = [ttl_s, place, spelled, rdata]
             return
         entry.append(rdata)
         if entry[0] != ttl_s:
@@ -199,15 +202,15 @@ class ZoneBuilder:
         nodes: dict[WireName, dict[int, RRset]] = {}
         for owner in owners:
             nodes[owner] = {
-                rrtype: make_rrset(rrtype, int(entry[0]), entry[2:])  # type: ignore[arg-type]
-                for rrtype, entry in self.nodes[owner].items()
+                rrtype: spelled_rrset(spelled, rrtype, ttl_s, rdatas)  # type: ignore[arg-type]
+                for rrtype, (ttl_s, _, spelled, *rdatas) in self.nodes[owner].items()
             }
         for (owner, rrtype), (place, rdatas) in self.signatures.items():
             rrset = nodes.get(owner, {}).get(rrtype)
             if rrset is None:
                 self.warn_of_signature(owner, rrtype, place)
                 continue
-            nodes[owner][rrtype] = make_rrset(rrtype, rrset.ttl_s, rrset.rdatas, rdatas)
+            nodes[owner][rrtype] = rrset.with_signatures(tuple(sorted(set(rdatas))))
         return PlainNodes(nodes)
 
     def judge(

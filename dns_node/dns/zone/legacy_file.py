@@ -14,10 +14,10 @@ from dns_node.dns.wire.names import (
     ancestors,
     is_subdomain,
     name_text,
-    parse_name,
     reverse_name,
+    spell_name,
 )
-from dns_node.dns.wire.rdata import BadRdata, parse_rdata, parse_type
+from dns_node.dns.wire.rdata import BadRdata, parse_type, spell_rdata
 from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import NS, SOA
 from dns_node.dns.zone.apex import candidate_apex, template
@@ -113,7 +113,7 @@ def _check_encoding(record: str) -> None:
         raise BadText(ZERO_OCTET)
 
 
-def _parse(record: str) -> tuple[WireName, int, int, bytes]:
+def _parse(record: str) -> tuple[bytes, int, int, bytes]:
     host, *rest = record.split(None, 2)
     if len(rest) < 2:
         raise BadRdata('a line of this format is "<host> <TYPE> <data>"; here a part is missing')
@@ -121,8 +121,8 @@ def _parse(record: str) -> tuple[WireName, int, int, bytes]:
         raise BadRdata(f'this format has no column for TTL or class; remove "{rest[0]}"')
     if (reverse := reverse_name(host)) is not None:
         raise BadRdata(f"{host} is an IP address, not a name; its name is {reverse}.")
-    owner, rrtype = parse_name(host), parse_type(rest[0])
-    return owner, rrtype, TTL_S, parse_rdata(rrtype, rest[1])
+    owner, rrtype = spell_name(host), parse_type(rest[0])
+    return owner, rrtype, TTL_S, spell_rdata(rrtype, rest[1])
 
 
 def _split(

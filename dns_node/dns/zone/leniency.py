@@ -12,11 +12,10 @@ from dns_node.dns.wire.pasted_text import ANY_QUOTE, straighten_line
 from dns_node.dns.wire.rdata import (
     BadRdata,
     has_at_sign,
-    parse_master_rdata,
     replace_at_sign,
+    spell_master_rdata,
     type_text,
 )
-from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import CDS, DLV, DS, HTTPS, NS, SMIMEA, SOA, SSHFP, SVCB, TLSA
 from dns_node.dns.zone.chunks import lines_of, search
 from dns_node.dns.zone.record_line import TTL_S_MAX
@@ -71,15 +70,15 @@ def fitting_ttl(ttl_s: int) -> tuple[int, str]:
     return 0, f"the TTL {ttl_s} is above {TTL_S_MAX}; it counts as 0 (RFC 2181 section 8)."
 
 
-def read_rdata(rrtype: int, text: str, origin: WireName | None) -> tuple[bytes, str]:
-    """Return what `parse_master_rdata` returns, and a warning or ''.  Raises BadType, BadRdata."""
+def read_rdata(rrtype: int, text: str, origin: bytes | None) -> tuple[bytes, str]:
+    """Return what `spell_master_rdata` returns, and a warning or ''.  Raises BadType, BadRdata."""
     if rrtype == NS and text != "@" and _NO_HOST.search(text.removesuffix(".@")):
         raise BadRdata(f"{text[:60]} is no host; write the name of your name server")
     if (plain := replace_at_sign(rrtype, text, origin)) != text:
         rdata, _ = read_rdata(rrtype, plain, origin)
         return rdata, f"the @ behind other labels in {text[:60]} stands for the origin."
     try:
-        rdata = parse_master_rdata(rrtype, text, origin, signatures=True)
+        rdata = spell_master_rdata(rrtype, text, origin, signatures=True)
     except BadRdata as error:
         odd = (
             _read_digest(rrtype, text)
@@ -120,18 +119,18 @@ def _read_locator(rrtype: int, text: str) -> bytes | None:
         return None
     try:
         whole = ":".join(group.zfill(4) for group in groups)
-        return parse_master_rdata(rrtype, f"{preference} {whole}")
+        return spell_master_rdata(rrtype, f"{preference} {whole}")
     except BadRdata:
         return None
 
 
-def _read_alias(rrtype: int, text: str, origin: WireName | None) -> bytes | None:
+def _read_alias(rrtype: int, text: str, origin: bytes | None) -> bytes | None:
     """Return the data of an alias (SVCB, HTTPS) that has parameters, which clients ignore (RFC 9460
     section 2.4.2)."""
     priority, _, rest = text.partition(" ")
     if rrtype not in (SVCB, HTTPS) or priority != "0":
         return None
     try:
-        return bytes(2) + parse_master_rdata(rrtype, f"1 {rest}", origin)[2:]
+        return bytes(2) + spell_master_rdata(rrtype, f"1 {rest}", origin)[2:]
     except BadRdata:
         return None

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.utf8 import escape_octets
-from dns_node.dns.wire.names import ROOT, BadText, name_text, parse_name, reverse_name
+from dns_node.dns.wire.names import ROOT, BadText, name_text, parse_name, reverse_name, spell_name
 from dns_node.dns.wire.plain_record import plain_rdata, split_plain
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import NS, PTR, SOA
@@ -209,7 +209,7 @@ class _Reader:
     def leave_out(self, owner_text: str, kind: str, place: int) -> None:
         """Warn of a record of a *kind* that only other servers know, and take over its owner."""
         if owner_text:
-            self.state.owner = parse_name(owner_text, self.state.origin)
+            self.state.owner = spell_name(owner_text, self.state.origin)
         program = "PowerDNS" if kind == "LUA" else "Windows DNS"
         self.draft.warn(place, f"{kind} records only work on {program}; this one is left out.")
 
@@ -233,26 +233,29 @@ class _Reader:
             return
         self.state.origin = self.names.find_origin(self.draft.where(place))
 
-    def find_owner(self, text: str, rrtype: int, place: int) -> WireName:
-        """Return the owner that a record of this type states as *text*; raises BadText."""
+    def find_owner(self, text: str, rrtype: int, place: int) -> bytes:
+        """Return the owner that a record of this type spells as *text*; raises BadText."""
         origin = self.state.origin
         if origin == ROOT and text == "@" and self.below_root is not None:
             return self.below_root
         if text.endswith(".@"):
             self.draft.warn(place, f"the @ behind other labels in {text} stands for the origin.")
         if rrtype != SOA or origin is None or self.draft.soa_owners():
-            return parse_name(text, origin)
-        owner, warning = self.names.find_apex(text, origin, self.draft.where(place))
-        if parse_name(text, origin) == ROOT != owner:
+            return spell_name(text, origin)
+        owner, warning = self.names.find_apex(text, origin.lower(), self.draft.where(place))
+        spelled = spell_name(text, origin)
+        if spelled == ROOT != owner:
             self.below_root = owner
-        return self.note(place, owner, warning)
+        return self.note(place, spelled if spelled.lower() == owner else owner, warning)
 
-    def warn_of_address(self, owner_text: str, owner: WireName, place: int) -> None:
+    def warn_of_address(self, owner_text: str, owner: bytes, place: int) -> None:
         """Warn of an IP address used as the *owner* of a PTR record."""
         if owner_text.count(".") < 3 and ":" not in owner_text:
             return
         reverse = reverse_name(owner_text)
-        if reverse is not None and self.state.origin != parse_name("in-addr.arpa"):
+        if reverse is not None and (self.state.origin or ROOT).lower() != parse_name(
+            "in-addr.arpa"
+        ):
             what = f"{owner_text} is an IP address, not a name, so the record is that of"
             self.draft.warn(place, f"{what} {name_text(owner)}; write {reverse}. instead.")
 
@@ -293,14 +296,14 @@ class _Reader:
             self.record(made, place)
         self.state.owner = owner
 
-    def name_of(self, word: str, text: str) -> WireName:
+    def name_of(self, word: str, text: str) -> bytes:
         """Return the single name after a directive; relative names need an origin."""
         fields = text.split()
         if len(fields) != 1:
             raise BadText(f"{word} takes one domain name, such as {word} example.com.")
         if self.state.origin is None and not fields[0].endswith("."):
-            return parse_name(fields[0])  # the first $ORIGIN may lack its dot
-        return parse_name(fields[0], self.state.origin)
+            return spell_name(fields[0])  # the first $ORIGIN may lack its dot
+        return spell_name(fields[0], self.state.origin)
 
     def include(self, rest: str) -> None:
         """Read the file of an ``$INCLUDE file [origin]`` line; raises BadText."""

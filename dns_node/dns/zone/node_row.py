@@ -8,12 +8,19 @@ is 504 octets.
 **Row**: flags u8, zero u8, RRsets u16, records u32; then for each RRset in the order of its type:
 type u16, TTL u32 (s), rdatas u16, signatures u16, size u32 of what follows; then each rdata and
 each signature as length u16 + octets, which is RDLENGTH and RDATA of RFC 1035 section 3.2.1.
+
+**Spelling** (schema 2) follows in a row with `FLAG_SPELLED`.  For each RRset: size u32 of what
+follows; the spelled owner as length u8 + octets; each spelled rdata as length u16 + octets.  The
+last four octets of the row say where the spelling begins.  No digest covers it: zones that differ
+only in case are the same zone.
 """
 
 import struct
 from collections.abc import Mapping
 from functools import lru_cache
 from hashlib import sha256
+
+from msgspec.structs import replace
 
 from dns_node.dns.wire.names import NAME_OCTETS_MAX
 from dns_node.dns.wire.rrset import Node, RRset, WireName
@@ -31,10 +38,13 @@ FLAG_DNAME = 8
 """The owner has a DNAME (RFC 6672)."""
 FLAG_NSEC3 = 16
 """The owner has an NSEC3 record (RFC 5155)."""
+FLAG_SPELLED = 32
+"""The owner or a name in the data has capitals."""
 
 _NODE = struct.Struct("!BxHI")
 _RRSET = struct.Struct("!HIHHI")
 _U16 = struct.Struct("!H")
+_U32 = struct.Struct("!I")
 
 
 @lru_cache(maxsize=16384)
@@ -91,14 +101,26 @@ def compose_node(owner: WireName, node: Node) -> bytes:
         parts.append(_RRSET.pack(rrtype, rrset.ttl_s, len(rdatas), len(signatures), len(body)))
         parts.append(body)
         records += len(rdatas)
+        if rrset.spelled_owner or rrset.spelled_rdatas:
+            flags |= FLAG_SPELLED
     assert records, "an owner without records has no row"
     parts[0] = _NODE.pack(flags, len(node), records)
-    return b"".join(parts)
+    row = b"".join(parts)
+    if not flags & FLAG_SPELLED:
+        return row
+    spelling = [_compose_spelling(node[rrtype]) for rrtype in sorted(node)]
+    return b"".join((row, *spelling, _U32.pack(len(row))))
+
+
+def _compose_spelling(rrset: RRset) -> bytes:
+    rdatas = [_U16.pack(len(rdata)) + rdata for rdata in rrset.spelled_rdatas]
+    body = b"".join((bytes((len(rrset.spelled_owner),)), rrset.spelled_owner, *rdatas))
+    return _U32.pack(len(body)) + body
 
 
 def parse_node(value: bytes) -> dict[int, RRset]:
     """Return the RRsets of a row of table `names`, by type, in the order of their types."""
-    _, count, records = _NODE.unpack_from(value)
+    flags, count, records = _NODE.unpack_from(value)
     node = {}
     at = _NODE.size
     for _ in range(count):
@@ -116,8 +138,31 @@ def parse_node(value: bytes) -> dict[int, RRset]:
             node[rrtype] = RRset(rrtype, ttl_s, rdatas, signatures)
         else:
             node[rrtype] = RRset(rrtype, ttl_s, tuple(found))
+    if flags & FLAG_SPELLED:
+        assert at == _end_of_records(value)
+        for rrtype, rrset in node.items():
+            node[rrtype], at = _parse_spelling(rrset, value, at)
+        at += _U32.size
     assert at == len(value) and records >= count
     return node
+
+
+def _parse_spelling(rrset: RRset, value: bytes, at: int) -> tuple[RRset, int]:
+    """Return *rrset* with the spelling that stands at *at*, and where that ends."""
+    start = at + _U32.size + 1
+    end = at + _U32.size + _U32.unpack_from(value, at)[0]
+    at = start + value[start - 1]
+    owner, rdatas = value[start:at], []
+    while at < end:
+        start = at + 2
+        at = start + (value[at] << 8) + value[at + 1]
+        rdatas.append(value[start:at])
+    assert at == end and len(rdatas) in (0, len(rrset.rdatas))
+    return replace(rrset, spelled_owner=owner, spelled_rdatas=tuple(rdatas)), end
+
+
+def _end_of_records(value: bytes) -> int:
+    return int.from_bytes(value[-_U32.size :]) if value[0] & FLAG_SPELLED else len(value)
 
 
 def parse_node_header(value: bytes) -> tuple[int, int, int]:
@@ -128,8 +173,8 @@ def parse_node_header(value: bytes) -> tuple[int, int, int]:
 
 def name_row_hash(key: bytes, value: bytes) -> int:
     """Return the SHA-256, as a number, of one row of table `names`.  It covers the owner and the
-    RRsets but not the zone id, so equal contents have equal digests under any id."""
-    octets = _U16.pack(len(key) - 4) + key[4:] + value[_NODE.size :]
+    RRsets, but neither their spelling nor the zone id: equal contents have equal digests."""
+    octets = _U16.pack(len(key) - 4) + key[4:] + value[_NODE.size : _end_of_records(value)]
     return int.from_bytes(sha256(octets).digest(), "big")
 
 

@@ -65,13 +65,13 @@ class PackedBuilder(ZoneBuilder):
             passed = definition.lines[number - 1 : definition.at]
             place = at + sum(len(each.encode()) + 1 for each in passed), definition.at + 1
 
-    def add(self, owner: WireName, rrtype: int, ttl_s: int, rdata: bytes, place: int) -> None:
+    def add(self, spelled: bytes, rrtype: int, ttl_s: int, rdata: bytes, place: int) -> None:
         """Add one record, as `ZoneBuilder.add` does."""
-        other_ttl_s = self._records.add(owner, rrtype, ttl_s, rdata, place)
+        other_ttl_s = self._records.add(spelled, rrtype, ttl_s, rdata, place)
         if other_ttl_s is not None:
-            lower = min(other_ttl_s, ttl_s)
+            owner, lower = spelled.lower(), min(other_ttl_s, ttl_s)
             self._records.set_ttl(owner, rrtype, lower)
-            self._records.add(owner, rrtype, lower, rdata, place)
+            self._records.add(spelled, rrtype, lower, rdata, place)
             self.warn_of_ttls(owner, rrtype, lower, place)
 
     def soa_owners(self) -> list[WireName]:

@@ -5,18 +5,19 @@ from collections.abc import Callable, Iterator
 
 import msgspec
 
-from dns_node.dns.wire.names import BadText, name_text, parse_name
+from dns_node.dns.wire.names import BadText, name_text, spell_name
 from dns_node.dns.wire.rdata import (
     BadType,
     check_data_type,
     is_meta_type,
-    parse_rdata,
     parse_type,
     rdata_text,
+    spell_rdata,
     type_text,
 )
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import ANY
+from dns_node.dns.wire.spelling import fold_rdata
 
 TTL_S_MAX = 2**31 - 1
 """The largest TTL (RFC 2181 section 8)."""
@@ -35,14 +36,24 @@ class BadTtl(BadText):
 
 
 class ParsedRecord(msgspec.Struct, frozen=True):
-    """The contents of a record line.  *ttl_s* is None if the line has no TTL.  *rdata* (canonical)
-    is None for ``name TYPE`` alone, which means the whole RRset; *rrtype* 255 then means every
+    """The contents of a record line.  *ttl_s* is None if the line has no TTL.  The data are
+    None for ``name TYPE`` alone, which means the whole RRset; *rrtype* 255 then means every
     type."""
 
-    owner: WireName
+    written_owner: bytes
     ttl_s: int | None
     rrtype: int
-    rdata: bytes | None
+    written_rdata: bytes | None
+
+    @property
+    def owner(self) -> WireName:
+        """The owner in lower case."""
+        return self.written_owner.lower()
+
+    @property
+    def rdata(self) -> bytes | None:
+        """The data in canonical form."""
+        return self.written_rdata and fold_rdata(self.rrtype, self.written_rdata)
 
 
 def is_ttl(text: str) -> bool:
@@ -100,7 +111,7 @@ def _strip(text: str) -> str:
 
 
 def parse_record(text: str, origin: WireName | None = None) -> ParsedRecord:
-    """Return the record in a line, in either value grammar (see `parse_rdata`).
+    """Return the record in a line, in either value grammar (see `spell_rdata`).
 
     Blanks or tabs separate the fields.  Names are absolute, with or without the final dot, unless
     *origin* is given.  Raises BadText (BadName, BadTtl, BadType, BadRdata).
@@ -108,13 +119,13 @@ def parse_record(text: str, origin: WireName | None = None) -> ParsedRecord:
     owner_text, rest = split_field(text)
     if not owner_text:
         raise BadText("the line is empty; a record is written: name [ttl] TYPE data")
-    owner = parse_name(owner_text, origin)
+    owner = spell_name(owner_text, origin)
     ttl_s, rrtype, data = parse_fields(rest)
     if not data:
         if is_meta_type(rrtype) and rrtype != ANY:
             check_data_type(rrtype)
         return ParsedRecord(owner, ttl_s, rrtype, None)
-    return ParsedRecord(owner, ttl_s, rrtype, parse_rdata(rrtype, data, origin))
+    return ParsedRecord(owner, ttl_s, rrtype, spell_rdata(rrtype, data, origin))
 
 
 def rrset_lines(
@@ -122,6 +133,6 @@ def rrset_lines(
 ) -> Iterator[str]:
     """Yield the records of *rrset* at *owner* as master-file lines; *write* makes the text of the
     data."""
-    head = f"{name_text(owner)} {rrset.ttl_s} IN {type_text(rrset.rrtype)} "
-    for rdata in rrset.rdatas:
+    head = f"{name_text(rrset.spelled_owner or owner)} {rrset.ttl_s} IN {type_text(rrset.rrtype)} "
+    for rdata in rrset.written_rdatas:
         yield head + write(rrset.rrtype, rdata)

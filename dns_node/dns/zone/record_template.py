@@ -6,9 +6,9 @@ import msgspec
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import BadText, name_text
-from dns_node.dns.wire.rdata import make_rrset
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import NS, SOA
+from dns_node.dns.wire.spelling import spelled_rrset
 from dns_node.dns.zone.check import check_zone
 from dns_node.dns.zone.record_line import ParsedRecord, parse_record
 
@@ -54,12 +54,13 @@ def fill_template(
 
 
 def _add(nodes: _Nodes, record: ParsedRecord, default_ttl_s: int) -> None:
-    if record.rdata is None:
+    if record.written_rdata is None:
         raise BadText("the record has no data; a record is written: name [ttl] TYPE data")
     node = nodes.setdefault(record.owner, {})
     known = node.get(record.rrtype)
     ttl_s = record.ttl_s
     if ttl_s is None:
         ttl_s = default_ttl_s if known is None else known.ttl_s
-    rdatas = () if known is None else known.rdatas
-    node[record.rrtype] = make_rrset(record.rrtype, ttl_s, (*rdatas, record.rdata))
+    rdatas = () if known is None else known.written_rdatas
+    rdatas += (record.written_rdata,)
+    node[record.rrtype] = spelled_rrset(record.written_owner, record.rrtype, ttl_s, rdatas)

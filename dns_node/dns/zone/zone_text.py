@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterable, Iterator
+from itertools import chain, islice
 from typing import Final
 
 from dns_node.dns.wire.names import name_text, relative_text
@@ -18,11 +19,15 @@ def zone_file_lines(apex: WireName, rrsets: Iterable[tuple[WireName, RRset]]) ->
 
     Owner names are relative to *apex*, names in the data absolute.  Each record states its TTL.
     """
-    yield f"$ORIGIN {name_text(apex)}"
-    for owner, rrset in rrsets:
+    rows = iter(rrsets)
+    first = list(islice(rows, 1))
+    origin = next((rrset.spelled_owner for owner, rrset in first if owner == apex), b"") or apex
+    yield f"$ORIGIN {name_text(origin)}"
+    for owner, rrset in chain(first, rows):
         # Columns of a fixed width: a new long name must not change the other lines.
-        head = f"{relative_text(owner, apex):<23} {rrset.ttl_s:<7} IN {type_text(rrset.rrtype):<7} "
-        for rdata in rrset.rdatas:
+        name = relative_text(rrset.spelled_owner or owner, origin)
+        head = f"{name:<23} {rrset.ttl_s:<7} IN {type_text(rrset.rrtype):<7} "
+        for rdata in rrset.written_rdatas:
             yield head + portable_text(rrset.rrtype, rdata)
 
 

@@ -11,9 +11,9 @@ from dns_node.control.signing.zone_signing import is_ours
 from dns_node.control.slices import Slices
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rdata import type_text
-from dns_node.dns.wire.rrset import RRset
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import with_serial
+from dns_node.dns.wire.spelling import written_otherwise
 from dns_node.dns.zone.copied import shown_source
 from dns_node.dns.zone.nsec_chain import OF_SIGNER, without_signing
 from dns_node.dns.zone.record_line import rrset_lines
@@ -195,15 +195,11 @@ def _zone_lines(zone: ZoneDiff) -> Iterator[str]:
     diff = [part for part in zone.diff if not _is_of_signer(part)]
     for part in diff[:DIFF_LINES_MAX]:
         for sign, lost, kept in (("-", part.before, part.after), ("+", part.after, part.before)):
-            gone = RRset(part.rrtype, 0, ()) if kept is None else kept
             if lost is None:
                 continue
-            same = frozenset(gone.rdatas if gone.ttl_s == lost.ttl_s else ())
-            rdatas = tuple(rdata for rdata in lost.rdatas if rdata not in same)
-            yield from (
-                f"      {sign} {_shorten(line)}"
-                for line in rrset_lines(part.owner, RRset(part.rrtype, lost.ttl_s, rdatas))
-            )
+            if kept is not None and kept.ttl_s == lost.ttl_s:
+                lost = written_otherwise(lost, kept)
+            yield from (f"      {sign} {_shorten(line)}" for line in rrset_lines(part.owner, lost))
     if len(diff) > DIFF_LINES_MAX:
         yield f"      … and {len(diff) - DIFF_LINES_MAX} more RRsets"
 
@@ -212,7 +208,7 @@ def _is_of_signer(part: RRsetDiff) -> bool:
     """Return whether only the signing of a zone has made this difference."""
     if part.rrtype == SOA and part.before is not None and part.after is not None:
         before, after = (
-            RRset(SOA, soa.ttl_s, with_serial(soa, 0).rdatas) for soa in (part.before, part.after)
+            with_serial(soa, 0).with_signatures(()) for soa in (part.before, part.after)
         )
         return before == after
     return part.rrtype in OF_SIGNER

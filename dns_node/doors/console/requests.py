@@ -205,16 +205,16 @@ class Request(msgspec.Struct, frozen=True):
 def read_add(text: str, default_ttl_s: int) -> Change:
     """Read ``name [ttl] TYPE rdata`` of ADD."""
     record, rdata = read_whole_record(text, "ADD")
-    edit = Add(record.owner, record.rrtype, record.ttl_s, (rdata,), default_ttl_s)
-    name = name_text(record.owner)
+    edit = Add.of(record.written_owner, record.rrtype, record.ttl_s, (rdata,), default_ttl_s)
+    name = name_text(record.written_owner)
     return Change(edit, name, _legacy(name, record))
 
 
 def read_replace(text: str, default_ttl_s: int) -> Change:
     """Read ``name [ttl] TYPE rdata`` of REPLACE."""
     record, rdata = read_whole_record(text, "REPLACE")
-    edit = Replace(record.owner, record.rrtype, record.ttl_s, (rdata,), default_ttl_s)
-    name = name_text(record.owner)
+    edit = Replace.of(record.written_owner, record.rrtype, record.ttl_s, (rdata,), default_ttl_s)
+    name = name_text(record.written_owner)
     return Change(edit, name, _legacy(name, record))
 
 
@@ -371,9 +371,9 @@ def read_nothing(text: str, default_ttl_s: int) -> Bare:
 
 
 def _legacy(name: str, record: ParsedRecord) -> str:
-    if record.rdata is None:
+    if record.written_rdata is None:
         return rrset_name(record.owner, record.rrtype)
-    text = rrset_text(RRset(record.rrtype, record.ttl_s or 0, (record.rdata,)))
+    text = rrset_text(RRset(record.rrtype, record.ttl_s or 0, (record.written_rdata,)))
     if record.ttl_s is None:
         text = text.partition(" ")[2]
     return f"{name} {text}"

@@ -42,13 +42,13 @@ def read_record(text: str, example: str) -> ParsedRecord:
 
 
 def read_whole_record(text: str, verb: str) -> tuple[ParsedRecord, bytes]:
-    """Return the record that *verb* is to write, and its data; raises InputError."""
+    """Return the record that *verb* is to write, and its spelled data; raises InputError."""
     record = read_record(text, f"{verb}: {{name}} A 192.0.2.1")
-    if record.rdata is None:
+    if record.written_rdata is None:
         cure = " REMOVE: takes records away." if verb == "REPLACE" else ""
         raise bad_line("the record has no data.", f"Usage: {verb}: name [ttl] TYPE data.{cure}")
-    _refuse_address_as_target(record.owner, record.rrtype, record.rdata)
-    return record, record.rdata
+    _refuse_address_as_target(record.owner, record.rrtype, record.written_rdata)
+    return record, record.written_rdata
 
 
 def _missing_type(owner: str, rest: str) -> InputError | None:

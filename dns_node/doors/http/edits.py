@@ -24,10 +24,11 @@ from dns_node.control.access.rights import PROBLEMS_MAX
 from dns_node.control.reading import find_holder
 from dns_node.control.slices import Slices
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.dns.wire.names import BadText, ancestors, parse_name
-from dns_node.dns.wire.rdata import parse_rdata, parse_type, rdata_text
+from dns_node.dns.wire.names import BadText, ancestors, spell_name
+from dns_node.dns.wire.rdata import parse_type, rdata_text, spell_rdata
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import SOA
+from dns_node.dns.wire.spelling import fold_rdata
 from dns_node.dns.zone.view import View
 from dns_node.doors.console.typed_record import refuse_address
 from dns_node.doors.http import messages
@@ -63,11 +64,11 @@ class EditReader:
     def _operation(self, edit: messages.Edit, at: str) -> Operation | None:
         match edit:
             case messages.Add(name, rrtype, records, ttl_s):
-                found = self._rrset(name, rrtype, records, at)
-                return found and Add(*found[:2], ttl_s, found[2], self._default_ttl_s)
+                found = self._written(name, rrtype, records, at)
+                return found and Add.of(*found[:2], ttl_s, found[2], self._default_ttl_s)
             case messages.Replace(name, rrtype, records, ttl_s):
-                found = self._rrset(name, rrtype, records, at)
-                return found and Replace(*found[:2], ttl_s, found[2], self._default_ttl_s)
+                found = self._written(name, rrtype, records, at)
+                return found and Replace.of(*found[:2], ttl_s, found[2], self._default_ttl_s)
             case messages.Remove(name, rrtype, records):
                 found = self._rrset(name, rrtype, records or [], at)
                 return found and Remove(*found[:2], found[2] or None)
@@ -84,11 +85,21 @@ class EditReader:
     def _rrset(
         self, name: str, rrtype: str, records: Sequence[str], at: str
     ) -> tuple[WireName, int, tuple[bytes, ...]] | None:
+        """Return what `_written` returns, in canonical form."""
+        if (found := self._written(name, rrtype, records, at)) is None:
+            return None
+        owner, number, rdatas = found
+        return owner.lower(), number, tuple(fold_rdata(number, rdata) for rdata in rdatas)
+
+    def _written(
+        self, name: str, rrtype: str, records: Sequence[str], at: str
+    ) -> tuple[bytes, int, tuple[bytes, ...]] | None:
+        """Return owner, type and data as they are spelled; None if there is a problem."""
         if len(records) > messages.RECORDS_MAX:
             what = f"There are more than {messages.RECORDS_MAX} records."
             self.problems.append(ProblemItem(what, f"{at}/records"))
             return None
-        owner = self.name(name, f"{at}/name")
+        owner = self._read(_spell_name, name, f"{at}/name")
         number = self._read(parse_type, rrtype, f"{at}/type")
         if owner is None or number is None:
             return None
@@ -96,19 +107,15 @@ class EditReader:
         for n, text in enumerate(records):
             if len(self.problems) >= PROBLEMS_MAX:
                 break
-            rdata = self._read(lambda text: parse_rdata(number, text), text, f"{at}/records/{n}")
+            rdata = self._read(lambda text: spell_rdata(number, text), text, f"{at}/records/{n}")
             rdatas += [] if rdata is None else [rdata]
         return owner, number, tuple(rdatas)
 
     def name(self, text: str, at: str) -> WireName | None:
         """Return the domain name in *text*; None, and a problem at the pointer *at*, if it is
         none."""
-
-        def read(text: str) -> WireName:
-            refuse_address(text)
-            return parse_name(text)
-
-        return self._read(read, text, at)
+        spelled = self._read(_spell_name, text, at)
+        return spelled and spelled.lower()
 
     def _read(self, read: Callable[[str], T], text: str, at: str) -> T | None:
         try:
@@ -168,6 +175,11 @@ class EditReader:
         return tuple(dict.fromkeys(found))
 
 
+def _spell_name(text: str) -> bytes:
+    refuse_address(text)
+    return spell_name(text)
+
+
 def _setting(name: str, value: msgspec.Raw) -> PutSetting:
     setting, given = find_setting(name), bytes(value)
     if len(given) > VALUE_OCTETS_MAX:
@@ -197,4 +209,6 @@ def absence_of(view: View, owner: WireName, rrtype: int) -> tuple[Precondition, 
 
 def records_of(rrset: RRset | None) -> list[str]:
     """Return the data of the records of *rrset* as zone files write them."""
-    return [] if rrset is None else [rdata_text(rrset.rrtype, each) for each in rrset.rdatas]
+    return (
+        [] if rrset is None else [rdata_text(rrset.rrtype, each) for each in rrset.written_rdatas]
+    )

@@ -16,6 +16,7 @@ from dns_node.dns.wire.names import BadText, name_text, parse_name
 from dns_node.dns.wire.rdata import is_meta_type, parse_type, type_text
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import CNAME, DNAME, MX, NS, PTR, SOA, SPF, SRV, TXT
+from dns_node.dns.wire.spelling import without_spelling
 from dns_node.dns.zone.view import ZoneHeader
 from dns_node.doors.http.edits import records_of
 from dns_node.doors.http.endpoint import Call, Endpoint
@@ -127,7 +128,8 @@ def _match(
         if rrtype not in (None, rrset.rrtype) or not may_have(rrset, query.content):
             continue
         records = records_of(rrset)
-        if not query.content or any(query.content in record for record in records):
+        folded = records_of(without_spelling(rrset)) if rrset.spelled_rdatas else []
+        if not query.content or any(query.content in record for record in records + folded):
             yield describe_records(apex, owner, rrset, records)
 
 
@@ -139,16 +141,15 @@ def may_have(rrset: RRset, content: str) -> bool:
     # Data hold numbers in another form, but words as they are, without the dots of names.
     words = [word for word in _BETWEEN_WORDS.split(content) if not word.isdecimal()]
     part = max((part for word in words for part in word.split(".")), key=len, default="").encode()
-    return any(part in rdata for rdata in rrset.rdatas)
+    return any(part in rdata for rdata in rrset.rdatas + rrset.spelled_rdatas)
 
 
 def describe_records(
     apex: WireName, owner: WireName, rrset: RRset, records: list[str]
 ) -> RecordSet:
     """Return an RRset as JSON has it; *records* are its data as text."""
-    return RecordSet(
-        name_text(owner), type_text(rrset.rrtype), rrset.ttl_s, records, name_text(apex)
-    )
+    name = name_text(rrset.spelled_owner or owner)
+    return RecordSet(name, type_text(rrset.rrtype), rrset.ttl_s, records, name_text(apex))
 
 
 async def show_records(call: Call) -> RecordSet:

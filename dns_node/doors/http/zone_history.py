@@ -17,6 +17,7 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rdata import type_text
 from dns_node.dns.wire.rrset import Node, RRset, WireName
+from dns_node.dns.wire.spelling import written_otherwise
 from dns_node.dns.zone.node_row import owner_key
 from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.dns.zone.zone_text import portable_text
@@ -174,17 +175,14 @@ def _compare(owner: WireName, old: Node, new: Node) -> Iterator[Difference]:
         ttl_before = None if before is None else before.ttl_s
         ttl_after = None if after is None else after.ttl_s
         if lost or gained or ttl_before != ttl_after:
-            name, kind = name_text(owner), type_text(rrtype)
+            spelled = (after or before or RRset(rrtype, 0, ())).spelled_owner
+            name, kind = name_text(spelled or owner), type_text(rrtype)
             yield Difference(name, kind, lost, gained, ttl_before, ttl_after)
 
 
 def _without(rrset: RRset | None, other: RRset | None) -> list[str]:
-    """Return the records of *rrset* that *other* does not have."""
-    if rrset is None or other is None:
-        return records_of(rrset)
-    kept = frozenset(other.rdatas)
-    rdatas = tuple(rdata for rdata in rrset.rdatas if rdata not in kept)
-    return records_of(RRset(rrset.rrtype, rrset.ttl_s, rdatas))
+    """Return the records of *rrset* that *other* does not have, or spells otherwise."""
+    return records_of(rrset and written_otherwise(rrset, other))
 
 
 def _readable_name(call: Call) -> WireName:

@@ -12,6 +12,7 @@ from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import is_later, soa_serial, with_serial
+from dns_node.dns.wire.spelling import part_of, spell_like
 from dns_node.dns.zone.chunks import clear_in_steps
 from dns_node.dns.zone.node_row import (
     DIGEST_MODULUS,
@@ -142,15 +143,15 @@ def _plan_update(
     if known.digest == digest:
         is_news = bool(known.undone) or (is_listed and not known.is_listed)
         return ImportPlan(Import(key, "update", (), (), digest) if is_news else None)
-    removes, adds = find_difference(view, known.zone_id, contents)
+    removes, adds, respelled = find_difference(view, known.zone_id, contents)
     if not adds and not removes:
         return ImportPlan(None)
-    if may_stage and len(removes) + len(adds) >= STAGED_NAMES_MIN:
+    if may_stage and len(removes) + len(adds) + len(respelled) >= STAGED_NAMES_MIN:
         mode = _find_whole_mode(view, key, known, contents, digest)
         if mode is not None:
             change = Import(key, mode, (), (), digest)
             return ImportPlan(change, is_staged=True, is_tied=mode == "replace")
-    return ImportPlan(Import(key, "update", adds, removes, digest))
+    return ImportPlan(Import(key, "update", adds, removes, digest, respelled=respelled))
 
 
 def _find_whole_mode(
@@ -189,7 +190,7 @@ def is_same(
     return (total % DIGEST_MODULUS).to_bytes(32, "big") == there
 
 
-def find_difference(view: LmdbView, zone_id: int, contents: ZoneNodes) -> tuple[Rows, Rows]:
+def find_difference(view: LmdbView, zone_id: int, contents: ZoneNodes) -> tuple[Rows, Rows, Rows]:
     """Return the `difference` between the stored rows of *zone_id* and *contents*."""
     old, new = contents.compare(view.stored_rows(zone_id, _ROWS_AT_ONCE))
     return difference(old.items(), new)
@@ -197,8 +198,9 @@ def find_difference(view: LmdbView, zone_id: int, contents: ZoneNodes) -> tuple[
 
 def difference(
     old: Iterable[tuple[WireName, Node]], new: Mapping[WireName, Node]
-) -> tuple[Rows, Rows]:
-    """Return what has to be (removed, added) to turn *old* into *new*, as (owner, RRset) pairs.
+) -> tuple[Rows, Rows, Rows]:
+    """Return what has to be (removed, added, respelled) to turn *old* into *new*, as (owner, RRset)
+    pairs.
 
     An RRset whose TTL or signatures changed is added whole; records that are in both are not
     removed.  Pairs are in the order of *old*, then of *new*.
@@ -210,11 +212,13 @@ def difference(
         here = new.get(owner, {})
         removes.extend((owner, rrset) for rrset in _gone(node, here))
     adds: list[tuple[WireName, RRset]] = []
+    respelled: list[tuple[WireName, RRset]] = []
     for owner, node in new.items():
         there = before.get(owner, {})
         adds.extend((owner, rrset) for rrset in _new(there, node))
+        respelled.extend((owner, rrset) for rrset in _respelled(there, node))
     clear_in_steps(before)
-    return tuple(removes), tuple(adds)
+    return tuple(removes), tuple(adds), tuple(respelled)
 
 
 def _gone(before: Node, after: Node) -> Iterator[RRset]:
@@ -236,7 +240,14 @@ def _new(before: Node, after: Node) -> Iterator[RRset]:
         known = frozenset(old.rdatas)
         fresh = tuple(rdata for rdata in rrset.rdatas if rdata not in known)
         if fresh:
-            yield RRset(rrtype, rrset.ttl_s, fresh)
+            yield part_of(rrset, fresh)
+
+
+def _respelled(before: Node, after: Node) -> Iterator[RRset]:
+    for rrtype, old in before.items():
+        rrset = after.get(rrtype)
+        if rrset is not None and spell_like(old, old, rrset) != old:
+            yield rrset
 
 
 def _whole(

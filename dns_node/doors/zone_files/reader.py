@@ -399,7 +399,7 @@ class ZoneFileReader:
             return NO_LOSS
         removes, records = operation.removes, zone.records
         if operation.mode == "replace":
-            removes, _ = find_difference(self._reader, zone.zone_id, contents.nodes)
+            removes, *_ = find_difference(self._reader, zone.zone_id, contents.nodes)
             if not removes:
                 return NO_LOSS
             nodes = self._reader.walk(zone.zone_id)

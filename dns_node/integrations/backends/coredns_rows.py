@@ -49,7 +49,7 @@ Statement = tuple[str, tuple[object, ...]]
 
 def rows_of(copy: ZoneCopy) -> list[Row]:
     """Return the records of a zone as the plugin reads them; it serves only those with `online`."""
-    return [(one.owner, one.type, one.data, one.ttl_s, 1) for one in copy.records]
+    return [(one.owner.lower(), one.type, one.data, one.ttl_s, 1) for one in copy.records]
 
 
 def find_repairs(

@@ -6,7 +6,7 @@ from hashlib import sha256
 from typing import Final, NamedTuple
 
 from dns_node.dns.wire.names import name_text, relative_text
-from dns_node.dns.wire.rdata import parse_master_rdata, parse_type, rdata_text, type_text
+from dns_node.dns.wire.rdata import parse_type, rdata_text, spell_master_rdata, type_text
 from dns_node.dns.wire.rrset import Node, WireName
 from dns_node.dns.wire.rrtypes import RRSIG
 from dns_node.dns.zone.view import ZoneHeader
@@ -55,10 +55,10 @@ def copy_zone(
 
 def _records(apex: WireName, nodes: Iterable[tuple[WireName, Node]]) -> Iterator[RecordText]:
     for owner, node in nodes:
-        name = relative_text(owner, apex)
         for rrtype, rrset in node.items():
+            name = relative_text((rrset.spelled_owner or owner)[: -len(apex)] + apex, apex)
             mnemonic = type_text(rrtype)
-            for rdata in rrset.rdatas:
+            for rdata in rrset.written_rdatas:
                 yield RecordText(name, rrset.ttl_s, mnemonic, rdata_text(rrtype, rdata))
             for rdata in rrset.signatures:
                 yield RecordText(name, rrset.ttl_s, "RRSIG", rdata_text(RRSIG, rdata))
@@ -84,7 +84,7 @@ def _portable(kind: str, data: str) -> str:
     if kind in KNOWN_TO_ALL and KNOWN_TO_ALL.issuperset(inside):
         return f"{kind} {data}"
     rrtype = parse_type(kind)
-    rdata = parse_master_rdata(rrtype, data, signatures=True)
+    rdata = spell_master_rdata(rrtype, data, signatures=True)
     return f"TYPE{rrtype} \\# {len(rdata)} {rdata.hex()}".rstrip()
 
 

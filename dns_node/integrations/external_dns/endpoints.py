@@ -9,11 +9,12 @@ from typing import Final
 import msgspec
 
 from dns_node.cluster.operations.records import Remove, Replace
-from dns_node.dns.wire.names import BadText, name_text, parse_name
-from dns_node.dns.wire.rdata import parse_rdata, parse_type, rdata_text, type_text
+from dns_node.dns.wire.names import BadText, name_text, spell_name
+from dns_node.dns.wire.rdata import parse_type, rdata_text, spell_rdata, type_text
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import CNAME, DNAME, MX, NS, PTR
 from dns_node.dns.wire.rrtypes import TYPES as ALL_TYPES
+from dns_node.dns.wire.spelling import fold_rdata
 from dns_node.dns.zone.record_line import TTL_S_MAX
 
 TYPES: Final = frozenset(code for code, known in ALL_TYPES.items() if known.in_external_dns)
@@ -62,8 +63,8 @@ class DomainFilter(msgspec.Struct, omit_defaults=True):
 
 
 def describe_rrset(owner: WireName, rrset: RRset) -> EndpointJson:
-    """Return an RRset as ExternalDNS has it."""
-    targets = [compose_target(rrset.rrtype, rdata) for rdata in rrset.rdatas]
+    """Return an RRset as ExternalDNS has it: the name in lower case, which it looks for."""
+    targets = [compose_target(rrset.rrtype, rdata) for rdata in rrset.written_rdatas]
     name = name_text(owner).removesuffix(".")
     return EndpointJson(name, targets, type_text(rrset.rrtype), rrset.ttl_s, {})
 
@@ -75,10 +76,10 @@ def compose_target(rrtype: int, rdata: bytes) -> str:
     return text.removesuffix(".") if is_dotted else text
 
 
-def parse_endpoint(endpoint: EndpointJson) -> tuple[WireName, int, tuple[bytes, ...]]:
-    """Return name, type and data of an endpoint; BadText if it is malformed."""
-    owner, rrtype = parse_name(endpoint.dns_name), parse_type(endpoint.record_type)
-    return owner, rrtype, tuple(parse_rdata(rrtype, text) for text in endpoint.targets or ())
+def parse_endpoint(endpoint: EndpointJson) -> tuple[bytes, int, tuple[bytes, ...]]:
+    """Return name, type and data of an endpoint, as spelled; BadText if it is malformed."""
+    owner, rrtype = spell_name(endpoint.dns_name), parse_type(endpoint.record_type)
+    return owner, rrtype, tuple(spell_rdata(rrtype, text) for text in endpoint.targets or ())
 
 
 def adjust(endpoint: EndpointJson) -> EndpointJson:
@@ -88,7 +89,8 @@ def adjust(endpoint: EndpointJson) -> EndpointJson:
         _, rrtype, rdatas = parse_endpoint(endpoint)
     except BadText:
         return endpoint
-    targets = list(dict.fromkeys(compose_target(rrtype, rdata) for rdata in rdatas))
+    distinct = {fold_rdata(rrtype, rdata): rdata for rdata in rdatas}
+    targets = [compose_target(rrtype, rdata) for rdata in distinct.values()]
     return msgspec.structs.replace(endpoint, targets=targets)
 
 
@@ -115,20 +117,20 @@ def operations_for(changes: ChangesJson) -> Iterator[Replace | Remove]:
     Of what is deleted, only the records that ExternalDNS knows are removed.
     """
     written = [*_parsed(changes.create), *_parsed(changes.update_new)]
-    kept = {(owner, rrtype) for (owner, rrtype, _), _ in written}
+    kept = {(owner.lower(), rrtype) for (owner, rrtype, _), _ in written}
     for (owner, rrtype, rdatas), _ in [*_parsed(changes.delete), *_parsed(changes.update_old)]:
-        if (owner, rrtype) not in kept:
-            yield Remove(owner, rrtype, rdatas)
+        if (owner.lower(), rrtype) not in kept:
+            yield Remove(owner.lower(), rrtype, tuple(fold_rdata(rrtype, each) for each in rdatas))
     for (owner, rrtype, rdatas), endpoint in written:
         ttl_s = endpoint.record_ttl
         if not 0 <= ttl_s <= TTL_S_MAX:
             raise BadText(f"{endpoint.dns_name}: the TTL {ttl_s} is not from 0 to {TTL_S_MAX}")
-        yield Replace(owner, rrtype, ttl_s or None, rdatas)
+        yield Replace.of(owner, rrtype, ttl_s or None, rdatas)
 
 
 def _parsed(
     endpoints: Iterable[EndpointJson] | None,
-) -> Iterator[tuple[tuple[WireName, int, tuple[bytes, ...]], EndpointJson]]:
+) -> Iterator[tuple[tuple[bytes, int, tuple[bytes, ...]], EndpointJson]]:
     for endpoint in endpoints or ():
         try:
             yield parse_endpoint(endpoint), endpoint

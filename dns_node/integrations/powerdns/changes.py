@@ -92,17 +92,18 @@ def _is_below_other_zone(view: LmdbReader, apex: WireName, edit: RRsetEdit) -> b
 
 def _operation(edit: RRsetEdit, apex: WireName | None) -> Operation:
     owner, rrtype, rdatas = edit.owner, edit.rrtype, edit.rdatas or ()
+    written = edit.written_owner or owner, rrtype, edit.ttl_s, edit.written_rdatas or rdatas
     if apex is not None:
         if edit.change in ("EXTEND", "PRUNE") or (rdatas and rrtype in (CNAME, DNAME)):
             where = f"RRset {name_text(owner)} IN {type_text(rrtype)}"
             raise HttpError.of(422, f"{where}: the name belongs to a zone of its own")
-        return Replace(owner, rrtype, edit.ttl_s, rdatas, apex=apex)
+        return Replace.of(*written, apex=apex)
     match edit.change:
         case "EXTEND" if rdatas:
-            return Add(owner, rrtype, edit.ttl_s, rdatas)
+            return Add.of(*written)
         case "EXTEND" | "PRUNE":
             return Remove(owner, rrtype, rdatas)
-    return Replace(owner, rrtype, edit.ttl_s, rdatas) if rdatas else Remove(owner, rrtype)
+    return Replace.of(*written) if rdatas else Remove(owner, rrtype)
 
 
 async def make(

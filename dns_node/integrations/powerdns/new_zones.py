@@ -10,9 +10,10 @@ from dns_node.config.schema import AutoZones
 from dns_node.control.access.rights import PROBLEMS_MAX
 from dns_node.control.slices import Slices
 from dns_node.dns.wire.names import BadText, name_text
-from dns_node.dns.wire.rdata import make_rrset, type_text
+from dns_node.dns.wire.rdata import type_text
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import NS, SOA
+from dns_node.dns.wire.spelling import spelled_rrset
 from dns_node.dns.zone.check import check_node
 from dns_node.dns.zone.record_template import ZoneTemplate
 from dns_node.doors.http.messages import ProblemItem
@@ -114,7 +115,8 @@ async def compose_contents(
     for edit in edits:
         await slices.rest()
         if edit.rdatas:
-            rrset = make_rrset(edit.rrtype, edit.ttl_s, edit.rdatas)
+            owner, rdatas = edit.written_owner or edit.owner, edit.written_rdatas or edit.rdatas
+            rrset = spelled_rrset(owner, edit.rrtype, edit.ttl_s, rdatas)
             nodes.setdefault(edit.owner, {})[edit.rrtype] = rrset
     nodes[apex].setdefault(SOA, template.soa)
     nodes[apex].setdefault(NS, template.ns)

@@ -80,9 +80,13 @@ def describe_details(note: ZoneNote) -> dict[str, Any]:
 def describe_rrset(
     owner: WireName, rrtype: int, rrset: RRset | None, note: RecordNote
 ) -> dict[str, Any]:
-    """Return the records of one type at a name: those of *rrset*, and those that are disabled."""
-    texts = [] if rrset is None else [rdata_text(rrtype, each) for each in rrset.rdatas]
-    records = [{"content": note.given.get(text, text), "disabled": False} for text in texts]
+    """Return the records of one type at a name: those of *rrset*, and those that are disabled.  The
+    name is in lower case, as PowerDNS has it: its clients look for that."""
+    records = []
+    for rdata, spelled in zip(rrset.rdatas, rrset.written_rdatas, strict=True) if rrset else ():
+        text = rdata_text(rrtype, rdata)
+        content = note.given.get(text, text if spelled == rdata else rdata_text(rrtype, spelled))
+        records.append({"content": content, "disabled": False})
     return {
         "comments": [msgspec.to_builtins(comment) for comment in note.comments],
         "name": name_text(owner),

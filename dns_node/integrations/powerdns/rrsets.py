@@ -11,17 +11,18 @@ from typing import Any, Final, Literal, TypeVar, cast
 
 from dns_node.control.access.rights import PROBLEMS_MAX
 from dns_node.control.slices import Slices
-from dns_node.dns.wire.names import BadText, is_subdomain, parse_name
+from dns_node.dns.wire.names import BadText, is_subdomain, parse_name, spell_name
 from dns_node.dns.wire.plain_record import ADDRESSES
 from dns_node.dns.wire.rdata import (
     is_meta_type,
-    parse_master_rdata,
     parse_rdata,
     parse_type,
     rdata_text,
+    spell_master_rdata,
 )
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import SOA, SPF, TXT
+from dns_node.dns.wire.spelling import fold_rdata
 from dns_node.dns.zone.record_line import TTL_S_MAX
 from dns_node.doors.http.messages import RECORDS_MAX, ProblemItem
 from dns_node.doors.http.problems import HttpError
@@ -41,7 +42,8 @@ class RRsetEdit:
 
     *rdatas* are to be served, *disabled* texts are only kept; None: the records stay as they are.
     *given* holds the texts of records that the store writes differently, by what it writes.  With
-    *comments* None, those stay.
+    *comments* None, those stay.  *written_owner* and *written_rdatas* are spelled as in the
+    request.
     """
 
     owner: WireName
@@ -52,6 +54,8 @@ class RRsetEdit:
     disabled: tuple[str, ...] = ()
     given: tuple[tuple[str, str], ...] = ()
     comments: tuple[Comment, ...] | None = None
+    written_owner: bytes = b""
+    written_rdatas: tuple[bytes, ...] = ()
 
 
 def member(of: Any, name: str, kind: type[T] | tuple[type, ...], what: str) -> T:
@@ -165,7 +169,7 @@ class _Reader:
     def _with_records(self, edit: RRsetEdit, name: str, kind: str, records: list[Any]) -> RRsetEdit:
         if len(records) > RECORDS_MAX:
             raise BadText(f"{self.where}: there are more than {RECORDS_MAX} records")
-        rdatas: dict[bytes, None] = {}
+        rdatas: dict[bytes, bytes] = {}
         disabled, given = [], []
         for record in records:
             if len(self.problems) >= PROBLEMS_MAX:
@@ -174,22 +178,23 @@ class _Reader:
             if text is None:
                 continue
             where = f"Record {name[:300]}/{kind} '{text[:300]}'"
-            rdata = self._read(partial(parse_content, edit.rrtype, text), where)
-            if rdata is None:
+            spelled = self._read(partial(spell_content, edit.rrtype, text), where)
+            if spelled is None:
                 continue
+            rdata = fold_rdata(edit.rrtype, spelled)
             if rdata in rdatas:
                 what = f'Duplicate record in {self.where} with content "{text[:300]}"'
                 self.problems.append(what)
             elif record.get("disabled") is True:
                 disabled.append(text)
             else:
-                rdatas[rdata] = None
+                rdatas[rdata] = spelled
                 own = rdata_text(edit.rrtype, rdata)
                 if own != text and edit.rrtype not in ADDRESSES and edit.rrtype != SOA:
                     given.append((own, text))
         return RRsetEdit(
             edit.owner, edit.rrtype, edit.change, edit.ttl_s, tuple(rdatas), tuple(disabled),
-            tuple(given), edit.comments,
+            tuple(given), edit.comments, spell_name(name), tuple(rdatas.values()),
         )  # fmt: skip
 
     def _read(self, read: Callable[[], T], where: str = "") -> T | None:
@@ -209,8 +214,8 @@ class _Reader:
             yield Comment(account, content, at_s if is_time else self._now_s)
 
 
-def parse_content(rrtype: int, text: str) -> bytes:
-    """Return the canonical rdata that *text* writes as PowerDNS does: names with their final dots,
+def spell_content(rrtype: int, text: str) -> bytes:
+    """Return the spelled rdata that *text* writes as PowerDNS does: names with their final dots,
     strings in quotes.  BadText otherwise."""
     if "\n" in text or "\r" in text:
         raise BadText("the data of a record stand on one line")
@@ -220,7 +225,7 @@ def parse_content(rrtype: int, text: str) -> bytes:
         if text.lstrip().startswith(('"', "\\#")):
             return parse_rdata(rrtype, text)
         raise BadText(f"Not in expected format (parsed as '\"{text[:300]}\"')")
-    rdata = parse_master_rdata(rrtype, text)
-    if parse_master_rdata(rrtype, text, _ELSEWHERE) != rdata:
+    rdata = spell_master_rdata(rrtype, text)
+    if spell_master_rdata(rrtype, text, _ELSEWHERE) != rdata:
         raise BadText(f"Not in expected format (parsed as '{rdata_text(rrtype, rdata)}')")
     return rdata

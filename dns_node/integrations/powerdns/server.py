@@ -140,7 +140,7 @@ def _search(
                 return
             name = name_text(owner)
             for rrtype, rrset in node.items():
-                for text in (rdata_text(rrtype, rdata) for rdata in rrset.rdatas):
+                for text in (rdata_text(rrtype, rdata) for rdata in rrset.written_rdatas):
                     if _matches(pattern, name) or pattern.fullmatch(text):
                         yield {
                             "content": text, "disabled": False, "name": name,

@@ -148,8 +148,11 @@ async def export_zone(call: Call) -> HttpReply:
         apex, header = find_zone(call, view)
         for owner, rrtype, rrset, _ in search_rrsets(call, view, apex, header):
             await slices.rest()
-            for rdata in () if rrset is None else rrset.rdatas:
-                fields = name_text(owner), str(rrset and rrset.ttl_s), "IN", type_text(rrtype)
+            if rrset is None:
+                continue
+            for rdata in rrset.written_rdatas:
+                name = name_text(rrset.spelled_owner or owner)
+                fields = name, str(rrset.ttl_s), "IN", type_text(rrtype)
                 file.write("\t".join([*fields, rdata_text(rrtype, rdata) + "\n"]).encode())
     return _finish(file, "text/plain; charset=us-ascii")
 

@@ -38,8 +38,7 @@ pub fn read_small_files<'py>(
     let limits = FileLimits { octets: octets_max, records: records_max, names };
     let read = |file: &File| {
         let (path, origin, by_name, salt) = file;
-        let wanted =
-            Wanted { origin: origin.as_deref(), by_name: by_name.as_deref(), salt };
+        let wanted = Wanted { origin: origin.as_deref(), by_name: by_name.as_deref(), salt };
         let text = read_plain(Path::new(std::ffi::OsStr::from_bytes(path)), limits.octets)?;
         let whole = read_whole(&text, &wanted, limits)?;
         let pairs = compose_pairs(&whole);

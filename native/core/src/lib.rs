@@ -51,6 +51,7 @@ pub mod shared_block;
 pub mod siphash;
 pub mod snapshot;
 pub mod socket;
+pub mod spelling;
 pub mod store;
 pub mod transport;
 pub mod tree;

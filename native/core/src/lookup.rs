@@ -176,12 +176,17 @@ impl<'a> Step<'_, 'a, '_> {
             self.sections.rcode = YXDOMAIN; // RFC 6672 section 2.2
             return Ok(None);
         }
-        let synthesized = self.sections.names.put_with(|octets| {
-            octets.extend_from_slice(prefix);
-            octets.extend_from_slice(target);
-            Some(prefix.len() + target.len())
-        });
-        let synthesized = synthesized.ok_or(Damage("a name in an rdata"))?;
+        let mut synthesize = |target: &[u8]| {
+            let place = self.sections.names.put_with(|octets| {
+                octets.extend_from_slice(prefix);
+                octets.extend_from_slice(target);
+                Some(prefix.len() + target.len())
+            });
+            place.ok_or(Damage("a name in an rdata"))
+        };
+        let synthesized = synthesize(target)?;
+        let spelled = rrset.spelled().next().transpose()?.filter(|name| name.len() == target.len());
+        let spelled = spelled.map_or(Ok(synthesized), synthesize)?;
         // The CNAME has the DNAME's TTL and no signature (RFC 6672 sections 3.1 and 5.3.1).
         self.sections.put_entry(Entry {
             section: ANSWER,
@@ -189,7 +194,7 @@ impl<'a> Step<'_, 'a, '_> {
             rrtype: CNAME,
             ttl_s: rrset.ttl_s,
             is_required: true,
-            data: Data::Alias(synthesized),
+            data: Data::Alias(spelled),
         });
         Ok((qtype != CNAME && qtype != ANY).then_some(synthesized))
     }

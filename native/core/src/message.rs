@@ -6,6 +6,7 @@ use crate::name::name_size;
 use crate::rows::RRset;
 use crate::rrtypes::{compressed_names, CNAME, RRSIG};
 use crate::sections::{Data, Entry, Names};
+use crate::spelling::is_label_at;
 
 const POINTERS_MAX: u32 = 120;
 const POINTER_OFFSET_MAX: usize = 0x3FFF;
@@ -158,10 +159,14 @@ impl<'o> Message<'o> {
         rrset: &RRset<'_>,
         with_signatures: bool,
     ) -> Result<u16, Stop> {
+        let is_own = |spelled: &&[u8]| {
+            spelled.eq_ignore_ascii_case(owner) && !self.question.ends_with(owner)
+        };
+        let owner = rrset.spelled_owner().filter(is_own).unwrap_or(owner);
         let mut pointer = None;
         let signatures = if with_signatures { rrset.signatures } else { 0 };
         let total = rrset.rdatas.checked_add(signatures).ok_or(NO_RRSET)?;
-        let mut rdatas = rrset.each();
+        let mut rdatas = rrset.written();
         for number in 0..total {
             let rdata = rdatas.next().ok_or(NO_RRSET)?.map_err(Stop::Damage)?;
             let rrtype = if number < rrset.rdatas { rrset.rrtype } else { RRSIG };
@@ -297,11 +302,11 @@ impl<'o> Message<'o> {
             if size == 0 {
                 return true;
             }
-            let end = offset + 1 + size;
-            if !self.out[offset + 1..end].eq_ignore_ascii_case(&name[1..1 + size]) {
+            let question_end = HEADER_OCTETS + self.question.len();
+            if !is_label_at(self.out, offset, &name[1..1 + size], question_end) {
                 return false;
             }
-            offset = end;
+            offset += 1 + size;
             name = &name[1 + size..];
         }
     }

@@ -4,6 +4,8 @@ use crate::data_file::Damage;
 
 const NODE_HEADER_OCTETS: usize = 8;
 const RRSET_HEADER_OCTETS: usize = 14;
+/// A flag of a row: the spelling of its names follows the records.
+pub const SPELLED: u8 = 32;
 const ZONE_OCTETS: usize = 72;
 
 const SHORT: Damage = Damage("the size of a row");
@@ -68,6 +70,9 @@ pub struct RRset<'a> {
     pub signatures: u16,
     /// Each rdata, then each signature, as RDLENGTH and RDATA.
     pub body: &'a [u8],
+    /// The spelled owner behind its length in one octet, then all spelled rdatas like those of the
+    /// body, or none.  It may be empty if nothing has capitals.
+    pub spelling: &'a [u8],
 }
 
 impl<'a> RRset<'a> {
@@ -75,6 +80,27 @@ impl<'a> RRset<'a> {
     #[inline]
     pub fn each(&self) -> Rdatas<'a> {
         Rdatas { rest: self.body }
+    }
+
+    /// Return the owner as it is spelled, if it has capitals.
+    #[inline]
+    pub fn spelled_owner(&self) -> Option<&'a [u8]> {
+        let (size, rest) = self.spelling.split_first()?;
+        rest.get(..usize::from(*size)).filter(|owner| !owner.is_empty())
+    }
+
+    /// Return the rdatas as they are spelled; none unless one has capitals.
+    #[inline]
+    pub fn spelled(&self) -> Rdatas<'a> {
+        let start = self.spelling.first().map_or(0, |size| 1 + usize::from(*size));
+        Rdatas { rest: self.spelling.get(start..).unwrap_or_default() }
+    }
+
+    /// Return the rdatas as they are sent, then the signatures.
+    #[inline]
+    pub fn written(&self) -> impl Iterator<Item = Result<&'a [u8], Damage>> {
+        let mut spelled = self.spelled();
+        self.each().map(move |rdata| spelled.next().unwrap_or(rdata))
     }
 
     /// Return the first rdata.
@@ -88,7 +114,8 @@ impl<'a> RRset<'a> {
         for _ in 0..self.rdatas {
             rdatas.next().unwrap_or(Err(SHORT))?;
         }
-        Ok(RRset { rrtype: 46, rdatas: self.signatures, signatures: 0, body: rdatas.rest, ..*self })
+        let (ttl_s, body) = (self.ttl_s, rdatas.rest);
+        Ok(RRset { rrtype: 46, ttl_s, rdatas: self.signatures, signatures: 0, body, spelling: &[] })
     }
 }
 
@@ -139,7 +166,15 @@ impl<'a> Node<'a> {
     /// Return the RRsets in the order of their types.
     #[inline]
     pub fn each(&self) -> RRsets<'a> {
-        RRsets { rest: &self.octets[NODE_HEADER_OCTETS..] }
+        if self.octets[0] & SPELLED == 0 {
+            return RRsets { rest: &self.octets[NODE_HEADER_OCTETS..], spellings: &[] };
+        }
+        let end = self.octets.len() - 4;
+        let border = u32_at(self.octets, end).unwrap_or_default() as usize;
+        match (self.octets.get(NODE_HEADER_OCTETS..border), self.octets.get(border..end)) {
+            (Some(rest), Some(spellings)) => RRsets { rest, spellings },
+            _ => RRsets { rest: &self.octets[..1], spellings: &[] }, // It reads as damage.
+        }
     }
 
     /// Return the RRset of this type.
@@ -163,6 +198,17 @@ impl<'a> Node<'a> {
 /// An iterator over the RRsets of a node.
 pub struct RRsets<'a> {
     rest: &'a [u8],
+    spellings: &'a [u8],
+}
+
+impl<'a> RRsets<'a> {
+    #[cold]
+    fn next_spelling(&mut self) -> Option<&'a [u8]> {
+        let (size, rest) = self.spellings.split_first_chunk()?;
+        let (spelling, rest) = rest.split_at_checked(u32::from_be_bytes(*size) as usize)?;
+        self.spellings = rest;
+        Some(spelling)
+    }
 }
 
 impl<'a> Iterator for RRsets<'a> {
@@ -179,12 +225,15 @@ impl<'a> Iterator for RRsets<'a> {
         let size = u32::from_be_bytes([head[10], head[11], head[12], head[13]]) as usize;
         let Some((body, rest)) = rest.split_at_checked(size) else { return Some(Err(SHORT)) };
         self.rest = rest;
+        let spelling = if self.spellings.is_empty() { Some(&[][..]) } else { self.next_spelling() };
+        let Some(spelling) = spelling else { return Some(Err(SHORT)) };
         Some(Ok(RRset {
             rrtype: u16::from_be_bytes([head[0], head[1]]),
             ttl_s: u32::from_be_bytes([head[2], head[3], head[4], head[5]]),
             rdatas: u16::from_be_bytes([head[6], head[7]]),
             signatures: u16::from_be_bytes([head[8], head[9]]),
             body,
+            spelling,
         }))
     }
 }

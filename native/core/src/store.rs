@@ -31,8 +31,8 @@ use crate::data_file::{Damage, DataFile, Pages, META_WORDS};
 use crate::snapshot::Snapshot;
 use crate::tree::Tree;
 
-/// The schema of the rows that this release reads (`dns_node.store.layout.STORE_SCHEMA`).
-pub const SCHEMA: u16 = 1;
+/// The newest schema of rows that this release reads (`dns_node.store.layout.STORE_SCHEMA`).
+pub const SCHEMA: u16 = 2;
 
 /// How often a revision is asked for again that was overtaken while it was taken.
 const RENEWALS_MAX: usize = 1000;
@@ -101,7 +101,7 @@ impl Store {
         let mut store = opened.map_err(complain)?;
         store.renew()?;
         match store.schema() {
-            Some(SCHEMA) => Ok(store),
+            Some(1..=SCHEMA) => Ok(store),
             found => Err(complain(format!(
                 "it has schema {found:?}, and {SCHEMA} is what this release reads"
             ))),

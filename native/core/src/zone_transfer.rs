@@ -3,8 +3,9 @@
 
 use crate::data_file::Damage;
 use crate::name::{name_size, NAME_OCTETS_MAX};
-use crate::rows::Node;
+use crate::rows::{Node, RRset};
 use crate::rrtypes::{compressed_names, RRSIG, SOA};
+use crate::spelling::is_label_at;
 
 const HEADER_OCTETS: usize = 12;
 /// A message ends with the record that goes beyond this.
@@ -31,6 +32,8 @@ pub struct ZoneTransfer {
     finished: Vec<u8>,
     message: Vec<u8>,
     questions: u8,
+    /// Where the name of the question ends, in the message that has it.
+    question_end: usize,
     answers: u16,
     buckets: [u16; BUCKETS],
     suffixes: Vec<Suffix>,
@@ -54,6 +57,7 @@ impl ZoneTransfer {
             finished: Vec::new(),
             message: vec![0; HEADER_OCTETS],
             questions: 1,
+            question_end: HEADER_OCTETS + question.len() - 4,
             answers: 0,
             buckets: [NONE; BUCKETS],
             suffixes: Vec::new(),
@@ -105,12 +109,14 @@ impl ZoneTransfer {
     fn add_node(&mut self, owner: &[u8], node: Node<'_>) -> Result<(), Damage> {
         if self.soa.is_none() {
             let soa = node.get(SOA)?.ok_or(NO_SOA)?;
-            self.record(owner, SOA, soa.ttl_s, soa.first()?)?;
-            self.soa = Some((owner.to_vec(), soa.ttl_s, soa.first()?.to_vec()));
+            let (owner, rdata) = (spell(owner, &soa), soa.written().next().ok_or(NO_SOA)??);
+            self.record(owner, SOA, soa.ttl_s, rdata)?;
+            self.soa = Some((owner.to_vec(), soa.ttl_s, rdata.to_vec()));
         }
         for rrset in node.each() {
             let rrset = rrset?;
-            for (number, rdata) in rrset.each().enumerate() {
+            let owner = spell(owner, &rrset);
+            for (number, rdata) in rrset.written().enumerate() {
                 if number >= rrset.rdatas as usize {
                     self.record(owner, RRSIG, rrset.ttl_s, rdata?)?;
                 } else if rrset.rrtype != SOA {
@@ -184,7 +190,7 @@ impl ZoneTransfer {
         self.finished.extend_from_slice(&self.message);
         self.message.clear();
         self.message.resize(HEADER_OCTETS, 0);
-        (self.questions, self.answers) = (0, 0);
+        (self.questions, self.question_end, self.answers) = (0, 0, 0);
         self.buckets = [NONE; BUCKETS];
         self.suffixes.clear();
         self.recent.0.clear();
@@ -253,15 +259,18 @@ impl ZoneTransfer {
             if size == 0 {
                 return true;
             }
-            let end = offset + 1 + size;
-            let Some(label) = self.message.get(offset + 1..end) else { return false };
-            if !label.eq_ignore_ascii_case(&name[1..1 + size]) {
+            if !is_label_at(&self.message, offset, &name[1..1 + size], self.question_end) {
                 return false;
             }
-            offset = end;
+            offset += 1 + size;
             name = &name[1 + size..];
         }
     }
+}
+
+/// Return *owner* as *rrset* spells it.
+fn spell<'a>(owner: &'a [u8], rrset: &RRset<'a>) -> &'a [u8] {
+    rrset.spelled_owner().filter(|spelled| spelled.eq_ignore_ascii_case(owner)).unwrap_or(owner)
 }
 
 /// Return the name that `store.layout.owner_key` made *key* from, written into *room*.

@@ -3,6 +3,7 @@
 from contextlib import suppress
 from dataclasses import replace
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace as replace_struct
@@ -99,13 +100,20 @@ def test_strangers_do_not_count_for_forming():
 
 def test_first_command_names_every_voter_and_the_keys_that_were_heard():
     change = find_step(situation(members="", voters="012", peers=[fresh("1")]))
-    assert change == BeginCluster((member("0", ""), member("1"), member("2", "")))
+    assert change.members == (member("0", ""), member("1"), member("2", ""))
+
+
+@pytest.mark.parametrize(("theirs", "schema"), [(1, 1), (2, 2), (3, 2)])
+def test_a_cluster_begins_with_the_newest_schema_that_its_founders_read(theirs, schema):
+    founders = situation(members="", voters="012", peers=[replace(fresh("1"), reads=theirs)])
+    change = find_step(replace(founders, reads=2))
+    assert isinstance(change, BeginCluster) and change.schema == schema
 
 
 def test_first_command_keeps_places_for_configured_edges_and_learners():
     configured = {"0": "h:0", "e": "h:e"}
     change = find_step(situation("", "0", configured=configured, roles={"e": "edge"}))
-    assert change == BeginCluster((member("0", ""), member("e", "", "edge")))
+    assert change.members == (member("0", ""), member("e", "", "edge"))
 
 
 def test_nothing_is_to_be_done_when_all_is_well():

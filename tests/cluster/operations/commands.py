@@ -8,6 +8,7 @@ from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rdata import parse_rdata, parse_type
 from dns_node.dns.zone.apex import template
+from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.reader import LmdbReader
 from dns_node.store.writer import StoreWriter
 
@@ -63,10 +64,11 @@ class Store:
         self.writer = StoreWriter(directory)
         self.reader: LmdbReader = self.writer.reader()
         self.log = []
+        self.schema = STORE_SCHEMA
 
     def apply(self, *commands):
         """Apply one entry and return the outcome of its last command."""
-        self.log.append(compose_entry(commands))
+        self.log.append(compose_entry(commands, self.schema))
         with self.writer.begin() as transaction:
             answers = apply_entry(transaction, len(self.log), 1, self.log[-1])
         self.reader.renew()

@@ -13,7 +13,7 @@ from dns_node.cluster.operations.command import Applied, Rejected, compose_entry
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.members import FormCluster, RaiseSchema
 from dns_node.cluster.operations.operation import UnknownSchemaError
-from dns_node.store.layout import OLDEST_SCHEMA, STORE_SCHEMA
+from dns_node.store.layout import STORE_SCHEMA
 from tests.cluster.members.test_membership import member, peer, situation
 from tests.cluster.operations.commands import Store
 from tests.cluster.operations.commands import command as command_of
@@ -104,7 +104,7 @@ def test_what_is_new_is_refused_until_the_schema_has_risen_and_then_done(store, 
     assert isinstance(store.apply(command_of(RaiseSchema(NEXT))), Applied)
     assert store.reader.meta().schema == NEXT
     assert store.reader.history(store.reader.revision()).others == (
-        f"schema {OLDEST_SCHEMA} -> {NEXT}",
+        f"schema {STORE_SCHEMA} -> {NEXT}",
     )
     assert isinstance(store.apply(command_of(PutKey("k", "v"))), Applied)
     assert store.reader.value("k") == "v"

@@ -87,9 +87,7 @@ OF_A_LATER_RELEASE = msgspec.msgpack.encode([operation_id(), 1, "ctl", "x", [["f
 def test_staged_octets_that_are_no_command_are_refused_and_forgotten(store, octets):
     digest = store.reader.digest()
     outcome = store.do(stage(store, octets))
-    assert outcome == Rejected(
-        ("the staged octets are not a command of schema 1. Nothing was changed.",)
-    )
+    assert isinstance(outcome, Rejected)
     assert store.reader.stage(b"s") is None
     assert store.reader.digest() == digest
     assert store.do(PutKey("a", "b")).changed

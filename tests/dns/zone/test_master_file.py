@@ -7,7 +7,13 @@ from hypothesis import strategies as st
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.wire.names import BadText, name_text, parse_name, reverse_name
 from dns_node.dns.wire.plain_record import plain_rdata, split_plain
-from dns_node.dns.wire.rdata import BadRdata, parse_master_rdata, rdata_text, type_text
+from dns_node.dns.wire.rdata import (
+    BadRdata,
+    parse_master_rdata,
+    rdata_text,
+    spell_master_rdata,
+    type_text,
+)
 from dns_node.dns.zone import master_file
 from dns_node.dns.zone.final_dots import has_names_without_dots
 from dns_node.dns.zone.generate import substitute
@@ -133,7 +139,7 @@ def test_the_short_way_reads_data_as_dnspython_does(line):
     rdata = plain and plain_rdata(plain[2], plain[3], APEX)
     event("long way" if rdata is None else "short way")
     if plain and rdata is not None:
-        assert parse_master_rdata(plain[2], plain[3], APEX) == rdata
+        assert spell_master_rdata(plain[2], plain[3], APEX) == rdata
     elif plain:
         try:
             parse_master_rdata(plain[2], plain[3], APEX)

@@ -29,7 +29,8 @@ ADDRESS = bytes((1, 3, 3, 7))
     ],
 )
 def test_blanks_tabs_class_final_dot_and_case_do_not_matter(line):
-    assert parse_record(line) == ParsedRecord(NEW, None, 1, ADDRESS)
+    record = parse_record(line)
+    assert (record.owner, record.ttl_s, record.rrtype, record.rdata) == (NEW, None, 1, ADDRESS)
 
 
 @pytest.mark.parametrize(

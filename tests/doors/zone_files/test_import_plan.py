@@ -93,7 +93,7 @@ def carried_out(before, removes, adds):
 
 @given(contents, contents)
 def test_the_difference_turns_the_old_file_into_the_new_one(old, new):
-    removes, adds = difference(sorted(old.items()), new)
+    removes, adds, _ = difference(sorted(old.items()), new)
     assert carried_out(old, removes, adds) == new
 
 

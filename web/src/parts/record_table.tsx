@@ -2,7 +2,7 @@
 import { useMemo, useState } from "preact/hooks";
 import { get, may, type RecordSets } from "../api";
 import { TYPES } from "../record_types";
-import { absolute, gather, readLines, relative, type Line } from "../records";
+import { absolute, gather, isIn, readLines, relative, type Line } from "../records";
 import { t } from "../texts";
 import { addRecords, find, isSame, keyOf, latest, pending, type Records } from "../tray";
 import { Dialog } from "./dialog";
@@ -29,7 +29,7 @@ export function RecordTable({ zone, serial, filter }: { zone: string; serial: nu
   }, [zone, search, serial]);
   const known = useMemo(() => new Set(pages.rows.map(({ name, type }) => keyOf(name, type))), [pages.rows]);
   const added = Object.values({ ...latest.value, ...pending.value }).filter(
-    ({ name, type }) => (name === zone || name.endsWith(`.${zone}`)) && !known.has(keyOf(name, type)) && name.includes(search),
+    ({ name, type }) => isIn(name, zone) && !known.has(keyOf(name, type)) && name.toLowerCase().includes(search.toLowerCase()),
   );
   const loaded = [...added.map(({ name, type, before }) => ({ name, type, there: before })), ...pages.rows];
   const present = Object.keys(latest.value).length ? loaded.map(asPublished).filter(isThere) : loaded;
@@ -108,7 +108,7 @@ function AddRecord({ zone, onFound }: { zone: string; onFound: (row: Row) => voi
     event.preventDefault();
     const form = event.target as HTMLFormElement;
     const given = new FormData(form);
-    const name = absolute(String(given.get("name")), zone).toLowerCase();
+    const name = absolute(String(given.get("name")), zone);
     const type = String(given.get("type"));
     void run(async () => {
       const { before } = await find(name, type);

@@ -103,7 +103,7 @@ impl Reading {
         self.groups.iter().map(|group| {
             let &Group { rrtype, ttl_s, rdatas, signatures, .. } = group;
             let body = slice(&self.body, group.body);
-            let rrset = RRset { rrtype, ttl_s, rdatas, signatures, body };
+            let rrset = RRset { rrtype, ttl_s, rdatas, signatures, body, spelling: &[] };
             (slice(&self.octets, group.owner), rrset)
         })
     }

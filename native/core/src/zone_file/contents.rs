@@ -4,7 +4,8 @@ use std::collections::hash_map::RandomState;
 use std::hash::BuildHasher;
 
 use crate::rrtypes::RRSIG;
-use crate::zone_file::node::Node;
+use crate::spelling::{has_capitals, spelled_names};
+use crate::zone_file::node::{Node, Spelling};
 
 const NONE: u32 = u32::MAX;
 const FIRST_SLOTS: usize = 16;
@@ -38,6 +39,10 @@ struct Set {
     owner: u32,
     rrtype: u16,
     is_signatures: bool,
+    /// Whether the data of a record have capitals.
+    is_spelled: bool,
+    /// Where the owner is, as the first record spells it; `NONE` without capitals.
+    spelled_owner: u32,
     ttl_s: u32,
     /// Where the first record stands.
     place: u64,
@@ -48,6 +53,8 @@ struct Set {
 
 struct Record {
     rdata: Piece,
+    /// Whether the spelled data follow the canonical ones.
+    is_spelled: bool,
     next: u32,
 }
 
@@ -76,18 +83,20 @@ impl Default for Contents {
 }
 
 impl Contents {
-    /// Add one record from *place*; *rdata* is canonical.  The TTL of a signature does not matter.
+    /// Add one record from *place*, as it is spelled.  The TTL of a signature does not matter.
     pub fn add(&mut self, name: &[u8], rrtype: u16, ttl_s: u32, rdata: &[u8], place: u64) -> Taken {
-        let size = self.octets.len() + name.len() + rdata.len();
+        let size = self.octets.len() + 2 * (name.len() + rdata.len());
         let (Ok(rdata_size), true) = (u16::try_from(rdata.len()), size < NONE as usize) else {
             return Taken::Full;
         };
+        let capitals = spelled_names(rrtype, rdata).filter(|at| has_capitals(&rdata[at.clone()]));
         let is_signatures = rrtype == RRSIG;
         let rrtype = match rdata {
             [high, low, ..] if is_signatures => u16::from_be_bytes([*high, *low]),
             _ => rrtype,
         };
-        let owner = self.find_or_add(name);
+        let lower = has_capitals(name).then(|| name.to_ascii_lowercase());
+        let owner = self.find_or_add(lower.as_deref().unwrap_or(name));
         let mut set = self.set_of(owner, rrtype, is_signatures);
         if let Some(known) = self.sets.get(set as usize) {
             if known.ttl_s != ttl_s && !is_signatures {
@@ -96,15 +105,34 @@ impl Contents {
         } else {
             set = self.sets.len() as u32;
             let next = self.owners[owner as usize].first_set;
-            let (first, last) = (NONE, NONE);
-            self.sets.push(Set { owner, rrtype, is_signatures, ttl_s, place, next, first, last });
+            self.sets.push(Set {
+                owner,
+                rrtype,
+                is_signatures,
+                is_spelled: false,
+                spelled_owner: if lower.is_some() { self.octets.len() as u32 } else { NONE },
+                ttl_s,
+                place,
+                next,
+                first: NONE,
+                last: NONE,
+            });
+            if lower.is_some() {
+                self.octets.extend_from_slice(name);
+            }
             self.owners[owner as usize].first_set = set;
         }
         let at = self.octets.len() as u32;
         self.octets.extend_from_slice(rdata);
+        let is_spelled = capitals.is_some();
+        if let Some(names) = capitals {
+            self.octets[at as usize..][names].make_ascii_lowercase();
+            self.octets.extend_from_slice(rdata);
+        }
         let record = self.records.len() as u32;
-        self.records.push(Record { rdata: Piece { at, size: rdata_size }, next: NONE });
+        self.records.push(Record { rdata: Piece { at, size: rdata_size }, is_spelled, next: NONE });
         let set = &mut self.sets[set as usize];
+        set.is_spelled |= is_spelled;
         match self.records.get_mut(set.last as usize) {
             Some(last) => last.next = record,
             None => set.first = record,
@@ -210,16 +238,43 @@ impl Contents {
                 self.rdatas(set),
                 signatures.into_iter().flat_map(|set| self.rdatas(set)),
             );
+            if set.is_spelled || set.spelled_owner != NONE {
+                node.spell(self.spelling(set));
+            }
         }
         node.sort();
     }
 
+    /// Return the capitals of *set*.  Of data that differ only in case, the last counts.
+    fn spelling(&self, set: &Set) -> Spelling<'_> {
+        let size = self.owners[set.owner as usize].name.size;
+        let at = set.spelled_owner;
+        let owner = if at == NONE { &[] } else { self.piece(Piece { at, size }) };
+        let forms = |record: &Record| {
+            let Piece { at, size } = record.rdata;
+            let behind = if record.is_spelled { u32::from(size) } else { 0 };
+            (self.piece(record.rdata), self.piece(Piece { at: at + behind, size }))
+        };
+        let mut pairs: Vec<_> = self.records(set).filter(|_| set.is_spelled).map(forms).collect();
+        pairs.reverse();
+        pairs.sort_by_key(|pair| pair.0);
+        pairs.dedup_by_key(|pair| pair.0);
+        if pairs.iter().all(|pair| pair.0 == pair.1) {
+            pairs.clear();
+        }
+        Spelling { rrtype: set.rrtype, owner, rdatas: pairs.iter().map(|pair| pair.1).collect() }
+    }
+
     fn rdatas(&self, set: &Set) -> impl Iterator<Item = &[u8]> + '_ {
+        self.records(set).map(|record| self.piece(record.rdata))
+    }
+
+    fn records(&self, set: &Set) -> impl Iterator<Item = &Record> + '_ {
         let mut at = set.first;
         std::iter::from_fn(move || {
             let record = self.records.get(at as usize)?;
             at = record.next;
-            Some(self.piece(record.rdata))
+            Some(record)
         })
     }
 

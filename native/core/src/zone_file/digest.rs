@@ -6,7 +6,7 @@ use std::thread::{available_parallelism, scope, Builder};
 use sha2::{Digest as _, Sha256};
 
 use crate::zone_file::contents::Contents;
-use crate::zone_file::node::{Node, HEAD_OCTETS};
+use crate::zone_file::node::{digested, Node};
 use crate::zone_file::order::Order;
 
 /// Fewer rows are not worth a thread.
@@ -26,7 +26,7 @@ impl Digest {
         let mut hasher = Sha256::new();
         hasher.update((owner_key.len() as u16).to_be_bytes());
         hasher.update(owner_key);
-        hasher.update(&row[HEAD_OCTETS..]);
+        hasher.update(digested(row));
         let hash: [u8; 32] = hasher.finalize().into();
         let mut parts = [0; 4];
         for (part, octets) in parts.iter_mut().zip(hash.rchunks_exact(8)) {

@@ -52,14 +52,20 @@ pub fn append_rrsets(node: &Node<'_>, out: &mut Vec<u8>) {
 }
 
 fn append_rrset(node: &Node<'_>, rrset: &RRset, out: &mut Vec<u8>) {
-    append_array(4, out);
+    append_array(6, out);
     append_number(u32::from(rrset.rrtype), out);
     append_number(rrset.ttl_s, out);
-    for data in [node.rdatas(rrset), node.signatures(rrset)] {
-        append_array(data.len(), out);
-        for rdata in data {
-            append_octets(rdata, out);
-        }
+    append_data(node.rdatas(rrset), out);
+    append_data(node.signatures(rrset), out);
+    let (owner, rdatas) = node.spelling(rrset);
+    append_octets(owner, out);
+    append_data(rdatas, out);
+}
+
+fn append_data(data: &[&[u8]], out: &mut Vec<u8>) {
+    append_array(data.len(), out);
+    for rdata in data {
+        append_octets(rdata, out);
     }
 }
 

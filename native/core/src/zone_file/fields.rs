@@ -76,7 +76,7 @@ pub fn parse_number(digits: &[u8]) -> Option<u32> {
     u32::try_from(number).ok()
 }
 
-/// Append the wire form of *text*, which is relative to *origin* without a final dot, to *wire*.
+/// Append *text*, which is relative to *origin* without a final dot, to *wire*, as it is spelled.
 pub fn append_name(text: &[u8], origin: &[u8], wire: &mut Vec<u8>) -> Option<()> {
     let begin = wire.len();
     if text == b"@" {
@@ -92,8 +92,9 @@ pub fn append_name(text: &[u8], origin: &[u8], wire: &mut Vec<u8>) -> Option<()>
                 size_at = wire.len();
                 wire.push(0);
             }
-            b'A'..=b'Z' => wire.push(octet | 0x20),
-            b'a'..=b'z' | b'0'..=b'9' | b'_' | b'*' | b'/' | b'-' => wire.push(*octet),
+            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'_' | b'*' | b'/' | b'-' => {
+                wire.push(*octet)
+            }
             _ => return None,
         }
     }

@@ -106,7 +106,7 @@ fn read_pairs(
             name = next;
         }
         let before = node.rrsets.last().map(|rrset| rrset.rrtype);
-        read_rrset(reader, before, &mut node)?;
+        read_rrset(reader, name, before, &mut node)?;
         let rrset = node.rrsets.last()?;
         let rdatas = node.rdatas(rrset);
         let is_sorted = rdatas.windows(2).all(|pair| pair[0] < pair[1]);

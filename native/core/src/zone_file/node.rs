@@ -1,5 +1,6 @@
 //! The RRsets of one owner, and the octets that the store and the log have for them.
 
+use crate::rows::SPELLED;
 use crate::rrtypes::{DNAME, NS, NSEC3, SOA};
 
 /// Flags of a row, as in `dns_node.store.layout`.
@@ -13,7 +14,25 @@ pub mod flags {
 }
 
 /// Octets of a row before its first RRset: these are in no digest.
-pub const HEAD_OCTETS: usize = 8;
+const HEAD_OCTETS: usize = 8;
+
+/// Return what digests cover of a row that `compose_row` has made.
+pub fn digested(row: &[u8]) -> &[u8] {
+    match row.last_chunk() {
+        Some(end) if row[0] & SPELLED != 0 => &row[HEAD_OCTETS..u32::from_be_bytes(*end) as usize],
+        _ => &row[HEAD_OCTETS..],
+    }
+}
+
+/// The capitals of one RRset; what has none is empty.
+pub struct Spelling<'d> {
+    /// The type of the RRset.
+    pub rrtype: u16,
+    /// The owner.
+    pub owner: &'d [u8],
+    /// The data, in the order of the sorted canonical ones.
+    pub rdatas: Vec<&'d [u8]>,
+}
 
 /// All records of one type at one owner: *records* data, then *signatures*, from *first* on.
 #[derive(Clone, Copy, Debug)]
@@ -33,6 +52,7 @@ pub struct Node<'d> {
     /// The RRsets; in a row they are in the order of their types.
     pub rrsets: Vec<RRset>,
     data: Vec<&'d [u8]>,
+    spellings: Vec<Spelling<'d>>,
 }
 
 impl<'d> Node<'d> {
@@ -40,6 +60,20 @@ impl<'d> Node<'d> {
     pub fn clear(&mut self) {
         self.rrsets.clear();
         self.data.clear();
+        self.spellings.clear();
+    }
+
+    /// Add the spelling of an RRset.
+    pub fn spell(&mut self, spelling: Spelling<'d>) {
+        if !spelling.owner.is_empty() || !spelling.rdatas.is_empty() {
+            self.spellings.push(spelling);
+        }
+    }
+
+    /// Return the spelled owner and data of *rrset*.
+    pub fn spelling(&self, rrset: &RRset) -> (&[u8], &[&'d [u8]]) {
+        let found = self.spellings.iter().find(|spelling| spelling.rrtype == rrset.rrtype);
+        found.map_or((&[], &[]), |spelling| (spelling.owner, &spelling.rdatas))
     }
 
     /// Add an RRset.
@@ -109,6 +143,10 @@ impl<'d> Node<'d> {
         if found & flags::APEX != 0 {
             found &= !flags::CUT;
         }
+        if !self.spellings.is_empty() {
+            found |= SPELLED;
+        }
+        let start = row.len();
         row.extend([found, 0]);
         row.extend((self.rrsets.len() as u16).to_be_bytes());
         row.extend(records.to_be_bytes());
@@ -120,11 +158,29 @@ impl<'d> Node<'d> {
             row.extend((rrset.records as u16).to_be_bytes());
             row.extend((rrset.signatures as u16).to_be_bytes());
             row.extend((size as u32).to_be_bytes());
-            for rdata in data.iter().flat_map(|part| part.iter()) {
-                row.extend((rdata.len() as u16).to_be_bytes());
-                row.extend_from_slice(rdata);
-            }
+            data.iter().for_each(|part| append_rdatas(part, row));
         }
+        if !self.spellings.is_empty() {
+            let border = row.len() - start;
+            self.rrsets.iter().for_each(|rrset| self.append_spelling(rrset, row));
+            row.extend((border as u32).to_be_bytes());
+        }
+    }
+
+    fn append_spelling(&self, rrset: &RRset, row: &mut Vec<u8>) {
+        let (owner, rdatas) = self.spelling(rrset);
+        let size = 1 + owner.len() + rdatas.iter().map(|rdata| rdata.len() + 2).sum::<usize>();
+        row.extend((size as u32).to_be_bytes());
+        row.push(owner.len() as u8);
+        row.extend_from_slice(owner);
+        append_rdatas(rdatas, row);
+    }
+}
+
+fn append_rdatas(rdatas: &[&[u8]], row: &mut Vec<u8>) {
+    for rdata in rdatas {
+        row.extend((rdata.len() as u16).to_be_bytes());
+        row.extend_from_slice(rdata);
     }
 }
 

@@ -27,7 +27,7 @@ pub fn parse_type(text: &[u8]) -> Option<u16> {
     NAMES.iter().find(|(name, _)| text.eq_ignore_ascii_case(name)).map(|(_, rrtype)| *rrtype)
 }
 
-/// Append the canonical data that *fields* write to *rdata*; names are relative to *origin*.
+/// Append the spelled data that *fields* write to *rdata*; names are relative to *origin*.
 pub fn append(
     rrtype: u16,
     fields: &mut Fields<'_>,

@@ -8,7 +8,7 @@ use crate::zone_file::fields::{append_name, parse_number, Fields};
 use crate::zone_file::lines::{next_line, Next, Place};
 use crate::zone_file::rdata::{append, parse_type};
 
-/// What a line inherits from earlier ones.
+/// What a line inherits from earlier ones; names are as they were spelled.
 #[derive(Clone, Debug, Default)]
 pub struct Inherited {
     /// What names are relative to; without it, no record is taken.

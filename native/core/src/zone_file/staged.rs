@@ -4,9 +4,10 @@ use crate::name::{label_starts, name_size, Owner};
 use crate::rrtypes::{
     A, AAAA, CAA, CNAME, DNAME, DNSKEY, DS, MX, NS, NSEC, NSEC3, PTR, RRSIG, SOA, SRV, TXT,
 };
+use crate::spelling::is_spelling_of;
 use crate::zone_file::digest::Digest;
 use crate::zone_file::encoding::Reader;
-use crate::zone_file::node::{flags, Node};
+use crate::zone_file::node::{flags, Node, Spelling};
 use crate::zone_file::sieve::{is_sound, Limits};
 
 const RDATA_OCTETS_MAX: usize = 65_000;
@@ -97,7 +98,7 @@ pub fn read_rows(
         if !owner.set(name) || name.iter().any(u8::is_ascii_uppercase) {
             return None;
         }
-        read_node(&mut reader, &mut node)?;
+        read_node(&mut reader, name, &mut node)?;
         if node.rrsets.is_empty() || node.has(NSEC3) || !is_sound(&node, node.has(SOA), limits) {
             return None;
         }
@@ -114,26 +115,29 @@ pub fn read_rows(
     reader.is_over().then_some(())
 }
 
-fn read_node<'e>(reader: &mut Reader<'e>, node: &mut Node<'e>) -> Option<()> {
+fn read_node<'e>(reader: &mut Reader<'e>, name: &[u8], node: &mut Node<'e>) -> Option<()> {
     node.clear();
     let mut last = None;
     for _ in 0..reader.array()? {
-        read_rrset(reader, last, node)?;
+        read_rrset(reader, name, last, node)?;
         last = node.rrsets.last().map(|rrset| rrset.rrtype);
     }
     Some(())
 }
 
-/// Add the next RRset to *node*.  None unless it is surely well-formed, and its type is greater than
-/// *last*.
+/// Add the next RRset to the *node* of *name*.  None unless it is surely well-formed, and its type is
+/// greater than *last*.
 pub fn read_rrset<'e>(
     reader: &mut Reader<'e>,
+    name: &[u8],
     last: Option<u16>,
     node: &mut Node<'e>,
 ) -> Option<()> {
-    if reader.array()? != 4 {
-        return None;
-    }
+    let is_spelled = match reader.array()? {
+        4 => false, // schema 1
+        6 => true,
+        _ => return None,
+    };
     let (rrtype, ttl_s) = (u16::try_from(reader.number()?).ok()?, reader.number()?);
     if last >= Some(rrtype) || ttl_s > TTL_S_MAX {
         return None;
@@ -143,8 +147,27 @@ pub fn read_rrset<'e>(
     if rdatas.is_empty() || !rdatas.iter().all(|rdata| is_well_formed(rrtype, rdata)) {
         return None;
     }
+    if is_spelled {
+        let spelling = Spelling { rrtype, owner: reader.octets()?, rdatas: read_data(reader)? };
+        if !is_right_spelling(&spelling, name, &rdatas) {
+            return None;
+        }
+        node.spell(spelling);
+    }
     node.add(rrtype, ttl_s, rdatas.into_iter(), signatures.into_iter());
     Some(())
+}
+
+fn is_right_spelling(spelling: &Spelling<'_>, name: &[u8], rdatas: &[&[u8]]) -> bool {
+    let Spelling { rrtype, owner, rdatas: spelled } = spelling;
+    let is_owner = owner.is_empty() || owner.eq_ignore_ascii_case(name) && *owner != name;
+    let is_same = |(one, other): (&&[u8], &&[u8])| is_spelling_of(*rrtype, one, other);
+    let are_data = || {
+        spelled.len() == rdatas.len()
+            && spelled != rdatas
+            && spelled.iter().zip(rdatas).all(is_same)
+    };
+    is_owner && (spelled.is_empty() || are_data())
 }
 
 fn read_data<'e>(reader: &mut Reader<'e>) -> Option<Vec<&'e [u8]>> {

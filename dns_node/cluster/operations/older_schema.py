@@ -1,0 +1,31 @@
+"""Values as the previous release reads them.
+
+It ignores the fields that were appended since, such as the spelling of names.  As long as a member
+may run that release, all others have to ignore them too.
+"""
+
+from typing import Final
+
+import msgspec
+
+from dns_node.cluster.operations.records import Add, Replace
+from dns_node.cluster.operations.zone_files import Import
+from dns_node.dns.wire.rrset import RRset
+
+FIELDS_OF_SCHEMA_1: Final[dict[type, int]] = {RRset: 4, Add: 5, Replace: 6, Import: 8}
+"""How many fields these classes had; the others have as many as they had."""
+
+
+def encode_for_schema_1(value: object) -> bytes:
+    """Return the octets that a release of schema 1 makes of *value*."""
+    return msgspec.msgpack.encode(_shortened(value))
+
+
+def _shortened(value: object) -> object:
+    if isinstance(value, tuple):
+        return [_shortened(each) for each in value]
+    if not isinstance(value, msgspec.Struct) or not value.__struct_config__.array_like:
+        return value
+    fields = msgspec.structs.astuple(value)[: FIELDS_OF_SCHEMA_1.get(type(value))]
+    tag = value.__struct_config__.tag
+    return _shortened(fields if tag is None else (tag, *fields))
