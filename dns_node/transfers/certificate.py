@@ -22,6 +22,12 @@ def make_context(certificate: str) -> ssl.SSLContext:
     return context
 
 
+def server_name(certificate: str) -> str | None:
+    """Return the name that the handshake asks for.  A pin has none: only a host name may be sent
+    (RFC 6066 section 3), and GnuTLS ends the handshake on anything else."""
+    return None if certificate.startswith(PIN) else certificate
+
+
 def refuse_other_key(found: bytes | None, certificate: str) -> None:
     """Raise ValueError if *certificate* is a pin, and *found*, in DER, has another public key."""
     if not certificate.startswith(PIN):

@@ -24,7 +24,7 @@ from dns_node.dns.wire.messages import BULK_LIMITS, Message, Question, Record, c
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import AXFR, IXFR, SOA
 from dns_node.dns.wire.tsig import TsigKey
-from dns_node.transfers.certificate import make_context, refuse_other_key
+from dns_node.transfers.certificate import make_context, refuse_other_key, server_name
 from dns_node.transfers.parts import BadTransfer, Part, read_parts
 
 UNSIGNED_MESSAGES_MAX: Final = 99
@@ -133,8 +133,8 @@ class _Connection:
         )
         try:
             if primary.certificate is not None:
-                context = make_context(primary.certificate)
-                wrapped = context.wrap_socket(self._socket, server_hostname=primary.certificate)
+                context, name = make_context(primary.certificate), server_name(primary.certificate)
+                wrapped = context.wrap_socket(self._socket, server_hostname=name)
                 self._socket = wrapped
                 refuse_other_key(wrapped.getpeercert(binary_form=True), primary.certificate)
             self._socket.sendall(len(octets).to_bytes(2, "big") + octets)

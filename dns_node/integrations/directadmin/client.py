@@ -8,6 +8,7 @@ from urllib.parse import urlencode
 
 from OpenSSL import SSL
 from service_identity import VerificationError
+from twisted.internet.abstract import isIPAddress, isIPv6Address
 from twisted.internet.defer import Deferred, TimeoutError
 from twisted.internet.interfaces import IOpenSSLClientConnectionCreator
 from twisted.internet.protocol import Protocol, connectionDone
@@ -71,7 +72,9 @@ class _AnyCertificate:
     def clientConnectionForTLS(self, protocol: Any) -> SSL.Connection:  # noqa: N802
         """Return the connection for one handshake."""
         connection = SSL.Connection(self._context, None)
-        connection.set_tlsext_host_name(self._name)
+        name = self._name.decode()
+        if not isIPAddress(name) and not isIPv6Address(name):  # RFC 6066 section 3
+            connection.set_tlsext_host_name(self._name.removesuffix(b"."))
         return connection
 
 

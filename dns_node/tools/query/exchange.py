@@ -177,9 +177,10 @@ class StreamExchange(ServerExchange):
             context.check_hostname = False
             context.verify_mode = ssl.CERT_NONE
         try:
-            return context.wrap_socket(
-                connection, server_hostname=options.tls_host or self._address[0]
-            )
+            # The module sends no address as the server's name; RFC 6066 section 3 also forbids
+            # a final dot.
+            name = options.tls_host.removesuffix(".") or self._address[0].partition("%")[0]
+            return context.wrap_socket(connection, server_hostname=name)
         except BaseException:
             connection.close()
             raise
