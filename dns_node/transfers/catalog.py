@@ -1,15 +1,17 @@
 """Catalog zones (RFC 9432): lists of zones in the form of a zone.  Pure."""
 
 from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
 from hashlib import sha256
 from typing import Final
 
-from dns_node.dns.wire.names import ROOT, is_subdomain, labels
+from dns_node.dns.wire.names import ROOT, labels, parent
 from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import PTR, TXT
 
 VERSION: Final = b"\x07version"
 ZONES: Final = b"\x05zones"
+COO: Final = b"\x03coo"
 VERSION_2: Final = b"\x012"
 LABEL_DIGITS: Final = 32
 
@@ -18,23 +20,51 @@ class BrokenCatalog(ValueError):
     """The zone is no catalog that can be used; the text says why (section 5.1)."""
 
 
-def read_members(catalog: WireName, nodes: Iterable[tuple[WireName, Node]]) -> frozenset[WireName]:
+@dataclass(frozen=True, slots=True)
+class Member:
+    """A zone in a catalog: its unique *label* (section 4.1), and the catalog that may take it over
+    (the *coo* property, section 4.3.1)."""
+
+    label: bytes
+    coo: WireName | None = None
+
+
+Catalogs = Mapping[WireName, Mapping[WireName, Member]]
+"""The members of each catalog, by their zones."""
+
+
+def read_members(
+    catalog: WireName, nodes: Iterable[tuple[WireName, Node]]
+) -> dict[WireName, Member]:
     """Return the zones that the *catalog* with these *nodes* lists; raises BrokenCatalog."""
     version: RRset | None = None
-    found: dict[WireName, WireName] = {}
-    members, depth = ZONES + catalog, len(labels(catalog)) + 2
+    owners: dict[WireName, WireName] = {}
+    properties: dict[WireName, RRset] = {}
+    zones = ZONES + catalog
     for owner, node in nodes:
         if owner == VERSION + catalog:
             version = node.get(TXT)
-        elif PTR in node and is_subdomain(owner, members) and len(labels(owner)) == depth:
-            if len(node[PTR].rdatas) != 1:
-                raise BrokenCatalog("a member has several PTR records")
-            (member,) = node[PTR].rdatas
-            if found.setdefault(member, owner) != owner:
+        elif PTR not in node or owner == catalog:
+            continue
+        elif parent(owner) == zones:
+            if owners.setdefault(_only_name(node[PTR], "a member"), owner) != owner:
                 raise BrokenCatalog("it lists a zone twice")
+        elif owner.startswith(COO):
+            properties[parent(owner)] = node[PTR]
     if version is None or version.rdatas != (VERSION_2,):
         raise BrokenCatalog("it is not of version 2")
-    return frozenset(found) - {catalog, ROOT}
+    members = {}
+    for zone, owner in owners.items():
+        coo = _only_name(properties[owner], "a coo property") if owner in properties else None
+        if zone not in (catalog, ROOT):
+            members[zone] = Member(labels(owner)[0], coo)
+    return members
+
+
+def _only_name(rrset: RRset, what: str) -> WireName:
+    if len(rrset.rdatas) != 1:
+        raise BrokenCatalog(f"{what} has several PTR records")
+    return rrset.rdatas[0]
 
 
 def member_owner(catalog: WireName, member: WireName) -> WireName:
@@ -44,23 +74,32 @@ def member_owner(catalog: WireName, member: WireName) -> WireName:
 
 
 def choose_lists(
-    listed: Iterable[WireName],
-    catalogs: Mapping[WireName, frozenset[WireName]],
-    owners: Mapping[WireName, WireName],
+    listed: Iterable[WireName], catalogs: Catalogs, owners: Mapping[WireName, WireName]
 ) -> Iterator[tuple[WireName, WireName]]:
-    """Yield each zone that one of *catalogs* lists, with that catalog.
+    """Yield each zone that one of *catalogs* lists, with the catalog that it belongs to.
 
     Zones that are *listed* by themselves don't belong to any.  If several catalogs have one, it
-    stays with the one that is its owner by now (*owners*), else the first has it (section 4.3.1:
-    no other catalog takes it over).
+    stays with its present owner (*owners*), or else goes to the first (section 5.2), unless that
+    catalog hands it to another one (section 4.3.1).
     """
     taken = set(listed)
     for catalog, members in catalogs.items():
-        for member in members:
-            owner = owners.get(member)
-            is_elsewhere = (
-                owner is not None and owner != catalog and member in catalogs.get(owner, ())
-            )
-            if member not in taken and not is_elsewhere:
-                taken.add(member)
-                yield member, catalog
+        for zone in members:
+            if zone not in taken:
+                taken.add(zone)
+                owner = owners.get(zone, catalog)
+                holder = owner if zone in catalogs.get(owner, ()) else catalog
+                yield zone, _follow_coo(zone, holder, catalogs)
+
+
+def _follow_coo(zone: WireName, holder: WireName, catalogs: Catalogs) -> WireName:
+    """Return the catalog that has *zone* after *holder* and its successors have handed it on.  If
+    they hand it round in a circle, it stays."""
+    chain = [holder]
+    while (coo := catalogs[chain[-1]][zone].coo) is not None and zone in catalogs.get(coo, ()):
+        if coo == chain[-1]:
+            break
+        if coo in chain:
+            return holder
+        chain.append(coo)
+    return chain[-1]

@@ -7,7 +7,14 @@ from dns_node.dns.wire.rrset import RRset
 from dns_node.dns.wire.rrtypes import PTR, TXT
 from dns_node.dns.zone.copied import RELEASED, copy_origin, with_primary_serial
 from dns_node.processes.node.copy_lists import plan
-from dns_node.transfers.catalog import BrokenCatalog, choose_lists, member_owner, read_members
+from dns_node.transfers.catalog import (
+    COO,
+    BrokenCatalog,
+    Member,
+    choose_lists,
+    member_owner,
+    read_members,
+)
 
 CATALOG, OTHER = parse_name("catalog."), parse_name("other.")
 A, B, C, D = (parse_name(f"{letter}.example.") for letter in "abcd")
@@ -18,12 +25,16 @@ def lists(member, owner=None):
     return owner or member_owner(CATALOG, member), {PTR: RRset(PTR, 0, (member,))}
 
 
+def members(*zones, label=b"x", coo=None):
+    return dict.fromkeys(zones, Member(label, coo))
+
+
 def test_the_members_are_the_ptr_records_two_labels_below_the_catalog():
     group = parse_name("group.x.zones.catalog."), {TXT: RRset(TXT, 0, (b"\x01g",))}
     deeper = lists(C, parse_name("coo.x.zones.catalog."))
     elsewhere = lists(C, parse_name("x.other.catalog."))
     nodes = [VERSION, lists(A), lists(B), group, deeper, elsewhere, lists(CATALOG)]
-    assert read_members(CATALOG, nodes) == {A, B}
+    assert read_members(CATALOG, nodes).keys() == {A, B}
 
 
 @pytest.mark.parametrize(
@@ -34,8 +45,16 @@ def test_the_members_are_the_ptr_records_two_labels_below_the_catalog():
         [(VERSION[0], {TXT: RRset(TXT, 0, (b"\x011", b"\x012"))}), lists(A)],
         [VERSION, lists(A), lists(A, parse_name("x.zones.catalog."))],
         [VERSION, (member_owner(CATALOG, A), {PTR: RRset(PTR, 0, (A, B))})],
+        [VERSION, lists(A), (COO + member_owner(CATALOG, A), {PTR: RRset(PTR, 0, (B, C))})],
     ],
-    ids=["no version", "another version", "two versions", "a zone twice", "two zones in one"],
+    ids=[
+        "no version",
+        "another version",
+        "two versions",
+        "a zone twice",
+        "two zones in one",
+        "two coo",
+    ],
 )
 def test_rfc9432_5_1_a_broken_catalog_is_not_used(nodes):
     with pytest.raises(BrokenCatalog):
@@ -43,28 +62,28 @@ def test_rfc9432_5_1_a_broken_catalog_is_not_used(nodes):
 
 
 def test_a_zone_stays_with_the_catalog_that_has_it():
-    catalogs = {CATALOG: frozenset([A, B]), OTHER: frozenset([A, B, C])}
+    catalogs = {CATALOG: members(A, B), OTHER: members(A, B, C)}
     assert dict(choose_lists([], catalogs, {})) == {A: CATALOG, B: CATALOG, C: OTHER}
     assert dict(choose_lists([B], catalogs, {A: OTHER})) == {A: OTHER, C: OTHER}
-    assert dict(choose_lists([], {CATALOG: frozenset([A])}, {A: OTHER})) == {A: CATALOG}
+    assert dict(choose_lists([], {CATALOG: members(A)}, {A: OTHER})) == {A: CATALOG}
 
 
 def test_the_zones_of_a_catalog_go_with_their_entries_but_never_most_of_them():
-    names, mine = frozenset([CATALOG]), copy_origin(CATALOG)
+    names, mine = frozenset([CATALOG]), copy_origin(CATALOG, b"x")
     owned = {CATALOG: copy_origin(), A: mine, B: mine, C: mine, D: mine}
-    found = plan(names, {CATALOG: frozenset([A, B, C])}, owned, 50)
+    found = plan(names, {CATALOG: members(A, B, C)}, owned, 50)
     assert (list(found.remove), found.give, found.problems) == ([D], {}, {})
-    assert found.listed == {CATALOG: None} | dict.fromkeys([A, B, C], CATALOG)
-    found = plan(names, {CATALOG: frozenset([A])}, owned, 50)
+    assert found.listed == {CATALOG: copy_origin()} | dict.fromkeys([A, B, C], mine)
+    found = plan(names, {CATALOG: members(A)}, owned, 50)
     assert not found.remove and "3 of the 4" in found.problems["catalog."]
-    assert found.listed[D] == CATALOG, "it is still kept up to date"
-    assert set(plan(names, {CATALOG: frozenset([A])}, owned, 100).remove) == {B, C, D}
+    assert found.listed[D] == mine, "it is still kept up to date"
+    assert set(plan(names, {CATALOG: members(A)}, owned, 100).remove) == {B, C, D}
 
 
 def test_a_zone_that_is_signed_here_keeps_the_serial_of_its_primary_with_another_listing():
     signed = {A: with_primary_serial(copy_origin(), 7), B: with_primary_serial(copy_origin(), 8)}
-    found = plan(frozenset([A, CATALOG]), {CATALOG: frozenset([B])}, signed, 50)
-    assert found.give == {B: (signed[B], with_primary_serial(copy_origin(CATALOG), 8))}
+    found = plan(frozenset([A, CATALOG]), {CATALOG: members(B)}, signed, 50)
+    assert found.give == {B: (signed[B], with_primary_serial(copy_origin(CATALOG, b"x"), 8))}
 
 
 def test_zones_that_are_listed_nowhere_become_the_clusters_own():
@@ -76,3 +95,64 @@ def test_zones_that_are_listed_nowhere_become_the_clusters_own():
         B: (copy_origin(CATALOG), RELEASED),
         C: (copy_origin(CATALOG), copy_origin()),
     }
+
+
+def test_a_member_has_its_label_and_its_coo():
+    owner = parse_name("x.zones.catalog.")
+    nodes = [VERSION, lists(A, owner), lists(OTHER, COO + owner)]
+    assert read_members(CATALOG, nodes) == {A: Member(b"x", OTHER)}
+
+
+def outcome(catalogs, origin=copy_origin(CATALOG, b"x"), **options):  # noqa: B008 (a string)
+    """Return whether the zone A with *origin* loses its contents, and its origin afterwards."""
+    found = plan(frozenset(), catalogs, {A: origin}, 50, **options)
+    if A not in found.remove:
+        assert found.give.get(A, (origin, origin))[1] == found.listed[A]
+    return A in found.remove, found.listed[A]
+
+
+def test_rfc9432_5_4_a_member_with_another_label_is_a_new_zone():
+    assert outcome({CATALOG: members(A)}) == (False, copy_origin(CATALOG, b"x"))
+    assert outcome({CATALOG: members(A, label=b"y")}) == (True, copy_origin(CATALOG, b"y"))
+
+
+def test_a_member_that_an_earlier_release_copied_stays_and_gets_its_label_with_the_schema():
+    catalogs, origin = {CATALOG: members(A)}, copy_origin(CATALOG)
+    assert outcome(catalogs, origin, has_labels=False) == (False, origin)
+    assert outcome(catalogs, origin) == (False, copy_origin(CATALOG, b"x"))
+
+
+def test_the_labels_of_most_members_do_not_change_at_once():
+    owned = dict.fromkeys([A, B, C], copy_origin(CATALOG, b"x"))
+    found = plan(frozenset(), {CATALOG: members(A, B, C, label=b"y")}, owned, 50)
+    assert (found.listed, found.remove, list(found.problems)) == (owned, {}, ["catalog."])
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "is_reset", "owner", "label"),
+    [
+        (members(A, coo=OTHER), members(A), False, OTHER, b"x"),
+        (members(A, coo=OTHER), members(A, label=b"y"), True, OTHER, b"y"),
+        (members(A, coo=OTHER), members(B), False, CATALOG, b"x"),
+        (members(A, coo=D), members(A), False, CATALOG, b"x"),
+        (members(A), members(A, label=b"y"), False, CATALOG, b"x"),
+        (members(A, coo=OTHER), members(A, label=b"y", coo=CATALOG), False, CATALOG, b"x"),
+        (members(B), members(A), True, OTHER, b"x"),
+    ],
+    ids=["same label", "other label", "not there yet", "unknown", "no coo", "circle", "removed"],
+)
+def test_rfc9432_4_3_1_and_5_5_a_zone_moves_to_another_catalog(old, new, is_reset, owner, label):
+    for catalogs in ({CATALOG: old, OTHER: new}, {OTHER: new, CATALOG: old}):
+        origin = copy_origin(owner, label)
+        assert outcome(catalogs) == (is_reset, origin)
+        assert outcome(catalogs, origin) == (False, origin), "it stays there"
+
+
+def test_a_zone_that_is_not_copied_yet_comes_from_the_catalog_that_it_was_handed_to():
+    catalogs = {CATALOG: members(A, coo=OTHER), OTHER: members(A)}
+    assert dict(choose_lists([], catalogs, {})) == {A: OTHER}
+
+
+def test_rfc9432_5_2_a_clash_is_reported():
+    catalogs = {CATALOG: members(A, B) | members(C, coo=OTHER), OTHER: members(A, C)}
+    assert plan(frozenset([B]), catalogs, {}, 50).ignored == {(A, OTHER), (B, CATALOG)}

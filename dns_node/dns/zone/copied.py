@@ -3,6 +3,8 @@ origin.  Pure.
 
 A copy that is signed here has serials of its own, because its signatures are renewed while the
 primary has nothing new.  Its origin then ends with the serial that the primary had.
+
+From schema 2 on, the origin of a catalog's member also has its label there, in hexadecimal.
 """
 
 from typing import Final
@@ -18,10 +20,12 @@ RELEASED: Final = "transfers"
 _LISTED: Final = "-"
 
 
-def copy_origin(catalog: WireName | None = None) -> str:
-    """Return the origin of a zone that `transfers.secondaries` lists, or the zone *catalog*.  It
-    ends with a blank, so that none is the beginning of another (`ZoneIsFrom`)."""
-    return f"{SECONDARY} {_LISTED if catalog is None else name_text(catalog)} "
+def copy_origin(catalog: WireName | None = None, label: bytes = b"") -> str:
+    """Return the origin of a zone that `transfers.secondaries` lists, or the zone *catalog* under
+    *label* (empty: it is not recorded).  It ends with a blank, so that it is not the beginning of
+    the origin of another catalog or label (`ZoneIsFrom`)."""
+    listing = f"{SECONDARY} {_LISTED if catalog is None else name_text(catalog)} "
+    return f"{listing}{label.hex()} " if label else listing
 
 
 def listing_of(origin: str) -> str:
@@ -54,6 +58,11 @@ def catalog_of(origin: str) -> str:
     """Return the name of the catalog that lists a copied zone, '' if the setting does."""
     listing = origin.split(" ")[1]
     return "" if listing == _LISTED else listing
+
+
+def label_of(origin: str) -> bytes:
+    """Return the label of a copied zone in its catalog, empty if none is recorded."""
+    return bytes.fromhex("".join(origin.split(" ")[2:-1]))
 
 
 def shown_source(origin: str) -> str:

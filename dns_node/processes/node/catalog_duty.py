@@ -67,7 +67,7 @@ class CatalogDuty:
         with self._api.store.view() as view:
             revision = view.revision()
             is_same = self._seen is not None and self._seen[0] == settings.catalog
-            if is_same and self._seen is not None and _is_calm(view, self._seen[1], revision):
+            if is_same and self._seen is not None and has_same_zones(view, self._seen[1], revision):
                 self._seen = settings.catalog, revision
                 return
         self._seen, self._is_busy = (settings.catalog, revision), True
@@ -121,7 +121,7 @@ class CatalogDuty:
             )
 
 
-def _is_calm(view: LmdbReader, before: int, now: int) -> bool:
+def has_same_zones(view: LmdbReader, before: int, now: int) -> bool:
     """Return whether no zone came or went between two revisions."""
     if now - before > REVISIONS_MAX:
         return False

@@ -30,5 +30,5 @@ def test_the_edits_make_a_catalog_that_lists_exactly_the_zones(before, after):
     listed = carry_out(listed, find_edits(CATALOG, after, listed.items()))
     nodes = [(owner, {PTR: RRset(PTR, 0, (member,))}) for owner, member in listed.items()]
     nodes.append((VERSION + CATALOG, {TXT: RRset(TXT, 0, (VERSION_2,))}))
-    assert read_members(CATALOG, nodes) == after
+    assert read_members(CATALOG, nodes).keys() == after
     assert not find_edits(CATALOG, after, listed.items())
