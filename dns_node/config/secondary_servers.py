@@ -7,12 +7,13 @@ from typing import Any, Final
 
 from dns_node.config.patterns import matches
 from dns_node.config.typed_values import Reading, Shape, shown_json
+from dns_node.dns.wire.key_names import is_key_text, spell_key
 
 PORT: Final = 53
 
 _ENTRY: Final = re.compile(
     r"(?:\[(?P<ipv6>[0-9a-fA-F:.]+)\]|(?P<ip>[0-9a-fA-F:.]+?))(?::(?P<port>\d{1,5}))?"
-    r"(?: key (?P<key>[A-Za-z0-9._-]{1,64}))?(?: on (?P<zones>\S+))?"
+    r"(?: key (?P<key>\S+))?(?: on (?P<zones>\S+))?"
 )
 _EXPECTED: Final = 'a server like "192.0.2.53", "192.0.2.53:5353 key ns2 on *.example.com"'
 
@@ -48,10 +49,11 @@ def parse_secondary(text: str) -> SecondaryServer | None:
         address = str(ipaddress.ip_address(match["ipv6"] or match["ip"]))
     except ValueError:
         return None
-    if not 0 < port < 1 << 16:
+    key = spell_key(match["key"] or "")
+    if not 0 < port < 1 << 16 or (key and not is_key_text(key)):
         return None
     zones = (match["zones"] or "*").lower().removesuffix(".")
-    return SecondaryServer(address, port, (match["key"] or "").lower(), zones)
+    return SecondaryServer(address, port, key, zones)
 
 
 def secondary_server() -> Shape:

@@ -23,6 +23,7 @@ from dns_node.control.replicated_store import ReplicatedStore
 from dns_node.control.request import Actor
 from dns_node.control.sealed_settings import seal_for_voters
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.dns.wire.key_names import is_key_text
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.tsig import ALGORITHMS, TsigKey
 from dns_node.store.reader import LmdbReader
@@ -33,7 +34,7 @@ SECRET_OCTETS: Final = 32
 SECRET_OCTETS_MIN: Final = 10
 SECRET_OCTETS_MAX: Final = 512
 
-_TEXT = re.compile(r"(?:(hmac-[a-z0-9]+):)?([A-Za-z0-9+/]+={0,2})")
+_TEXT = re.compile(r"(?:(hmac-[a-z0-9]+)\.?:)?([a-z0-9+/]+={0,2})", re.ASCII | re.IGNORECASE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,7 +66,7 @@ def new_secret() -> SharedSecret:
 def parse_secret(text: str) -> SharedSecret:
     """Return the secret in ``[ALGORITHM:]BASE64``; InputError when it is none."""
     match = _TEXT.fullmatch(text)
-    algorithm = (match and match[1]) or ALGORITHM
+    algorithm = ((match and match[1]) or ALGORITHM).lower()
     known = ", ".join(f"hmac-{digest}" for digest in ALGORITHMS.values())
     if match is None or parse_name(f"{algorithm}.") not in ALGORITHMS:
         what = "is no secret for TSIG: expected ALGORITHM:BASE64, as dig -y takes it."
@@ -92,6 +93,8 @@ async def make_tsig_key(
     """Give the account *name*, which is made if there is none, the TSIG key *shared* and these
     *rules* (none: it keeps its own).  With *is_new*, an account that exists is left alone.
     InputError for a bad name or rule."""
+    if not is_key_text(name):
+        raise InputError([Problem(name[:63], "the name of a TSIG key must be a domain name.")])
     await store.begin()
     with store.view() as view:
         before = view.account(name)
@@ -120,9 +123,9 @@ def open_key(view: LmdbReader, name: str, sealed: str, keys: Mapping[str, bytes]
     """Return the TSIG key of the account *name*; None when this node can't read it, or when it
     belonged to an earlier account of this name."""
     account, plain = view.account(name), unseal(sealed, TSIG_SECRETS + name, keys)
-    if account is None or plain is None:
+    if account is None or plain is None or not is_key_text(name):
         return None
     identity, algorithm, text = json.loads(plain)
     if identity != account.identity:
         return None
-    return TsigKey(parse_name(f"{name}."), parse_name(f"{algorithm}."), base64.b64decode(text))
+    return TsigKey(parse_name(name), parse_name(f"{algorithm}."), base64.b64decode(text))

@@ -2,8 +2,12 @@
 
 import pytest
 
+from dns_node.control.access.accounts import find_actor
+from dns_node.control.tsig_keys import open_key, tsig_accounts
 from dns_node.diagnostics.errors import InputError
+from dns_node.dns.wire.names import parse_name
 from dns_node.doors.console.account_verb import read_account
+from dns_node.transfers.service.clients import find_actor as find_signer
 from tests.cluster.operations.keyrings import first_keyring
 from tests.doors.fake_node import ask
 
@@ -39,3 +43,36 @@ def test_other_rules_make_no_token_for_an_account_that_has_only_a_key(console, n
         assert not view.account("ns2").token_hash
     assert ask(console, "ACCOUNT ns2 token").lines[0].startswith("ns2_")
     assert ask(console, "ACCOUNT ns2 allow transfer").lines[0].startswith("the token stays")
+
+
+LONGEST = ".".join(["a" * 63] * 3 + ["b" * 61])
+
+
+@pytest.mark.parametrize(
+    ("typed", "name"),
+    [
+        ("DHCP_UPDATER", "dhcp_updater"),
+        ("_acme.Example.COM.", "_acme.example.com"),
+        (r"a:b\032c\.d", r"a\058b\032c\046d"),
+        (LONGEST, LONGEST),
+    ],
+)
+def test_rfc8945_4_2_a_key_may_have_any_domain_name(console, node, typed, name):
+    keys = first_keyring()[1]
+    node.store.keys = lambda: keys
+    assert ask(console, f"ACCOUNT {typed} tsig allow transfer").exit_status == 0
+    token = ask(console, f"ACCOUNT {name} token").lines[0]
+    with node.store.view() as view:
+        [(account, sealed)] = tsig_accounts(view)
+        assert (account, open_key(view, account, sealed, keys).name) == (name, parse_name(typed))
+        assert find_signer(view, parse_name(typed), "192.0.2.1", ()).account is not None
+        assert find_actor(view, token, "http", "192.0.2.1").name == name
+    assert ask(console, f"ACCOUNT {typed} delete").exit_status == 0
+
+
+@pytest.mark.parametrize("name", ["a..b", "a" * 64, f"{LONGEST}b"])
+def test_a_key_needs_a_domain_name(console, node, name):
+    node.store.keys = lambda: first_keyring()[1]
+    assert ask(console, f"ACCOUNT {name} tsig allow transfer").exit_status != 0
+    with node.store.view() as view:
+        assert not view.accounts()

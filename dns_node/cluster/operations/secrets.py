@@ -16,8 +16,13 @@ from dns_node.store.rows import AccountRow, Keyring, totp_secret
 
 TSIG_SECRETS = "tsig "
 """How the names of secrets begin that accounts sign messages with (`control.tsig_keys`)."""
+ACCOUNT_OCTETS_MAX = ID_OCTETS_MAX
+"""The longest name of an account.  The names of its secrets are longer, and need schema 2 if they
+exceed this."""
 SESSIONS_MAX = 20
 """An account has at most so many sessions."""
+
+_OF_ACCOUNTS = TSIG_SECRETS, totp_secret("")
 
 
 class PutSecret(LogOperation, frozen=True, tag="secret"):
@@ -29,6 +34,9 @@ class PutSecret(LogOperation, frozen=True, tag="secret"):
 
     def find_fault(self) -> str:
         return "" if _is_secret(self.name, self.sealed) else "name or sealed text is malformed"
+
+    def needed_schema(self) -> int:
+        return _schema_for_secret(self.name)
 
     def carry_out(self, draft: Draft) -> None:
         if not _is_in_force(_keyring(draft), self.sealed):
@@ -59,6 +67,9 @@ class PutKeyring(LogOperation, frozen=True, tag="keyring"):
         is_right = is_right and sealing_key_id(self.after.sealed) == self.after.voters
         return "" if is_right else "keyring or secret is malformed"
 
+    def needed_schema(self) -> int:
+        return max((_schema_for_secret(name) for name, _ in self.secrets), default=1)
+
     def carry_out(self, draft: Draft) -> None:
         if _keyring(draft) != self.before:
             draft.refuse("the cluster's keys have changed meanwhile; try again")
@@ -88,6 +99,9 @@ class PutAccount(LogOperation, frozen=True, tag="account"):
 
     def find_fault(self) -> str:
         return "" if _is_account(self.name, self.account) else "name or rules are too long"
+
+    def needed_schema(self) -> int:
+        return 1 if self.account is None else _schema_for_secret(totp_secret(self.name))
 
     def carry_out(self, draft: Draft) -> None:
         name, account = self.name, self.account
@@ -160,8 +174,13 @@ def _is_in_force(keyring: Keyring | None, sealed: str) -> bool:
     return keyring is not None and sealing_key_id(sealed) in (keyring.voters, keyring.members)
 
 
+def _schema_for_secret(name: str) -> int:
+    return 2 if len(name.encode()) > ID_OCTETS_MAX else 1
+
+
 def _is_secret(name: str, sealed: str | None) -> bool:
-    return is_id(name) and (sealed is None or sealing_key_id(sealed) is not None)
+    is_named = is_id(name) or (name.startswith(_OF_ACCOUNTS) and is_id(name.partition(" ")[2]))
+    return is_named and (sealed is None or sealing_key_id(sealed) is not None)
 
 
 def _is_account(name: str, account: AccountRow | None) -> bool:
@@ -169,7 +188,7 @@ def _is_account(name: str, account: AccountRow | None) -> bool:
         return is_id(name)
     hashes = (account.token_hash, *(session.cookie_hash for session in account.sessions))
     return (
-        is_id(totp_secret(name))
+        len(name.encode()) <= ACCOUNT_OCTETS_MAX
         and sum(len(rule.encode()) for rule in account.rules) <= TEXT_OCTETS_MAX
         and len(account.password.encode()) <= ID_OCTETS_MAX
         and len(account.sessions) <= SESSIONS_MAX

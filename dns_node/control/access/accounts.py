@@ -1,5 +1,7 @@
 """Accounts: programs that use the node's interfaces with a token, and people with a password.
 
+An account has a domain name, because its TSIG key has the same one (`dns.wire.key_names`).
+
 A token, like the cookie of a session, is the name of its account, ``_`` and 48 hexadecimal digits.
 The cluster stores only its SHA-256, which is enough for a secret that nobody can guess.
 """
@@ -15,12 +17,13 @@ from msgspec.structs import replace
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import AccountIs
-from dns_node.cluster.operations.secrets import PutAccount
+from dns_node.cluster.operations.secrets import ACCOUNT_OCTETS_MAX, PutAccount
 from dns_node.control.access.rules import parse_rule
 from dns_node.control.answer import TOLD_ONCE, Answer, Done, Refused
 from dns_node.control.replicated_store import ReplicatedStore
 from dns_node.control.request import Actor, Edits, Options, actor_of
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
+from dns_node.dns.wire.key_names import is_key_text
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import AccountRow
 
@@ -29,7 +32,8 @@ SECRET_OCTETS = 24
 IDENTITY_OCTETS = 8
 TRIES_MAX = 5
 
-_NAME = re.compile(r"[a-z0-9](?:[a-z0-9.-]{0,61}[a-z0-9])?", re.ASCII)
+_FIRST_NAMES = re.compile(r"[a-z0-9](?:[a-z0-9.-]{0,61}[a-z0-9])?", re.ASCII)
+"""The names that release 0.1.0 allowed; those like ``a..b`` are no domain names."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,9 +49,9 @@ def check_account(name: str, rules: Sequence[str]) -> None:
     """Return if an account may have this name and these rules; otherwise raise InputError with
     every problem."""
     problems = []
-    if _NAME.fullmatch(name) is None:
-        what = "is no name for an account: it has up to 63 of a-z 0-9 . -"
-        problems.append(Problem(name[:63], f"{what}."))
+    if not _is_name(name):
+        what = f"an account needs a domain name of up to {ACCOUNT_OCTETS_MAX} characters."
+        problems.append(Problem(name[:63], what, "For example: ci, dhcp_key, ns2.example.com"))
     if not rules:
         problems.append(Problem("", "an account needs a rule.", "For example: allow read"))
     for rule in rules:
@@ -59,6 +63,12 @@ def check_account(name: str, rules: Sequence[str]) -> None:
         problems = [Problem("", f"the rules have more than {RULES_OCTETS_MAX} octets together.")]
     if problems:
         raise InputError(problems)
+
+
+def _is_name(name: str) -> bool:
+    if _FIRST_NAMES.fullmatch(name):
+        return True
+    return len(name) <= ACCOUNT_OCTETS_MAX and is_key_text(name)
 
 
 async def make_account(
@@ -161,7 +171,7 @@ def find_account(view: LmdbReader, token: str) -> tuple[str, AccountRow | None]:
     """Return the name in *token*, and the account of that name.  Raises StoreError if this node
     can't know it yet."""
     name, _, _ = token.rpartition("_")
-    account = view.account(name) if _NAME.fullmatch(name) else None
+    account = view.account(name) if _is_name(name) else None
     if account is None:
         require_cluster(view)
     return name, account

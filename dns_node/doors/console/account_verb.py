@@ -11,6 +11,7 @@ from dns_node.control.access.rules import TEMPLATES
 from dns_node.control.answer import Done
 from dns_node.control.tsig_keys import make_tsig_key, new_secret, parse_secret
 from dns_node.diagnostics.errors import InputError
+from dns_node.dns.wire.key_names import spell_key
 from dns_node.doors.console.conversation import Conversation
 from dns_node.doors.console.options import bad_line
 from dns_node.doors.console.replies import REFUSED, VerbReply, refused, reply_to
@@ -41,7 +42,7 @@ ADMINISTRATOR = "admin"
 def read_account(text: str, default_ttl_s: int) -> AccountRequest:
     """Read ``[name [rules | token | tsig [secret] [rules] | delete]]``."""
     name, _, rest = text.strip().partition(" ")
-    tsig = None
+    name, tsig = spell_key(name), None
     if rest.split(maxsplit=1)[:1] in (["tsig"], ["TSIG"]):
         rest = rest[len("tsig") :].strip()
         secret, _, others = rest.partition(" ")
@@ -50,7 +51,7 @@ def read_account(text: str, default_ttl_s: int) -> AccountRequest:
     rest = rest.replace('"', ";").strip("; ")
     word, _, zone = rest.partition(" ")
     if rest.lower() == "token":
-        return AccountRequest(name.lower(), (), True, has_new_token=True)
+        return AccountRequest(name, (), True, has_new_token=True)
     rules = TEMPLATES.get(word.lower())
     if rules is None:
         rules = tuple(rule.strip() for rule in rest.split(";") if rule.strip())
@@ -60,7 +61,7 @@ def read_account(text: str, default_ttl_s: int) -> AccountRequest:
         rules = tuple(rule.format(zone=zone.strip()) for rule in rules)
     is_end = rest.lower() == "delete" and tsig is None
     is_change = bool(rest) or tsig is not None
-    return AccountRequest(name.lower(), () if is_end else rules, is_change, tsig=tsig)
+    return AccountRequest(name, () if is_end else rules, is_change, tsig=tsig)
 
 
 async def account(talk: Conversation, request: Request) -> VerbReply:
@@ -137,7 +138,7 @@ def read_login(text: str, default_ttl_s: int) -> MakeLink:
     words = text.split()
     if len(words) > 1:
         raise bad_line("LOGIN takes one account.", "ACCOUNT lists them.")
-    return MakeLink(words[0].lower() if words else "")
+    return MakeLink(spell_key(words[0]) if words else "")
 
 
 async def login(talk: Conversation, request: Request) -> VerbReply:

@@ -22,6 +22,7 @@ from dns_node.control.request import Edits, Options
 from dns_node.control.slices import Slices
 from dns_node.control.tsig_keys import make_tsig_key, new_secret, parse_secret
 from dns_node.diagnostics.errors import InputError
+from dns_node.dns.wire.key_names import spell_key
 from dns_node.dns.wire.names import name_text
 from dns_node.doors.console.read_verbs import history_lines
 from dns_node.doors.http import messages
@@ -199,7 +200,7 @@ async def list_accounts(call: Call) -> messages.Accounts:
 async def put_account(call: Call) -> messages.Credentials:
     """Create an account, or give it new rules, a new token or a new password."""
     call.require(Need("accounts"))
-    name = call.path["name"]
+    name = spell_key(call.path["name"])
     with only_new(call, f"The account {name[:63]}", AccountIs(name, None)):
         return await _put_account(call, name, call.body)
 
@@ -243,7 +244,7 @@ async def _share_key(call: Call, name: str, rules: list[str], text: str) -> mess
 async def delete_account(call: Call) -> Changed:
     """Delete an account; its token is refused from now on."""
     call.require(Need("accounts"))
-    name = call.path["name"]
+    name = spell_key(call.path["name"])
     with call.api.store.view() as view:
         if view.account(name) is None:
             raise HttpError.of(404, f"There is no account {name[:63]}.")

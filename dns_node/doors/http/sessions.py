@@ -13,6 +13,7 @@ from dns_node.control.access.passwords import LENGTH_MAX, LENGTH_MIN, TOTP_SECRE
 from dns_node.control.access.rules import Need
 from dns_node.control.answer import Answer
 from dns_node.control.request import actor_of
+from dns_node.dns.wire.key_names import spell_key
 from dns_node.doors.http.changes import changed
 from dns_node.doors.http.cookies import compose_cookie
 from dns_node.doors.http.endpoint import Call, Endpoint, WithHeaders
@@ -105,7 +106,7 @@ async def follow_link(call: Call) -> WithHeaders:
 async def make_link(call: Call) -> LoginLink:
     """Make a link with which somebody else can log in."""
     call.require(Need("accounts"))
-    name = call.path["name"].lower()
+    name = spell_key(call.path["name"])
     with call.api.store.view() as view:
         if view.account(name) is None:
             raise HttpError.of(404, f"There is no account {name[:63]}.")

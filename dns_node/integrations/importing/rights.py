@@ -2,6 +2,7 @@
 
 import json
 import re
+import shlex
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
@@ -9,6 +10,7 @@ from typing import Final
 from dns_node.control.access.accounts import RULES_OCTETS_MAX, check_account
 from dns_node.control.tsig_keys import parse_secret
 from dns_node.diagnostics.errors import InputError
+from dns_node.dns.wire.key_names import is_key_text, spell_key
 from dns_node.dns.wire.names import name_text
 from dns_node.integrations.importing.configuration import (
     ConfiguredZone,
@@ -30,9 +32,9 @@ has in the configuration, or a command in a line that is there to be copied."""
 def rules_by_key(
     zones: Iterable[ConfiguredZone], *, are_all: bool = False
 ) -> dict[str, tuple[str, ...]]:
-    """Return the grants of *zones* as rules (see `access.rules`), by the name of the key in lower
-    case, '' for clients that don't sign.  If the zones *are_all* that the cluster has, a right to
-    each of them becomes one to every zone."""
+    """Return the grants of *zones* as rules (see `access.rules`), by the name of the key's
+    account, '' for clients that don't sign.  If the zones *are_all* that the cluster has, a right
+    to each of them becomes one to every zone."""
     zones = list(zones)
     names: dict[Grant, list[str]] = {}
     for zone in zones:
@@ -41,7 +43,7 @@ def rules_by_key(
     found: dict[str, list[str]] = {}
     for grant, apexes in names.items():
         is_general = are_all and len(apexes) == len(zones) > 1
-        found.setdefault(grant.key.lower().removesuffix("."), []).extend(
+        found.setdefault(spell_key(grant.key), []).extend(
             _rule(grant, part) for part in ([[]] if is_general else _parts(apexes))
         )
     return {key: tuple(rules) for key, rules in found.items()}
@@ -74,7 +76,7 @@ def notify_entries(zones: Iterable[ConfiguredZone]) -> list[str]:
             found.setdefault(server, []).append(name_text(zone.apex)[:-1] or ".")
     entries = []
     for server, names in found.items():
-        text = server.with_port + (f" key {server.key}" if server.key else "")
+        text = server.with_port + (f" key {spell_key(server.key)}" if server.key else "")
         is_general = len(names) == len(zones)
         entries += [text] if is_general else [f"{text} on {name}" for name in names]
     return entries
@@ -99,7 +101,7 @@ def take_rights(
     rules = rules_by_key(zones, are_all=are_all)
     yield from _take_addresses(node, rules.pop("", ()))
     known = {one["name"]: one["rules"] for one in node.ask("ACCOUNT")["accounts"]}
-    keys = {key.name.lower().removesuffix("."): key for key in found.keys}
+    keys = {spell_key(key.name): key for key in found.keys}
     for name, wanted in rules.items():
         before = known.get(name, ())
         if new := _new_rules(wanted, before):
@@ -109,8 +111,9 @@ def take_rights(
 
 def _is_plain(zone: ConfiguredZone, grant: Grant) -> bool:
     """Return whether the parts of *grant* are single words."""
-    words = name_text(zone.apex), grant.key, *grant.names, *grant.types, *grant.networks
-    return not any(map(_ODD.search, words))
+    words = name_text(zone.apex), *grant.names, *grant.types, *grant.networks
+    is_key_plain = not grant.key or is_key_text(spell_key(grant.key))
+    return is_key_plain and not any(map(_ODD.search, words))
 
 
 def _new_rules(wanted: Iterable[str], known: Collection[str]) -> list[str]:
@@ -130,7 +133,7 @@ def _take_key(
     text, why = "; ".join(rules), ""
     if is_known:
         why = "there is an account of this name with fewer rights; "
-        why += f'dns-node ctl ACCOUNT {name} "{text}" adds the others'
+        why += f'dns-node ctl ACCOUNT {shlex.quote(name)} "{text}" adds the others'
     elif key is None:
         why = "the configuration does not have its secret"
     elif _ODD.search(f"{key.algorithm}{key.secret}"):

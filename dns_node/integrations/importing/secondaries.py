@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from hashlib import sha256
 from typing import Any, Final
 
+from dns_node.dns.wire.key_names import spell_key
 from dns_node.dns.wire.names import name_text, parse_name
 from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.master_file import read_master_file
@@ -47,7 +48,7 @@ def _entry(name: str, primaries: Sequence[OtherServer]) -> dict[str, Any]:
     return {
         "zone": name,
         "primaries": [server.with_port for server in primaries],
-        "key": primaries[0].key.lower().removesuffix(".") or None,
+        "key": spell_key(primaries[0].key) or None,
     }
 
 

@@ -13,6 +13,7 @@ from dns_node.cluster.members.local_member import LocalMember
 from dns_node.control.api import NodeApi
 from dns_node.control.copy_state import CopyState, read_states, stamp_of
 from dns_node.control.tsig_keys import open_key, tsig_accounts
+from dns_node.dns.wire.key_names import key_text, spell_key
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.tsig import TsigKey
@@ -90,7 +91,7 @@ class CopyingDuty:
             )
 
     def _find_keys(self) -> list[TsigKey]:
-        names = {one.key.lower() for one in self._api.settings.transfers.secondaries if one.key}
+        names = {spell_key(one.key) for one in self._api.settings.transfers.secondaries if one.key}
         if not names:
             return []
         with self._api.store.view() as view:
@@ -182,14 +183,14 @@ class CopyingDuty:
     def _find_missing_keys(self) -> dict[str, str]:
         if self._told is None or not self._is_leading or not self._processes.pids:
             return {}  # Edges never have keys.
-        names = {name_text(key.name).removesuffix(".") for key in self._told[2]}
+        names = {key_text(key.name) for key in self._told[2]}
         return {
             f"copy {one.zone}": (
                 f"the zone {one.zone} is not copied by this node: it can't read the TSIG key "
                 f"{one.key}. ACCOUNT lists the keys; only voters can read them."
             )
             for one in self._api.settings.transfers.secondaries
-            if one.key and one.key.lower() not in names
+            if one.key and spell_key(one.key) not in names
         }
 
     def stop(self) -> None:

@@ -27,7 +27,7 @@ from dns_node.transfers.service.messages import SOCKET, ExchangeOutcome
 from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
 
 SUBJECT: Final = "transfers"
-KEYS_PER_PART: Final = 50
+KEYS_PER_PART: Final = 25
 UNFINISHED_MAX: Final = 100
 """Requests of which only some parts have come."""
 

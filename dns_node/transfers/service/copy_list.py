@@ -7,6 +7,7 @@ from typing import Final
 
 import msgspec
 
+from dns_node.dns.wire.key_names import key_text
 from dns_node.dns.wire.names import name_text, parse_name
 from dns_node.dns.wire.tsig import TsigKey
 from dns_node.store.private_files import make_directory, new_file
@@ -69,9 +70,8 @@ def plain_keys(keys: Iterable[TsigKey]) -> list[list[str]]:
 
 def parse_keys(plain: Iterable[Sequence[str]]) -> dict[str, TsigKey]:
     """Return the keys by the names of their accounts."""
-    return {
-        name.removesuffix("."): TsigKey(
-            parse_name(name), parse_name(algorithm), base64.b64decode(secret)
-        )
+    keys = (
+        TsigKey(parse_name(name), parse_name(algorithm), base64.b64decode(secret))
         for name, algorithm, secret in plain
-    }
+    )
+    return {key_text(key.name): key for key in keys}

@@ -151,7 +151,7 @@ class Notifier:
         zone = name_text(apex).removesuffix(".").lower()
         found = {
             (server.address, server.port): Secondary(
-                server.address, server.port, parse_name(f"{server.key}.") if server.key else b""
+                server.address, server.port, parse_name(server.key) if server.key else b""
             )
             for server in filter(None, map(parse_secondary, self._orders.servers))
             if server.has(zone)

@@ -29,6 +29,7 @@ from dns_node.dns.wire.codes import (
 )
 from dns_node.dns.wire.edns import Edns
 from dns_node.dns.wire.edns_codes import EDE, INVALID_DATA, PROHIBITED
+from dns_node.dns.wire.key_names import key_text
 from dns_node.dns.wire.messages import BULK_LIMITS, Message, compose, parse
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
@@ -160,7 +161,7 @@ class Responder:
         what = "transfer" if is_transfer else _KINDS.get(message.opcode, "request")
         who = request.address
         if message.tsig is not None:
-            key = name_text(message.tsig.key_name).removesuffix(".")
+            key = key_text(message.tsig.key_name)
             who += "" if key in reason else f" with the key {key}"
         text = f"{what} for {name_text(question.qname)} from {who} refused: {reason}"
         for line in self._refusals.lines((request.address, reason), text, time.monotonic()):

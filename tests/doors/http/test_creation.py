@@ -143,3 +143,11 @@ def test_a_dry_run_says_how_much_goes(client: Client) -> None:
     assert (extent["records_added"], extent["records_removed"]) == (1, records + 1)
     assert extent["records_changed"] == 1
     assert {"- www.b.test. 3600 A 192.0.2.1", "+ www.b.test. 3600 A 192.0.2.2"} < {*extent["first"]}
+
+
+def test_all_spellings_of_a_keys_name_are_one_account(client: Client) -> None:
+    key = {**RULES, "tsig": ""}
+    _, made = client.ask("PUT", "/v1/accounts/DHCP_Key.Example.", key, **ONLY_NEW)
+    assert made["tsig"].split(":")[1] == "dhcp_key.example"
+    assert client.ask("PUT", "/v1/accounts/dhcp_key.example", key, **ONLY_NEW)[0] == 412
+    assert client.ask("DELETE", "/v1/accounts/DHCP_KEY.example.")[0] == 200

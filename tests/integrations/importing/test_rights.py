@@ -112,6 +112,20 @@ def test_no_text_of_a_configuration_becomes_a_right_that_it_does_not_give(grant,
     assert not node.changes
 
 
+@pytest.mark.parametrize(("key", "account"), [
+    ("DHCP_UPDATER", "dhcp_updater"), (f"{'k' * 63}.Example.", f"{'k' * 63}.example"),
+    ("a,b$c", r"a\044b\036c"), (".", "."),
+])  # fmt: skip
+def test_keys_with_any_domain_name_are_taken_over(key, account):
+    node = FakeNode("z0.example.")
+    found = OtherConfiguration(keys=(TsigKeyText(key, "hmac-sha256", "c2VjcmV0IG9mIA=="),))
+    (zone,) = zones(1, Grant("transfer", key=key))
+    list(take_rights(node, found, [zone]))
+    assert (list(node.accounts), node.rules) == ([account], [])
+    (entry,) = notify_entries([replace(zone, notified=(OtherServer("192.0.2.53", 53, key),))])
+    assert parse_secondary(entry).key == account
+
+
 def test_the_same_servers_are_notified_of_the_same_zones():
     one, two = OtherServer("192.0.2.53", 53, "ns2"), OtherServer("2001:db8::53", 5353)
     first, second = zones(2)
