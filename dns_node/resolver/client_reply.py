@@ -14,7 +14,7 @@ from typing import Final
 
 import msgspec
 
-from dns_node.dns.answer.edns import compose_opt, reply_size_octets_max
+from dns_node.dns.answer.edns import compose_opt
 from dns_node.dns.answer.query import Query
 from dns_node.dns.answer.respond import IDENTITY_SIZE_OCTETS_MAX, AnswerSettings, Recurse, Reply
 from dns_node.dns.answer.sections import ADDITIONAL, ANSWER, AUTHORITY, ReplyWriter, Sections
@@ -76,7 +76,7 @@ def compose_reply(recurse: Recurse, outcome: Outcome, settings: AnswerSettings) 
     sent_flags = flags | query.flags & (RD | CD)
     if not is_do and not query.flags & AD:
         sent_flags &= ~AD
-    room = reply_size_octets_max(edns, client.transport) - len(opt)
+    room = client.find_room(edns) - len(opt)
     octets = _fit(message, required_size_octets, query, sent_flags, opt, room)
     reply = Reply(octets, has_cookie=bool(recurse.cookie), has_good_cookie=recurse.has_good_cookie)
     key = MessageKey(query.qname, query.qtype, query.qclass, is_do, is_cd)

@@ -19,23 +19,17 @@ from msgspec.structs import replace
 
 from dns_node.diagnostics.errors import WireError
 from dns_node.dns.wire import tsig
-from dns_node.dns.wire.codes import BADKEY, BADSIG, BADTIME, IN, NOERROR, QR, QUERY
+from dns_node.dns.wire.codes import IN, NOERROR, QR, QUERY
 from dns_node.dns.wire.messages import BULK_LIMITS, Message, Question, Record, compose, parse
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import AXFR, IXFR, SOA
-from dns_node.dns.wire.tsig import TsigKey
+from dns_node.dns.wire.tsig import PEER_ERRORS, TsigKey
 from dns_node.transfers.certificate import make_context, refuse_other_key, server_name
 from dns_node.transfers.parts import BadTransfer, Part, read_parts
 
 UNSIGNED_MESSAGES_MAX: Final = 99
 """Messages in a row without TSIG in a signed transfer (RFC 8945 section 5.3.1)."""
 READ_OCTETS: Final = 1 << 17
-
-_KEY_ERRORS: Final = {
-    BADKEY: "it does not know the TSIG key, or knows it with another algorithm",
-    BADSIG: "it has another secret for the TSIG key",
-    BADTIME: "its clock differs from that of this machine by minutes",
-}
 
 
 class TransferError(Exception):
@@ -168,7 +162,7 @@ class _Connection:
         if message.rcode != NOERROR:
             what = f"the reply is {dns.rcode.to_text(dns.rcode.Rcode(message.rcode))}"
             error = 0 if message.tsig is None else message.tsig.error
-            raise BadTransfer(f"{what}: {_KEY_ERRORS[error]}" if error in _KEY_ERRORS else what)
+            raise BadTransfer(f"{what}: {PEER_ERRORS[error]}" if error in PEER_ERRORS else what)
         query, asked = self._query, message.question
         is_reply = (message.message_id, message.opcode) == (query.message_id, QUERY)
         if asked is None:

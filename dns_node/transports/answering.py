@@ -19,6 +19,7 @@ from dns_node.dns.answer.respond import (
     Recurse,
     Relay,
     Reply,
+    Signed,
     respond,
     respond_limited,
     respond_servfail,
@@ -29,7 +30,7 @@ from dns_node.dns.wire.transport import UDP, Transport
 from dns_node.dns.zone.view import View
 from dns_node.transports.events import Event, Sink
 from dns_node.transports.native import NativeFaultError, configure_core, configure_exchange
-from dns_node.transports.relaying import Relaying
+from dns_node.transports.relaying import SIZE_OCTETS, Relaying
 from dns_node.transports.reply_counts import count_reply
 
 if TYPE_CHECKING:
@@ -57,6 +58,9 @@ _RATE_DROPPED: Final = INDEX["rate_dropped"]
 _RATE_SLIPPED: Final = INDEX["rate_slipped"]
 _RATE_NOTED: Final = INDEX["rate_noted"]
 _RATE_OCTETS: Final = INDEX["rate_octets"]
+
+Later = Recurse | Relay | Signed
+"""The decisions whose replies take time."""
 
 Local = tuple[str, int]
 """The address and port that was asked."""
@@ -106,12 +110,14 @@ class Answering:
         self.reader: StoreReader | None = None
         self.recursion: Recursion | None = None
         self.relaying = Relaying()
+        self.signing = Relaying()
+        """For signed questions: a flood of them takes no places from updates and transfers."""
         self.counters = counters
         self.sinks: list[Sink] = []
         self.readers: dict[int, QueryReader] = {}
         """The readers of UDP sockets by descriptor: the core answers some queries later."""
         self.report = report
-        self._pending: list[tuple[Recurse | Relay, bytes, Local, Send]] = []
+        self._pending: list[tuple[Later, bytes, Local, Send]] = []
         self._view: View | None = None
         self._has_store_fault = False
         self._now_s = 0.0
@@ -147,6 +153,8 @@ class Answering:
             for decision, octets, local, send in pending:
                 if isinstance(decision, Relay):
                     self._relay(decision.client, octets, local, send)
+                elif isinstance(decision, Signed):
+                    self._check(decision.client, octets, local, send)
                 elif self.recursion is None:
                     send(None)
                 else:
@@ -158,6 +166,43 @@ class Answering:
             send(self.finish_reply(octets, client, local, reply))
 
         self.relaying.ask(client, octets, finish)
+
+    def _check(self, client: Client, octets: bytes, local: Local, send: Send) -> None:
+        """Have the signature of a request checked, and answer it if it holds."""
+
+        def finish(message: bytes | None) -> None:
+            if message is not None and len(message) == SIZE_OCTETS:
+                size = int.from_bytes(message, "big")
+                checked = msgspec.structs.replace(client, signature_octets=size)
+                self._answer_signed(checked, octets, local, send)
+            else:
+                reply = Reply(message) if message else self.servfail(octets, client)
+                send(self.finish_reply(octets, client, local, reply))
+
+        self.signing.check(client, octets, finish)
+
+    def _answer_signed(self, client: Client, octets: bytes, local: Local, send: Send) -> None:
+        """Answer a request like any other, in a batch of its own, and have the reply signed."""
+
+        def finish(signed: bytes | None) -> None:
+            failure = None if signed else self.servfail(octets, client)
+            send(signed if failure is None else failure.octets)
+
+        def sign(reply: bytes | None) -> None:
+            if reply is None:
+                send(None)
+            else:
+                self.signing.sign(client, octets, reply, finish)
+
+        self.begin()
+        try:
+            decision = self._decide(octets, client, local)
+            if decision is None or isinstance(decision, bytes):
+                sign(decision)
+            else:
+                self.reply_later(decision, octets, local, sign)
+        finally:
+            self.end()
 
     def servfail(self, octets: bytes, client: Client) -> Reply | None:
         """Return the reply to a request that the other process did not answer."""
@@ -198,13 +243,16 @@ class Answering:
             if self.native is not None:
                 configure_exchange(self.native, new)
 
-    def answer(self, octets: bytes, client: Client, local: Local) -> bytes | Recurse | Relay | None:
+    def answer(self, octets: bytes, client: Client, local: Local) -> bytes | Later | None:
         """Return the octets of the reply, None when nothing is to be sent, or what is to be handed
         to `reply_later`, or to `relaying`."""
-        counters = self.counters
-        counters.add(_RECEIVED, len(octets))
+        self.counters.add(_RECEIVED, len(octets))
         if ":" in client.address:
-            counters.add(_QUERIES_IPV6)
+            self.counters.add(_QUERIES_IPV6)
+        return self._decide(octets, client, local)
+
+    def _decide(self, octets: bytes, client: Client, local: Local) -> bytes | Later | None:
+        counters = self.counters
         reply: Reply | Drop
         try:
             if self._has_store_fault:
@@ -237,9 +285,7 @@ class Answering:
             return None
         return self._finish(octets, client, local, reply, self._now_s)
 
-    def reply_later(
-        self, decision: Recurse | Relay, octets: bytes, local: Local, send: Send
-    ) -> None:
+    def reply_later(self, decision: Later, octets: bytes, local: Local, send: Send) -> None:
         """Have it answered when the batch has ended; *send* is called once with the reply, then or
         later."""
         self._pending.append((decision, octets, local, send))
@@ -268,7 +314,8 @@ class Answering:
     ) -> bytes:
         """Pad, count and log *reply*; return what is sent."""
         if client.transport.is_padded:
-            reply = msgspec.structs.replace(reply, octets=pad(octets, reply.octets))
+            padded = pad(octets, reply.octets, client.signature_octets)
+            reply = msgspec.structs.replace(reply, octets=padded)
         count_reply(self.counters, octets, reply)
         if self.sinks:
             self._tell(Event(now_s, client, local, octets, reply.octets))
@@ -348,7 +395,7 @@ class Answering:
                 self.counters.add(_LOG_DROPPED)
 
     def _judge_octets(self, octets: bytes, client: Client, reply: Reply, now_us: int) -> Verdict:
-        excess_octets = len(reply.octets) - len(octets)
+        excess_octets = len(reply.octets) + client.signature_octets - len(octets)
         verdict = self.limiter.judge_octets(client.address, excess_octets, reply.has_cookie, now_us)
         if verdict is not Verdict.SEND:
             self.counters.add(_RATE_OCTETS)

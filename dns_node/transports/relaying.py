@@ -1,4 +1,5 @@
-"""Requests that another process of the node answers (`answer.respond.Relay`)."""
+"""Requests that another process of the node answers (`answer.respond.Relay`), or has the keys for
+(`answer.respond.Signed`)."""
 
 from collections import Counter
 from collections.abc import Callable
@@ -20,6 +21,10 @@ Take = Callable[[bytes], None]
 """Gets a part of the framed replies."""
 Finish = Callable[[bool], None]
 """Called once after them and told whether they are whole."""
+Done = Callable[[bytes | None], None]
+"""Called once with a reply of one message, None if none comes."""
+
+SIZE_OCTETS: Final = 2
 
 
 class RelayedReply(Protocol):
@@ -41,9 +46,12 @@ class RelayedReply(Protocol):
 class RelayLink(Protocol):
     """The way to the other process (`service.link`)."""
 
-    def begin(self, client: Client, octets: bytes, take: Take, finish: Finish) -> RelayedReply:
-        """Hand on the request *octets*.  Never raises; neither *take* nor *finish* is called before
-        this returns."""
+    def begin(
+        self, client: Client, octets: bytes, take: Take, finish: Finish, reply: bytes | None = None
+    ) -> RelayedReply:
+        """Hand on the request *octets*; with a *reply*, only to have that signed, or if it is empty
+        to have the request's signature checked.  Never raises; neither *take* nor *finish* is
+        called before this returns."""
         ...
 
 
@@ -56,7 +64,7 @@ class Relaying:
         self._in_network: Counter[bytes] = Counter()
 
     def begin(
-        self, client: Client, octets: bytes, take: Take, finish: Finish
+        self, client: Client, octets: bytes, take: Take, finish: Finish, reply: bytes | None = None
     ) -> RelayedReply | None:
         """Hand on a request as `RelayLink.begin` does; None: the process has enough to do."""
         is_forgeable = not client.transport.is_address_proven
@@ -81,15 +89,30 @@ class Relaying:
             finish(is_whole)
 
         count(1)
-        return self.link.begin(client, octets, take, end)
+        return self.link.begin(client, octets, take, end, reply)
 
-    def ask(self, client: Client, octets: bytes, finish: Callable[[bytes | None], None]) -> None:
-        """Call *finish* once with the message that answers the datagram *octets*, None if none
-        comes."""
-        received = bytearray()
-
-        def end(is_whole: bool) -> None:
-            finish(take_message(received) if is_whole else None)
-
-        if self.begin(client, octets, received.extend, end) is None:
+    def ask(self, client: Client, octets: bytes, finish: Done) -> None:
+        """Call *finish* once with the message that answers the datagram *octets*."""
+        if self.begin(client, octets, *_gather(finish)) is None:
             finish(None)
+
+    def check(self, client: Client, octets: bytes, finish: Done) -> None:
+        """Have the signature of the request *octets* checked.  *finish* gets the reply that refuses
+        it, or in `SIZE_OCTETS` the size that the reply's signature will have."""
+        if self.begin(client, octets, *_gather(finish), b"") is None:
+            finish(None)
+
+    def sign(self, client: Client, octets: bytes, reply: bytes, finish: Done) -> None:
+        """Call *finish* once with the signed *reply* to the request *octets*.  That has passed
+        `check`, so it is not turned away any more."""
+        assert self.link is not None
+        self.link.begin(client, octets, *_gather(finish), reply)
+
+
+def _gather(finish: Done) -> tuple[Take, Finish]:
+    received = bytearray()
+
+    def end(is_whole: bool) -> None:
+        finish(take_message(received) if is_whole else None)
+
+    return received.extend, end

@@ -4,6 +4,7 @@ import ssl
 from contextlib import suppress
 from typing import Any, Final
 
+import msgspec
 from twisted.internet.interfaces import IHalfCloseableProtocol
 from twisted.internet.protocol import Factory, Protocol
 from zope.interface import implementer
@@ -144,6 +145,13 @@ class TlsConnection(Protocol):
 
     # For the inner protocol
 
+    @property
+    def is_weak(self) -> bool:
+        """Whether it lacks what a zone transfer needs: TLS 1.3 and the ALPN of DNS (RFC 9103
+        sections 7.1 and 7.2)."""
+        tls = self._tls
+        return tls.version() == "TLSv1.2" or tls.selected_alpn_protocol() not in TLS.alpn
+
     def write(self, octets: bytes) -> None:
         """Send *octets*."""
         if self._is_open and octets:
@@ -200,6 +208,10 @@ class TlsFactory(Factory):
 
 class _DnsOverTls(TcpConnection):
     """Counts its queries as encrypted."""
+
+    def _relay(self, query: bytes) -> None:
+        self._client = msgspec.structs.replace(self._client, is_weak_tls=self.transport.is_weak)
+        super()._relay(query)
 
     def _answer_turn(self, began_s: float) -> tuple[int, bool]:
         done, is_share_used = super()._answer_turn(began_s)

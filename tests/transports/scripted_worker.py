@@ -80,7 +80,7 @@ class Script:
         facts = struct.pack("!IHH", self.composed, self.is_stopped, len(self.waiting))
         return Reply(octets[:2] + b"\x80\0" + facts)
 
-    def begin(self, _client, octets, take, finish):
+    def begin(self, _client, octets, take, finish, _reply):
         """Begin a transfer, or hold an update until ``commit.``."""
         if parse(octets).qname == b"\x08transfer\0":
             return Transfer(self, octets[:2], take, finish)

@@ -11,7 +11,7 @@ class Link:
     def __init__(self):
         self.ends = []
 
-    def begin(self, client, octets, take, finish):
+    def begin(self, client, octets, take, finish, reply):
         self.ends.append(finish)
         return self
 

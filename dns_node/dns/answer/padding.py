@@ -15,16 +15,18 @@ _OPT_HEAD_OCTETS: Final = 11
 _CODE: Final = PADDING.to_bytes(2, "big")
 
 
-def pad(query: bytes, reply: bytes) -> bytes:
+def pad(query: bytes, reply: bytes, signature_octets: int = 0) -> bytes:
     """Return *reply* with the Padding option, if *query* has one; else as it is.
 
     That counts only in a query whose single record is the OPT, and in a reply whose last one it is:
-    what is signed (TSIG) must not change any more.
+    what is signed (TSIG) must not change any more.  A reply that is yet to get a signature of
+    *signature_octets* has the right size with it; its query has a signature behind the OPT.
     """
-    if not _asks_for_padding(query) or (at := _find_opt(reply)) < 0:
+    if not _asks_for_padding(query, 2 if signature_octets else 1) or (at := _find_opt(reply)) < 0:
         return reply
     least = len(reply) + 4
-    padded = min(-(-least // BLOCK_OCTETS) * BLOCK_OCTETS, MESSAGE_SIZE_OCTETS_MAX)
+    blocks = -(-(least + signature_octets) // BLOCK_OCTETS)
+    padded = min(blocks * BLOCK_OCTETS, MESSAGE_SIZE_OCTETS_MAX) - signature_octets
     if padded < least:
         return reply
     options_octets = padded - at - _OPT_HEAD_OCTETS
@@ -34,14 +36,15 @@ def pad(query: bytes, reply: bytes) -> bytes:
     ))  # fmt: skip
 
 
-def _asks_for_padding(query: bytes) -> bool:
-    if query[4:12] != b"\0\1\0\0\0\0\0\1" or _CODE not in query:
+def _asks_for_padding(query: bytes, records: int) -> bool:
+    if query[4:12] != b"\0\1\0\0\0\0\0%c" % records or _CODE not in query:
         return False
     at = end_of_name(query, HEADER_SIZE_OCTETS) + 4
     if query[at : at + 3] != _OPT:
         return False
     at += _OPT_HEAD_OCTETS
-    while at + 4 <= len(query):
+    end = min(at + int.from_bytes(query[at - 2 : at], "big"), len(query))
+    while at + 4 <= end:
         if query[at : at + 2] == _CODE:
             return True
         at += 4 + (query[at + 2] << 8 | query[at + 3])

@@ -118,6 +118,8 @@ def _parse_records(
             end = offset + rdata_size_octets
             if end > len(octets):
                 return found, FORMERR, False
+            if rrtype == TSIG and (number != records - 1 or not additionals):
+                return found, FORMERR, False  # RFC 8945 section 5.2
             if rrtype == OPT:
                 # One OPT, at the root, in the additional section (RFC 6891 section 6.1.1).
                 if found is not None or octets[start] or number < answers + authorities:
@@ -127,7 +129,7 @@ def _parse_records(
     except IndexError:
         return found, FORMERR, False
     if offset != len(octets):
-        return found, FORMERR, rrtype == TSIG  # octets behind the last record
+        return found, FORMERR, False  # octets behind the last record
     return found, rcode, rrtype == TSIG
 
 

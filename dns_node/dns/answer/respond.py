@@ -1,7 +1,7 @@
 """`respond`: the definition of every answer.
 
 Octets that are no request are dropped.  Then these are checked, in this order: opcode, form of the
-question and of EDNS, EDNS version, client, class, type.  Only then the zones are searched.
+question, signature, EDNS, client, class, type.  Only then the zones are searched.
 
 A request with a well-formed COOKIE option gets one in every reply, whether its server cookie was
 good or not (RFC 7873 section 5.2.3); `rate_limit` spares clients with a good one.
@@ -28,6 +28,7 @@ from dns_node.dns.answer.lookup import look_up
 from dns_node.dns.answer.query import Query, parse
 from dns_node.dns.answer.rate_limit import Kind
 from dns_node.dns.answer.sections import ANSWER, AUTHORITY, Sections, compose
+from dns_node.dns.answer.signatures import BadSignature, check_signature
 from dns_node.dns.wire.codes import (
     AA,
     BADCOOKIE,
@@ -49,6 +50,7 @@ from dns_node.dns.wire.codes import (
     SERVFAIL,
     TC,
 )
+from dns_node.dns.wire.edns import Edns
 from dns_node.dns.wire.edns_codes import (
     COOKIE,
     INVALID_DATA,
@@ -100,11 +102,21 @@ _TYPES_WITHOUT_DATA: Final = {
 
 class Client(msgspec.Struct, frozen=True, gc=False):
     """Who asks: the address and port that the query came from (behind a
-    listed proxy, those that the proxy names), and how it came."""
+    listed proxy, those that the proxy names), and how it came.
+
+    *signature_octets* is the size of the TSIG record that the reply will get; it is 0 until the
+    query's was found good.  *is_weak_tls*: the connection has TLS, but not as transfers need it.
+    """
 
     address: str
     port: int
     transport: Transport = UDP
+    signature_octets: int = 0
+    is_weak_tls: bool = False
+
+    def find_room(self, edns: Edns | None) -> int:
+        """Return the size that the reply to a query with *edns* may have before it is signed."""
+        return reply_size_octets_max(edns, self.transport) - self.signature_octets
 
 
 class AnswerSettings(msgspec.Struct, frozen=True):
@@ -191,13 +203,21 @@ class Relay(msgspec.Struct, frozen=True, gc=False):
     client: Client
 
 
+class Signed(msgspec.Struct, frozen=True, gc=False):
+    """The request of *client* has a TSIG record, which the process with the keys has to check.  If
+    it holds, the request is decided on again with `Client.signature_octets`, and the reply is
+    signed (RFC 8945 section 5.3)."""
+
+    client: Client
+
+
 class Drop(msgspec.Struct, frozen=True, gc=False):
     """Nothing is sent: the octets are no request, or the reply could not reach anybody."""
 
 
 DROP: Final = Drop()
 
-Decision = Reply | Relay | Recurse | Drop
+Decision = Reply | Relay | Signed | Recurse | Drop
 """The ways to answer a request."""
 
 
@@ -218,13 +238,15 @@ def respond(
     if not isinstance(exchange, _Exchange):
         return exchange
     query = exchange.query
-    if query.rcode != NOERROR:
-        return exchange.error(query.rcode)
-    if not settings.query.lists(client.address):
-        return exchange.error(REFUSED, PROHIBITED)
-    if not query.question:
-        return exchange.error(BADCOOKIE if exchange.has_bad_cookie else NOERROR)
-    if settings.has_relay and _is_relayed(query):
+    refusal = _find_refusal(exchange)
+    if query.has_tsig and not client.signature_octets:
+        if not settings.has_relay:
+            return _refuse_signature(octets, now_s)
+        if refusal is not None or not _is_relayed(query):
+            return Signed(client)
+    if refusal is not None:
+        return refusal
+    if settings.has_relay and _is_relayed(query) and not client.signature_octets:
         return Relay(client)
     if query.opcode != QUERY:
         return exchange.error(_rcode_of_opcode(query, view))
@@ -309,8 +331,29 @@ def _begin(
     return _Exchange(query, client, now_s, settings)
 
 
+def _find_refusal(exchange: "_Exchange") -> Reply | None:
+    """Return the reply to a request that gets no further, whatever it asks for."""
+    query = exchange.query
+    if query.rcode != NOERROR:
+        return exchange.error(query.rcode)
+    if not exchange.settings.query.lists(exchange.client.address):
+        return exchange.error(REFUSED, PROHIBITED)
+    if not query.question:
+        return exchange.error(BADCOOKIE if exchange.has_bad_cookie else NOERROR)
+    return None
+
+
+def _refuse_signature(octets: bytes, now_s: float) -> Reply:
+    """Return the reply of a node without keys to a signed request (RFC 8945 section 5.2.1)."""
+    try:
+        check_signature(octets, {}, int(now_s))
+    except BadSignature as bad:
+        return Reply(bad.reply)
+    raise AssertionError("no signature holds without a key")
+
+
 def _is_relayed(query: Query) -> bool:
-    return query.opcode != QUERY or query.has_tsig or query.qtype in (AXFR, IXFR)
+    return query.opcode != QUERY or query.qtype in (AXFR, IXFR)
 
 
 def _rcode_of_opcode(query: Query, view: View | None) -> int:
@@ -376,7 +419,7 @@ class _Exchange:
         """Return the reply with *sections*; *info* is the code of an extended error."""
         query, client, edns = self.query, self.client, self.query.edns
         opt = self._opt(sections.rcode, info)
-        size_octets_max = reply_size_octets_max(edns, client.transport) - len(opt)
+        size_octets_max = client.find_room(edns) - len(opt)
         is_do = edns is not None and edns.is_do
         message, is_truncated = compose(
             query.question, query.qname, sections, size_octets_max, is_do, query.qclass

@@ -17,8 +17,8 @@ from dns_node.dns.wire.codes import (
     NOERROR,
     NOTAUTH,
 )
-from dns_node.dns.wire.compression import skip_name
-from dns_node.dns.wire.names import end_of_name, parse_name
+from dns_node.dns.wire.compression import NameReader, skip_name
+from dns_node.dns.wire.names import NAME_OCTETS_MAX, end_of_name, parse_name
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import TSIG
 
@@ -26,11 +26,23 @@ FUDGE_S: Final = 300
 """How far the clocks of both sides may be apart (RFC 8945 section 10)."""
 
 MAC_SIZE_OCTETS_MIN: Final = 10
+SIGNATURE_OCTETS_MAX: Final = 400
+"""A TSIG record of ours is never longer, whatever the key's name."""
 
 ALGORITHMS: Final = {
     parse_name(f"hmac-{digest}."): digest
     for digest in ("sha1", "sha224", "sha256", "sha384", "sha512")
 }
+
+PEER_ERRORS: Final = {
+    BADKEY: "it does not know the TSIG key, or knows it with another algorithm",
+    BADSIG: "it has another secret for the TSIG key",
+    BADTIME: "its clock differs from that of this machine by minutes",
+    BADTRUNC: "it finds the TSIG signature too short",
+}
+"""What the error in the TSIG record of another server's reply means (RFC 8945 section 5.4)."""
+
+_CLASS_AND_TTL: Final = (ANY_CLASS << 32).to_bytes(6, "big")
 
 
 class TsigKey(msgspec.Struct, frozen=True):
@@ -39,6 +51,12 @@ class TsigKey(msgspec.Struct, frozen=True):
     name: WireName
     algorithm: WireName
     secret: bytes
+
+    @property
+    def signature_octets(self) -> int:
+        """The size of the TSIG record that `sign` adds to a message without an error."""
+        mac = bytes(hashlib.new(ALGORITHMS[self.algorithm]).digest_size)
+        return len(compose_tsig(Tsig(self.name, self.algorithm, 0, 0, mac, 0)))
 
 
 class Tsig(msgspec.Struct, frozen=True, gc=False):
@@ -84,6 +102,24 @@ def parse_tsig(key_name: WireName, rdata: bytes) -> Tsig:
     )
 
 
+def find_tsig(octets: bytes) -> Tsig:
+    """Return the TSIG record that ends the message *octets*, whose records are whole; raises
+    WireError if it is malformed."""
+    try:
+        key_name, at = NameReader(octets, NAME_OCTETS_MAX).read_name(_signed_size_octets(octets))
+    except IndexError:
+        raise WireError("the name of the TSIG key is malformed") from None
+    if octets[at + 2 : at + 8] != _CLASS_AND_TTL:
+        raise WireError("TSIG needs class ANY and TTL 0 (RFC 8945 section 4.2)")
+    return parse_tsig(key_name.lower(), octets[at + 10 :])
+
+
+def append_tsig(octets: bytes, tsig: Tsig) -> bytes:
+    """Return the message *octets* with the record *tsig* at its end."""
+    records = int.from_bytes(octets[10:12], "big") + 1
+    return octets[:10] + records.to_bytes(2, "big") + octets[12:] + compose_tsig(tsig)
+
+
 def compose_tsig(tsig: Tsig) -> bytes:
     """Return the TSIG record; no name in it is compressed."""
     rdata = b"".join(
@@ -118,9 +154,7 @@ def sign(
     message_id = int.from_bytes(octets[:2], "big")
     unsigned = Tsig(key.name, key.algorithm, now_s, FUDGE_S, b"", message_id, error, other)
     mac = _mac(octets, unsigned, key, earlier_mac, is_continuation)
-    record = compose_tsig(msgspec.structs.replace(unsigned, mac=mac))
-    records = int.from_bytes(octets[10:12], "big") + 1
-    return octets[:10] + records.to_bytes(2, "big") + octets[12:] + record, mac
+    return append_tsig(octets, msgspec.structs.replace(unsigned, mac=mac)), mac
 
 
 def check(
@@ -166,8 +200,7 @@ def _mac(
     if is_continuation:
         parts.append(_times(tsig))
     else:
-        fixed = (ANY_CLASS << 32).to_bytes(6, "big")
-        parts += tsig.key_name, fixed, tsig.algorithm, _times(tsig), _error(tsig)
+        parts += tsig.key_name, _CLASS_AND_TTL, tsig.algorithm, _times(tsig), _error(tsig)
     digest = getattr(hashlib, ALGORITHMS[key.algorithm])
     return hmac.new(key.secret, b"".join(parts), digest).digest()
 

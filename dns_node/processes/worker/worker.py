@@ -105,7 +105,7 @@ class Worker:
         self._answering = Answering(counters, self._report, block)
         self._shared = start["counters"], start["limits"], self._number
         self._exchange = ExchangeLink(reactor, self._data_directory)
-        self._answering.relaying.link = self._exchange
+        self._answering.relaying.link = self._answering.signing.link = self._exchange
         self._expired = ExpiredZones(self._data_directory)
         self._awaits_core = False
         self._data_path = self._take_core(core)

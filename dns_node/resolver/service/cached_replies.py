@@ -2,7 +2,7 @@
 
 from typing import Protocol
 
-from dns_node.dns.answer.edns import compose_opt, reply_size_octets_max
+from dns_node.dns.answer.edns import compose_opt
 from dns_node.dns.answer.query import Query
 from dns_node.dns.answer.respond import IDENTITY_SIZE_OCTETS_MAX, AnswerSettings, Recurse, Reply
 from dns_node.dns.wire.codes import CD, RD
@@ -89,7 +89,7 @@ def find_cached_reply(
             idle_timeout_s=idle_s if client.transport.has_keepalive else 0,
             error=found.entry.error,
         )
-    octets = found.compose(query, opt, reply_size_octets_max(edns, client.transport))
+    octets = found.compose(query, opt, client.find_room(edns))
     return Reply(octets, has_cookie=bool(recurse.cookie), has_good_cookie=recurse.has_good_cookie)
 
 

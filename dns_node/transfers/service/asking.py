@@ -16,7 +16,7 @@ from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import soa_serial
-from dns_node.dns.wire.tsig import TsigKey
+from dns_node.dns.wire.tsig import PEER_ERRORS, TsigKey
 from dns_node.transfers.notices import Task, TaskResult
 
 REPLY_S: Final = 3.0
@@ -96,6 +96,8 @@ def read_reply(
         if key is not None:
             if message.tsig is None:
                 return TaskResult(error=f"its reply is not signed ({_rcode(message)})")
+            if message.tsig.error in PEER_ERRORS:
+                return TaskResult(error=PEER_ERRORS[message.tsig.error])
             tsig.check(octets, message.tsig, key, now_s, earlier_mac=mac)
     except WireError as error:
         return TaskResult(error=f"its reply is wrong: {error}")

@@ -171,13 +171,18 @@ class ExchangeLink:
         """Return whether the process runs, or will in a moment."""
         return (self._directory / SOCKET).exists()
 
-    def begin(self, client: Client, octets: bytes, take: Take, finish: Finish) -> RelayedReply:
+    def begin(
+        self, client: Client, octets: bytes, take: Take, finish: Finish, reply: bytes | None = None
+    ) -> RelayedReply:
         """Hand on the request *octets*, see `transports.relaying.RelayLink`."""
-        asked = RelayedRequest(client.address, client.port, client.transport.name, octets)
-        if not has_one_message(octets):
-            reply = _Reply(self._reactor, compose_request(asked), take, finish)
-            self._begin_stream(reply)
-            return reply
+        asked = RelayedRequest(
+            client.address, client.port, client.transport.name, octets,
+            is_weak_tls=client.is_weak_tls, reply=reply,
+        )  # fmt: skip
+        if reply is None and not has_one_message(octets):
+            stream = _Reply(self._reactor, compose_request(asked), take, finish)
+            self._begin_stream(stream)
+            return stream
         if self._shared is None or self._shared.is_lost:
             self._shared = _SharedStream(self._reactor)
             self._begin_stream(self._shared)

@@ -5,6 +5,10 @@ DNS messages, each behind its length in 2 octets, and with `END` after the last 
 
 A transfer has a stream of its own.  Requests that one message answers share a stream: they have
 numbers, and the message behind the number of its request (4 octets) answers it.
+
+Workers answer signed questions themselves, but have no keys.  They first have the signature
+checked: the process replies with the message that refuses it, or in 2 octets with the size that
+the reply's signature will have.  Then they have their reply signed.
 """
 
 from typing import Final
@@ -20,7 +24,7 @@ SOCKET: Final = "exchange.sock"
 END: Final = b"\0\0"
 """A message without octets: the reply is whole."""
 
-REQUEST_OCTETS_MAX: Final = 70_000
+REQUEST_OCTETS_MAX: Final = 140_000
 
 
 class FramedPart(bytes):
@@ -29,13 +33,18 @@ class FramedPart(bytes):
 
 class RelayedRequest(msgspec.Struct, frozen=True, array_like=True):
     """A request, the address and port of its client, and the name of the transport.  *number* is 0
-    for a request with a stream of its own."""
+    for a request with a stream of its own.  *is_weak_tls* is as in `Client`.
+
+    *reply* is None if the process is to answer.  Otherwise the worker does, and it is the reply to
+    sign, or empty to have the request's signature checked."""
 
     address: str
     port: int
     transport: str
     octets: bytes
     number: int = 0
+    is_weak_tls: bool = False
+    reply: bytes | None = None
 
 
 class ExchangeOutcome(msgspec.Struct, frozen=True):

@@ -16,12 +16,12 @@ from dns_node.dns.wire.messages import Message, compose
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrtypes import AXFR, SOA
 from dns_node.dns.wire.transport import HTTPS, UDP
+from dns_node.dns.wire.tsig import SIGNATURE_OCTETS_MAX
 from dns_node.store.shared_store import SharedStore
 from dns_node.transfers.response import TransferRequest, TransferResponse, datagram_room
 from dns_node.transfers.service.growing_file import GrowingFile, StoppedError
 from dns_node.transfers.service.messages import ExchangeOutcome, FramedPart, RelayedRequest
 from dns_node.transfers.service.places import NoPlaceError, Places
-from dns_node.transfers.service.signing import SIGNATURE_OCTETS_MAX
 
 AT_ONCE_MAX: Final = 20
 PER_CLIENT_MAX: Final = 5
@@ -49,6 +49,9 @@ def judge_request(request: RelayedRequest, message: Message) -> ExchangeOutcome 
     if request.transport == HTTPS.name:
         # A response of HTTP holds one message, and the rest would only fill the worker's memory.
         return ExchangeOutcome(REFUSED, "transfers need TCP or TLS (RFC 9103)")
+    if request.is_weak_tls:
+        why = 'transfers over TLS need TLS 1.3 and the ALPN "dot" (RFC 9103 section 7)'
+        return ExchangeOutcome(REFUSED, why)
     if message.question.qtype == AXFR:
         if request.transport == UDP.name:
             return ExchangeOutcome(FORMERR, "AXFR needs TCP (RFC 5936 section 4.2)")

@@ -1,6 +1,5 @@
-"""Answers what workers hand on: checks who asks, then transfers, changes or looks up."""
+"""Answers what workers hand on: checks who asks, then transfers, changes or signs."""
 
-import asyncio
 import logging
 import time
 from collections import Counter
@@ -13,7 +12,8 @@ from dns_node.control.access.rules import Need
 from dns_node.control.request import Actor
 from dns_node.diagnostics.errors import StoreError, WireError
 from dns_node.diagnostics.logs import LineLimit
-from dns_node.dns.answer.respond import AnswerSettings, Client, Reply, respond
+from dns_node.dns.answer import query
+from dns_node.dns.answer.signatures import BadSignature, ReplySigner, check_signature
 from dns_node.dns.wire.codes import (
     HEADER_SIZE_OCTETS,
     IN,
@@ -30,24 +30,18 @@ from dns_node.dns.wire.codes import (
 from dns_node.dns.wire.edns import Edns
 from dns_node.dns.wire.edns_codes import EDE, INVALID_DATA, PROHIBITED
 from dns_node.dns.wire.key_names import key_text
-from dns_node.dns.wire.messages import BULK_LIMITS, Message, compose, parse
-from dns_node.dns.wire.names import name_text
+from dns_node.dns.wire.messages import BULK_LIMITS, Message, Question, compose, parse
+from dns_node.dns.wire.names import end_of_name, name_text
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import AXFR, IXFR
-from dns_node.dns.wire.transport import TRANSPORTS, UDP
-from dns_node.dns.wire.tsig import TsigKey
+from dns_node.dns.wire.transport import UDP
+from dns_node.dns.wire.tsig import TsigKey, find_tsig
 from dns_node.store.shared_store import SharedStore
 from dns_node.transfers.service.clients import find_actor
 from dns_node.transfers.service.expired_zones import ExpiredZones
 from dns_node.transfers.service.messages import ExchangeOutcome, RelayedRequest
 from dns_node.transfers.service.notices import NoticeIntake
 from dns_node.transfers.service.outgoing import OutgoingTransfers, judge_request
-from dns_node.transfers.service.signing import (
-    SIGNATURE_OCTETS_MAX,
-    BadSignature,
-    ReplySigner,
-    check_signature,
-)
 
 REASON_OCTETS_MAX: Final = 200
 
@@ -66,7 +60,7 @@ class Asked:
 
     @property
     def apex(self) -> WireName:
-        """The name in the question: the apex of the zone, but for ordinary questions."""
+        """The name in the question: the apex of the zone."""
         assert self.message.question is not None
         return self.message.question.qname
 
@@ -80,8 +74,8 @@ class KeysAndRules:
 
 
 class Responder:
-    """Answers requests.  *pass_on* gets the updates that some rule may allow: the node process
-    carries them out.  *notices* get those about new versions of zones."""
+    """Answers transfers, updates and notices.  *pass_on* gets the updates that some rule may
+    allow: the node process carries them out.  *notices* get those about new versions of zones."""
 
     def __init__(
         self,
@@ -101,69 +95,75 @@ class Responder:
         """Yield the messages that answer *request*; none for octets that are no request."""
         now_s = int(time.time())
         try:
+            if request.reply is not None:
+                yield self._sign_for_worker(request, request.reply, now_s)
+                return
             message = parse(request.octets, BULK_LIMITS)
+            if message.question is None:
+                raise WireError("there is no question", NOTIMP)
+            signature = None
+            if message.tsig is not None:
+                signature = check_signature(request.octets, self.access.keys, now_s)
         except WireError as error:
             yield _header(request.octets, error.rcode)
             return
-        if message.question is None:
-            yield _header(request.octets, NOTIMP)
-            return
-        try:
-            signature = check_signature(request.octets, message, self.access.keys, now_s)
         except BadSignature as bad:
             self.counts["bad_signatures"] += 1
-            self._log_refusal(request, message, bad.reason)
+            self._log_refusal(request, bad.key_name, bad.reason)
             yield bad.reply
             return
         try:
             with self._store.view() as view:
-                name = None if signature is None else signature.key_name
+                name = None if signature is None else signature.key.name
                 actor = find_actor(view, name, request.address, self.access.rules)
             asked = Asked(request, message, actor, signature)
             async for reply in self._route(asked):
                 yield reply if signature is None else signature.sign(reply, int(time.time()))
         except StoreError as error:
-            reply = compose_reply(message, ExchangeOutcome(SERVFAIL, str(error)))
+            reply = _compose_reply(request, message, ExchangeOutcome(SERVFAIL, str(error)))
             yield reply if signature is None else signature.sign(reply, now_s)
 
+    def _sign_for_worker(self, request: RelayedRequest, reply: bytes, now_s: int) -> bytes:
+        """Return *reply* with its signature (nothing if the key is gone by now), or for an empty
+        *reply* the size of the signature.  Raises BadSignature."""
+        if not reply:
+            signer = check_signature(request.octets, self.access.keys, now_s)
+            return signer.key.signature_octets.to_bytes(2, "big")
+        found = find_tsig(request.octets)
+        key = self.access.keys.get(found.key_name)
+        return b"" if key is None else ReplySigner(key, found.mac).sign(reply, now_s)
+
     async def _route(self, asked: Asked) -> AsyncIterator[bytes]:
-        message, question = asked.message, asked.message.question
-        assert question is not None
+        request, message = asked.request, asked.message
+        is_transfer = message.opcode == QUERY
         if message.opcode == UPDATE:
             self.counts["updates"] += 1
             outcome = self._judge_update(asked) or await self._pass_on(asked)
-            if outcome.rcode == REFUSED:
-                self._log_refusal(asked.request, message, outcome.reason)
-            yield compose_reply(message, outcome)
         elif message.opcode == NOTIFY:
             self.counts["notices"] += 1
             outcome = self._notices.take(asked.apex, asked.actor)
-            if outcome.rcode == REFUSED:
-                self._log_refusal(asked.request, message, outcome.reason)
-            yield compose_reply(message, outcome)
-        elif message.opcode == QUERY and question.qtype in (AXFR, IXFR):
-            refusal = self._judge_transfer(asked)
-            if refusal is not None:
-                self.counts["transfers_refused"] += 1
-                self._log_refusal(asked.request, message, refusal.reason)
-                yield compose_reply(message, refusal)
-                return
-            async for reply in self._transfers.answer(asked.request, message):
-                yield reply
+        elif (refusal := self._judge_transfer(asked)) is not None:
+            self.counts["transfers_refused"] += 1
+            outcome = refusal
         else:
-            yield self._look_up(asked.request)
+            async for reply in self._transfers.answer(request, message):
+                yield reply
+            return
+        if is_transfer or outcome.rcode == REFUSED:
+            key_name = None if asked.signature is None else asked.signature.key.name
+            self._log_refusal(request, key_name, outcome.reason)
+        yield _compose_reply(request, message, outcome)
 
-    def _log_refusal(self, request: RelayedRequest, message: Message, reason: str) -> None:
+    def _log_refusal(self, request: RelayedRequest, key_name: WireName | None, reason: str) -> None:
         """Tell the operator why, since few clients show it."""
-        question = message.question
-        assert question is not None
-        is_transfer = message.opcode == QUERY and question.qtype in (AXFR, IXFR)
-        what = "transfer" if is_transfer else _KINDS.get(message.opcode, "request")
+        asked = query.parse(request.octets)
+        is_transfer = asked.opcode == QUERY and asked.qtype in (AXFR, IXFR)
+        what = "transfer" if is_transfer else _KINDS[asked.opcode]
         who = request.address
-        if message.tsig is not None:
-            key = key_text(message.tsig.key_name)
+        if key_name is not None:
+            key = key_text(key_name)
             who += "" if key in reason else f" with the key {key}"
-        text = f"{what} for {name_text(question.qname)} from {who} refused: {reason}"
+        text = f"{what} for {name_text(asked.qname)} from {who} refused: {reason}"
         for line in self._refusals.lines((request.address, reason), text, time.monotonic()):
             _log.info(line)
 
@@ -192,42 +192,26 @@ class Responder:
             return ExchangeOutcome(REFUSED, "no rule allows this transfer", PROHIBITED)
         return judge_request(asked.request, asked.message)
 
-    def _look_up(self, request: RelayedRequest) -> bytes:
-        """Return the answer to an ordinary question from our zones, with room for a signature."""
-        client = Client(request.address, request.port, TRANSPORTS.get(request.transport, UDP))
-        settings = AnswerSettings(expired=self._expired.read())
-        with self._store.view() as view:
-            decision = respond(request.octets, view, client, time.time(), settings)
-        if not isinstance(decision, Reply):
-            return _header(request.octets, SERVFAIL)
-        room = client.transport.size_octets_max - SIGNATURE_OCTETS_MAX
-        if len(decision.octets) <= room:
-            return decision.octets
-        return _header(decision.octets, decision.octets[3] & 15, 2)
 
-
-def compose_reply(asked_message: Message, outcome: ExchangeOutcome) -> bytes:
-    """Return the reply to *asked_message* that has no records but says *outcome*."""
+def _compose_reply(request: RelayedRequest, message: Message, outcome: ExchangeOutcome) -> bytes:
+    """Return the reply to *request*, which holds *message*, that has no records but says
+    *outcome*."""
+    assert message.question is not None
     edns = None
-    if asked_message.edns is not None:
+    if message.edns is not None:
         options = {}
         if outcome.rcode != NOERROR and outcome.reason:
             text = outcome.reason.encode()[:REASON_OCTETS_MAX]
             options[EDE] = outcome.info.to_bytes(2, "big") + text
-        edns = Edns(UDP.size_octets_max, 0, asked_message.edns.is_do, options)
-    reply = Message(
-        asked_message.message_id, asked_message.opcode, QR, outcome.rcode,
-        asked_message.question, edns=edns,
-    )  # fmt: skip
-    return compose(reply)
+        edns = Edns(UDP.size_octets_max, 0, message.edns.is_do, options)
+    # The name is repeated as it was sent, with its letter case.
+    name = request.octets[HEADER_SIZE_OCTETS : end_of_name(request.octets, HEADER_SIZE_OCTETS)]
+    question = Question(name, message.question.qtype, message.question.qclass)
+    return compose(
+        Message(message.message_id, message.opcode, QR, outcome.rcode, question, edns=edns)
+    )
 
 
-def _header(octets: bytes, rcode: int, flags: int = 0) -> bytes:
-    """Return a reply that is a header alone; *flags* are bits of its third octet, such as TC."""
-    first = octets[2] & 0x79 | 0x80 | flags
-    return octets[:2] + bytes((first, rcode)) + bytes(HEADER_SIZE_OCTETS - 4)
-
-
-async def in_thread(work: Callable[[], object]) -> object:
-    """Run *work* beside the other requests."""
-    return await asyncio.get_running_loop().run_in_executor(None, work)
+def _header(octets: bytes, rcode: int) -> bytes:
+    """Return a reply that is a header alone."""
+    return octets[:2] + bytes((octets[2] & 0x79 | 0x80, rcode)) + bytes(HEADER_SIZE_OCTETS - 4)

@@ -47,6 +47,8 @@ fn find_padding(query: &[u8]) -> Option<()> {
         return None;
     }
     at += OPT_HEAD_OCTETS;
+    let size = usize::from(u16::from_be_bytes([*query.get(at - 2)?, *query.get(at - 1)?]));
+    let query = query.get(..at + size).unwrap_or(query);
     loop {
         let option = query.get(at..at + 4)?;
         if option[..2] == PADDING {

@@ -121,6 +121,9 @@ fn parse_records(
         let Some(rdata) = octets.get(data..end) else { return (found, FORMERR, false) };
         let rrtype = u16::from_be_bytes([fixed[0], fixed[1]]);
         has_tsig = rrtype == TSIG;
+        if has_tsig && (number != records - 1 || count(10) == 0) {
+            return (found, FORMERR, false); // RFC 8945 section 5.2
+        }
         if rrtype == OPT {
             // One OPT, at the root, in the additional section (RFC 6891 section 6.1.1).
             if found.is_some() || octets[start] != 0 || number < answers + authorities {
@@ -131,8 +134,10 @@ fn parse_records(
         }
         offset = end;
     }
-    // Octets behind the last record are an error too.
-    (found, if offset == octets.len() { rcode } else { FORMERR }, has_tsig)
+    if offset != octets.len() {
+        return (found, FORMERR, false); // octets behind the last record
+    }
+    (found, rcode, has_tsig)
 }
 
 /// Return the offset behind the name at *start*, which may end with a pointer backwards.

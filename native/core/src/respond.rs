@@ -94,6 +94,10 @@ impl Exchange<'_> {
         out: &mut [u8],
     ) -> Result<Decision, Damage> {
         let query = &self.query;
+        if query.has_tsig {
+            // Every reply to it needs a TSIG record, also one that says that there is no such key.
+            return Ok(Decision::Punt);
+        }
         if query.rcode != NOERROR {
             return Ok(self.error(query.rcode, None, 0, out));
         }
@@ -293,9 +297,9 @@ fn kind(rcode: u16, is_authoritative: bool, entries: &[Entry<'_>]) -> Kind {
     }
 }
 
-/// Whether the process for transfers, updates and notices answers *query*: it has the keys.
+/// Whether the process for transfers, updates and notices answers *query*.
 fn is_relayed(query: &Query<'_>) -> bool {
-    query.opcode != QUERY || query.has_tsig || matches!(query.qtype, IXFR | AXFR)
+    query.opcode != QUERY || matches!(query.qtype, IXFR | AXFR)
 }
 
 /// The rcode of a question for a type that has no data.

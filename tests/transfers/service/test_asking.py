@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dns_node.dns.wire import tsig
-from dns_node.dns.wire.codes import AA, NOTIFY, QR, REFUSED
+from dns_node.dns.wire.codes import AA, BADKEY, NOTAUTH, NOTIFY, QR, REFUSED
 from dns_node.dns.wire.messages import Message, Record, compose, parse
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrtypes import SOA
@@ -72,6 +72,13 @@ def test_a_reply_without_a_signature_proves_nothing():
 def test_a_refusal_is_told_from_silence():
     (found,) = ask(Server(rcode=REFUSED), "notify")
     assert found.is_refused and "REFUSED" in found.error
+
+
+def test_rfc8945_5_4_the_error_of_an_unsigned_refusal_is_told():
+    record = tsig.Tsig(KEY.name, KEY.algorithm, 0, 0, b"", 0, BADKEY)
+    octets = compose(Message(flags=QR, rcode=NOTAUTH, tsig=record))
+    task = Task("notify", Secondary("192.0.2.1", 53), APEX, 7)
+    assert read_reply(octets, task, KEY, b"", 0).error == tsig.PEER_ERRORS[BADKEY]
 
 
 @given(st.binary(max_size=80), st.sampled_from([None, KEY]))

@@ -7,14 +7,18 @@ import dns.message
 import dns.name
 import dns.rcode
 import dns.tsig
+import dns.update
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from dns_node.dns.answer.signatures import BadSignature, check_signature
 from dns_node.dns.wire.messages import parse
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.tsig import TsigKey
-from dns_node.transfers.service.signing import BadSignature, check_signature
+from tests.dns.answer.ask import ask_octets
+from tests.dns.answer.dict_view import view_of
+from tests.dns.answer.example_zones import EXAMPLE
 
 NAME = dns.name.from_text("key.example")
 SECRET = b"0123456789abcdef0123456789abcdef"
@@ -30,7 +34,7 @@ def signed_query(algorithm=dns.tsig.HMAC_SHA256, secret=SECRET):
 def check(wire, now_s=None, algorithm="hmac-sha256."):
     key = TsigKey(parse_name("key.example."), parse_name(algorithm), SECRET)
     now_s = int(time.time()) if now_s is None else now_s
-    return check_signature(wire, parse(wire), {key.name: key}, now_s)
+    return check_signature(wire, {key.name: key}, now_s)
 
 
 @given(st.sampled_from(ALGORITHMS), st.integers(1, 5))
@@ -46,6 +50,7 @@ def test_replies_are_signed_as_the_client_expects(algorithm, messages):
             request_mac=query.mac, xfr=True, tsig_ctx=context, multi=messages > 1,
         )  # fmt: skip
         assert found.had_tsig, number
+        assert len(found.wire) == len(plain) + signer.key.signature_octets
         context = found.tsig_ctx
 
 
@@ -70,7 +75,7 @@ def test_a_wrong_time_is_told_with_ours_and_signed():
     assert int.from_bytes(reply.tsig[0].other, "big") == now_s
 
 
-def test_a_shortened_signature_is_refused():
+def test_rfc8945_5_3_2_a_shortened_signature_is_refused_with_a_signed_reply():
     _, wire = signed_query()
     message = parse(wire)
     mac = message.tsig.mac
@@ -83,7 +88,54 @@ def test_a_shortened_signature_is_refused():
         check(short)
     reply = dns.message.from_wire(refusal.value.reply, keyring=False)
     assert reply.tsig[0].error == dns.rcode.BADTRUNC
+    # dnspython does not check a record that has an error, but it can make the MAC.
+    record, octets = reply.tsig[0], refusal.value.reply
+    plain = octets[:11] + b"\0" + octets[12 : octets.index(NAME.to_wire())]
+    key = dns.tsig.Key(NAME, SECRET)
+    assert record.mac == dns.tsig.sign(plain, key, record, record.time_signed, mac[:16])[0].mac
 
 
-def test_an_unsigned_message_needs_no_key():
-    assert check(dns.message.make_query("www.example.com", "A").to_wire()) is None
+VIEW = view_of(example=EXAMPLE)
+
+
+@pytest.mark.parametrize(
+    "request_",
+    [
+        dns.message.make_query("WEB.Example", "A", use_edns=0),
+        dns.message.make_query("example", "AXFR"),
+        dns.update.UpdateMessage("example"),
+    ],
+    ids=["question", "transfer", "update"],
+)
+def test_rfc8945_5_2_1_a_node_without_keys_says_badkey(request_):
+    request_.use_tsig(dns.tsig.Key(NAME, SECRET))
+    wire = request_.to_wire()
+    reply = dns.message.from_wire(ask_octets(VIEW, wire), keyring=False)
+    assert (reply.rcode(), reply.keyname) == (dns.rcode.NOTAUTH, NAME)
+    assert (reply.tsig[0].error, reply.tsig[0].mac) == (dns.rcode.BADKEY, b"")
+    assert (reply.edns, reply.opcode()) == (request_.edns, request_.opcode())
+    assert reply.question[0].name.labels == request_.question[0].name.labels
+
+
+def malformed():
+    """Yield requests whose TSIG record is there twice, not last, or has another class."""
+    _, wire = signed_query()
+    record = wire[wire.index(NAME.to_wire()) :]
+    two = wire[:11] + b"\2" + wire[12:]
+    yield two + record
+    yield two + b"\0\0\x29\4\0" + bytes(6)
+    yield wire[:9] + b"\1\0\0" + wire[12:]
+    yield wire.replace(b"\0\xfa\0\xff", b"\0\xfa\0\1")
+
+
+@pytest.mark.parametrize("number", range(4))
+def test_rfc8945_5_2_a_misplaced_or_malformed_record_is_a_format_error(number):
+    assert ask_octets(VIEW, list(malformed())[number])[3] & 15 == dns.rcode.FORMERR
+
+
+@given(st.data())
+def test_a_damaged_request_gets_a_reply(data):
+    wire = bytearray(signed_query()[1])
+    for at in data.draw(st.lists(st.integers(4, len(wire) - 1), max_size=3)):
+        wire[at] = data.draw(st.sampled_from([0, 1, 12, 0xC0, 0xFF]))
+    assert ask_octets(VIEW, bytes(wire))[:2] == wire[:2]
