@@ -6,9 +6,9 @@ SOA and the proofs of a negative answer, or one referral towards the name with i
 other records are dropped, even if they are correct (RFC 5452 section 6, RFC 2181 section 5.4.1).
 The alias chain ends early at a name that other servers are asked about.
 
-A forwarder sends no referrals, and *zone* is the suffix that is forwarded to it.  The zone of a
-name may begin above that suffix, and so may the proofs of a negative answer: signed ones are kept;
-an unsigned SOA only gives the TTL.
+A referral from a forwarder is unusable.  *zone* is the suffix that is forwarded to it.  The zone of
+a name may begin above that suffix, and so may the proofs of a negative answer: signed ones are
+kept; an unsigned SOA only gives the TTL.
 
 The result is one of `PositiveAnswer`, `AliasResponse`, `ReferralResponse`, `NoDataResponse`,
 `NxDomainResponse` and `NameTooLong`, or else `ErrorResponse` or `UnusableResponse`.
@@ -227,6 +227,8 @@ class _Classifier:
         if soa is None and not self.aliases and response.rcode == NOERROR:
             if (referral := self._referral()) is not None:
                 return referral
+            if self.is_forwarder and self._is_referral():
+                return UnusableResponse("it sends a referral, so it does not resolve this name")
             # What is signed speaks for the zone, even without AA and SOA.
             speaks = response.flags & AA or self._proofs()
             if not self.is_forwarder and (not speaks or self._refers_upwards()):
@@ -255,6 +257,12 @@ class _Classifier:
             soa = None
         kind = NxDomainResponse if response.rcode == NXDOMAIN else NoDataResponse
         return kind(tuple(self.aliases), target, soa, self._proofs(), credibility, ttl_s)
+
+    def _is_referral(self) -> bool:
+        """Return whether a forwarder's response without answer and SOA names other servers to ask
+        (RFC 2308 section 2.2).  With AA, the NS records of the zone itself are no referral."""
+        owners = {record.owner for record in self.response.authority if record.rrtype == NS}
+        return bool(owners) and not (self.response.flags & AA and owners == {self.zone})
 
     def _refers_upwards(self) -> bool:
         """Return whether the authority section names the servers of a zone above ours."""

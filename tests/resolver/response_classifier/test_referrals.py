@@ -3,7 +3,7 @@
 import pytest
 
 from dns_node.resolver.response_classifier import NAME_SERVERS_MAX
-from dns_node.resolver.response_kinds import NoDataResponse, ReferralResponse, UnusableResponse
+from dns_node.resolver.response_kinds import ReferralResponse, UnusableResponse
 from tests.resolver.response_classifier.told import EXAMPLE, SIGNATURE, told
 from tests.resolver.wire import name, owned
 
@@ -90,6 +90,6 @@ def test_of_two_cuts_the_higher_one_is_this_servers_to_tell():
     assert found.zone == EXAMPLE
 
 
-def test_a_forwarder_refers_to_nobody():
+def test_a_referral_from_a_forwarder_is_no_answer():
     found = told("www.example.com A", *REFERRAL, flags="RA", zone=".", is_forwarder=True)
-    assert isinstance(found, NoDataResponse) and found.ttl_s == 0
+    assert isinstance(found, UnusableResponse)
