@@ -1,28 +1,37 @@
 """Asks one server a question until it responds or can't be asked in another way.
 
 It retries over TCP when the reply is truncated (RFC 7766) or somebody seems to guess replies (RFC
-5452 section 9.2), without EDNS when the server does not support it (RFC 6891 section 7), and with a
-new cookie when the server asks for one (RFC 7873 section 5.3).
+5452 section 9.2), without a cookie or EDNS when the server rejects them (RFC 6891 section 7), with
+a new cookie when the server asks for one (RFC 7873 section 5.3), and in plainer ways when a private
+server may not have understood the query (`manners`).
 """
 
 from typing import Final
 
 from dns_node.diagnostics.errors import WireError
-from dns_node.dns.wire.codes import BADCOOKIE, BADVERS, FORMERR, NOTIMP, TC
+from dns_node.dns.wire.codes import AA, BADCOOKIE, BADVERS, FORMERR, NOTIMP, TC
 from dns_node.dns.wire.edns import UDP_SIZE_OCTETS
 from dns_node.dns.wire.edns_codes import COOKIE, NETWORK_ERROR
 from dns_node.dns.wire.messages import Message
-from dns_node.dns.wire.names import name_text
+from dns_node.dns.wire.names import ROOT, name_text
 from dns_node.dns.wire.rdata import type_text
+from dns_node.dns.wire.rrset import WireName
+from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.transport import TCP, TLS, UDP, Transport
+from dns_node.resolver import manners
+from dns_node.resolver.manners import CASE, EDNS, Rank, Result, Trial, rank_of, way_text
 from dns_node.resolver.message import compose_query, parse_response
-from dns_node.resolver.name_servers import OVER_TCP_S, STREAM_TIMEOUT_S, WITHOUT_EDNS_S, NameServer
+from dns_node.resolver.name_servers import FIRST_TIMEOUT_S, OVER_TCP_S, STREAM_TIMEOUT_S, NameServer
 from dns_node.resolver.question import Failed, Question, Replied
 from dns_node.resolver.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.response_kinds import ErrorResponse, UnusableResponse
 
-ATTEMPTS_MAX: Final = 5
+ATTEMPTS_MAX: Final = 6 + manners.TRIAL_QUERIES_MAX
 """How many ways of asking are tried with one server for one question."""
+
+RESENT_S: Final = 1.0
+"""How long it may take until a query that went unanswered is sent again
+(`service.outgoing_queries.RESEND_S`)."""
 
 DATAGRAM_OCTETS_MAX: Final = 4096
 """Over UDP three times the advertised size is accepted.  A server that sends more is asked over
@@ -37,22 +46,32 @@ _NOT_SENT: Final = ("too many queries", "too many connections")
 
 
 class Attempt:
-    """How a server is asked: the transport, the flags, and the kind of question
-    (`ignored_queries.query_kind`)."""
+    """How a server is asked: the transport, the flags, the kind of question
+    (`ignored_queries.query_kind`), and what the query does *without* (`manners`).
+
+    *has* is what the last query had of all that can be left out.  *scope* is None unless a *trial*
+    may begin.  *is_recheck*: a doubtful reply has already made us ask again.  *has_no_tcp*: that
+    failed over TCP.  *is_unechoed*: datagrams came over UDP, but none with our letters.
+    *is_rejected*: the server has rejected a cookie or EDNS.
+    """
 
     __slots__ = (
-        "has_cookie", "has_edns", "is_cd", "is_rd", "is_recheck", "kind", "sent_s", "transport",
+        "has", "has_cookie", "has_no_tcp", "is_cd", "is_rd", "is_recheck", "is_rejected",
+        "is_unechoed", "kind", "scope", "sent_s", "transport", "trial", "without",
     )  # fmt: skip
 
-    def __init__(self, transport: Transport, has_edns: bool, is_rd: bool, is_cd: bool, kind: int):
+    def __init__(self, transport: Transport, without: int, is_rd: bool, is_cd: bool, kind: int):
         self.kind = kind
         self.transport = transport
-        self.has_edns = has_edns
+        self.without = without
+        self.has = 0
         self.is_rd = is_rd
         self.is_cd = is_cd
-        self.is_recheck = False
-        self.has_cookie = False
+        self.is_recheck = self.has_cookie = self.has_no_tcp = self.is_unechoed = False
+        self.is_rejected = False
         self.sent_s = 0.0
+        self.scope: WireName | None = None
+        self.trial: Trial | None = None
 
     @property
     def is_spoof_proof(self) -> bool:
@@ -62,16 +81,31 @@ class Attempt:
 
 
 def first_attempt(
-    name_server: NameServer, now_s: float, kind: int, *, is_rd: bool, is_cd: bool, is_tls: bool
+    name_server: NameServer,
+    now_s: float,
+    kind: int,
+    *,
+    is_rd: bool,
+    is_cd: bool,
+    is_tls: bool,
+    scope: WireName | None = None,
 ) -> Attempt:
-    """Return how to ask *name_server* first, given what is known about it."""
+    """Return how to ask *name_server* first, given what is known about it.  With a *scope*
+    (`manners.Manner`), a private server may be put on trial."""
     if is_tls:
         transport = TLS
     elif name_server.over_tcp_until_s > now_s:
         transport = TCP
     else:
         transport = UDP
-    return Attempt(transport, name_server.without_edns_until_s <= now_s, is_rd, is_cd, kind)
+    manner = name_server.manner
+    attempt = Attempt(transport, manner.without(now_s), is_rd, is_cd, kind)
+    if scope is not None and name_server.is_private and transport is UDP:
+        attempt.scope = scope
+        if manner.begins_silent_trial(name_server.timeouts, now_s):
+            attempt.trial = Trial(attempt.without, CASE | manners.COOKIE | EDNS, None)
+            attempt.without = attempt.trial.way
+    return attempt
 
 
 def ask(
@@ -85,14 +119,18 @@ def ask(
     is_cd: bool = False,
     is_tls: bool = False,
     is_alone: bool = False,
+    scope: WireName | None = None,
 ) -> Subtask[Message | UnusableResponse | None]:
     """Return the response of *name_server* to *question*, `UnusableResponse` for a malformed one,
     None when there is none.
 
     *tries* is how often the server was already asked this question: the timeout grows with it, and
-    is longer when there is no other server to ask (*is_alone*).  Raises BudgetExceeded.
+    is longer when there is no other server to ask (*is_alone*).  For *scope*, see `first_attempt`.
+    Raises BudgetExceeded.
     """
-    attempt = first_attempt(name_server, state.now_s, kind, is_rd=is_rd, is_cd=is_cd, is_tls=is_tls)
+    attempt = first_attempt(
+        name_server, state.now_s, kind, is_rd=is_rd, is_cd=is_cd, is_tls=is_tls, scope=scope
+    )
     for _ in range(ATTEMPTS_MAX):
         send_query(state, name_server, question, attempt, tries, is_alone=is_alone)
         event = yield
@@ -114,35 +152,58 @@ def send_query(
 ) -> int:
     """Send the query; return its number."""
     settings = state.resolver.settings
-    qname = question.qname
+    qname, now_s = question.qname, state.now_s
     bits = state.resolver.chance(16 + len(qname))
-    timeout_s = name_server.timeout_s(tries, is_alone=is_alone)
-    case_bits = 0
-    if attempt.transport is not UDP:
-        timeout_s += STREAM_TIMEOUT_S
-    elif settings.mixes_case and name_server.mixes_case:
-        case_bits = bits >> 16
+    timeout_s = _timeout_s(name_server, attempt, tries, is_alone)
+    case_bits = attempt.has = 0
+    if attempt.transport is UDP and settings.mixes_case and not attempt.without & CASE:
+        case_bits, attempt.has = bits >> 16, CASE
+        if attempt.scope is not None and not name_server.manner.is_settled(attempt.scope, now_s):
+            # The reply has to show what the server makes of upper case.
+            case_bits |= _first_letter_bit(qname)
     payload, cookie = None, b""
-    if attempt.has_edns:
+    if not attempt.without & EDNS:
         payload = UDP_SIZE_OCTETS
-        if settings.has_cookies and attempt.transport is not TLS:
+        attempt.has |= EDNS
+        may_have_cookie = attempt.transport is not TLS and not attempt.without & manners.COOKIE
+        if settings.has_cookies and may_have_cookie:
             if not name_server.client_cookie:
                 name_server.client_cookie = state.resolver.chance(64).to_bytes(8, "big")
             cookie = name_server.client_cookie + name_server.server_cookie
+            attempt.has |= manners.COOKIE
     query = compose_query(
         question,
         bits & 0xFFFF,
         is_rd=attempt.is_rd,
-        is_do=attempt.has_edns,
+        is_do=payload is not None,
         is_cd=attempt.is_cd,
         payload=payload,
         cookie=cookie,
         case_bits=case_bits,
     )
-    attempt.sent_s = state.now_s
+    attempt.sent_s, attempt.has_cookie = now_s, False
     if state.steps is not None:
-        state.step(f"ask {_shown(name_server, attempt)} for {question_text(question)}")
-    return state.send(name_server, attempt.transport, query, timeout_s)
+        way = f" {way_text(attempt.without)}" if attempt.without else ""
+        state.step(f"ask {_shown(name_server, attempt)} for {question_text(question)}{way}")
+    is_lower_case = not attempt.has & CASE
+    return state.send(name_server, attempt.transport, query, timeout_s, is_lower_case=is_lower_case)
+
+
+def _timeout_s(name_server: NameServer, attempt: Attempt, tries: int, is_alone: bool) -> float:
+    trial = attempt.trial
+    if trial is None or trial.first is not None:
+        timeout_s = name_server.timeout_s(tries, is_alone=is_alone)
+    elif not trial.is_hopeful:
+        timeout_s = FIRST_TIMEOUT_S  # The server is probably just down.
+    else:
+        timeout_s = name_server.timeout_s(0) + (RESENT_S if trial.way == trial.usual else 0.0)
+    return timeout_s if attempt.transport is UDP else timeout_s + STREAM_TIMEOUT_S
+
+
+def _first_letter_bit(qname: WireName) -> int:
+    """Return the bit that puts the first letter of *qname* in upper case (`compose_query`)."""
+    at = next((at for at, octet in enumerate(qname) if 0x61 <= octet <= 0x7A), 0)
+    return 1 << len(qname) - 1 - at
 
 
 def process_event(
@@ -155,9 +216,40 @@ def process_event(
     """Return the response, `UnusableResponse` for a malformed one, False when there is none, and
     True when *attempt* was changed and the question has to be asked again.  Raises
     BudgetExceeded."""
-    if type(event) is Failed:
-        return _take_failure(state, name_server, attempt, event)
-    assert isinstance(event, Replied)
+    result: Message | UnusableResponse | bool
+    if isinstance(event, Failed):
+        result = _take_failure(state, name_server, attempt, event)
+    else:
+        result = _take_reply(state, name_server, question, attempt, event)
+    if result is True:
+        return True
+    if attempt.trial is not None:
+        return _go_on_with_trial(state, name_server, attempt, attempt.trial, result or None)
+    if result is False:
+        return False
+    manner, rank = name_server.manner, rank_of(result)
+    manner.is_heard = True
+    if rank is not Rank.FAILURE and attempt.is_rejected:
+        manner.remember(attempt.without, state.now_s)
+    if attempt.scope is None:
+        return result
+    if rank is Rank.RECORDS:
+        _settle(state, name_server, attempt)
+    elif suspects := _suspects(name_server, attempt, result, state.now_s):
+        state.step("the server may not have understood the query")
+        attempt.trial = Trial(attempt.without, suspects, result)
+        attempt.without, attempt.transport = attempt.trial.way, UDP
+        return True
+    return result
+
+
+def _take_reply(
+    state: ResolutionState,
+    name_server: NameServer,
+    question: Question,
+    attempt: Attempt,
+    event: Replied,
+) -> Message | UnusableResponse | bool:
     is_udp = attempt.transport is UDP
     name_server.note_reply(event.rtt_s if is_udp else event.rtt_s / 2, attempt.kind)
     name_server.replied_s = state.now_s
@@ -180,7 +272,9 @@ def process_event(
         return UnusableResponse(f"malformed response: {error}", serves_zone=True)
     if response.question is not None and response.question != question:
         return False
-    if attempt.has_edns and _wants_other_edns(state, name_server, attempt, response):
+    if attempt.has & manners.COOKIE and _wants_other_cookie(state, name_server, attempt, response):
+        return True
+    if attempt.has & EDNS and _wants_less_edns(state, name_server, attempt, response):
         return True
     if response.flags & TC:
         if not is_udp:
@@ -188,11 +282,60 @@ def process_event(
         state.step("truncated: retrying over TCP")
         attempt.transport = TCP
         return True
-    if not attempt.has_edns and name_server.without_edns_until_s <= state.now_s:
-        if response.rcode in (FORMERR, NOTIMP):
-            return response
-        name_server.without_edns_until_s = state.now_s + WITHOUT_EDNS_S
     return response
+
+
+def _settle(state: ResolutionState, name_server: NameServer, attempt: Attempt) -> None:
+    """Record that the usual way has brought records, unless TCP hid the letter case."""
+    if attempt.scope is not None and attempt.transport is UDP:
+        name_server.manner.settle(attempt.scope, state.now_s)
+
+
+def _suspects(
+    name_server: NameServer, attempt: Attempt, result: Message | UnusableResponse, now_s: float
+) -> int:
+    """Return what in the query may have caused *result*, a denial or an error; 0 for nothing."""
+    assert attempt.scope is not None, "a trial may begin"
+    is_settled = name_server.manner.is_settled(attempt.scope, now_s)
+    if isinstance(result, Message) and rank_of(result) is not Rank.FAILURE:
+        # A forwarder for all names may resolve most of them well, and deny only its own.
+        is_bare = not any(record.rrtype == SOA for record in result.authority)
+        return attempt.has & CASE if not is_settled or is_bare and attempt.scope == ROOT else 0
+    if is_settled:
+        return 0
+    if name_server.server_cookie:
+        return attempt.has & CASE
+    return attempt.has & ~EDNS if name_server.manner.has_edns else attempt.has
+
+
+def _go_on_with_trial(
+    state: ResolutionState, name_server: NameServer, attempt: Attempt, trial: Trial, result: Result
+) -> Message | UnusableResponse | bool:
+    """Take the *result* of a query of *trial*; return as `process_event` does."""
+    left_s = state.budget.deadline_s - state.now_s
+    is_good = trial.take(result, is_hurried=left_s < 2 * name_server.timeout_s(0))
+    if is_good is None:
+        # The server works, so there is no need to fall back to recursion in time.
+        state.until_s = state.budget.deadline_s
+        attempt.without, attempt.transport = trial.way, UDP
+        return True
+    attempt.trial, attempt.without = None, trial.usual
+    if not is_good:
+        attempt.transport, attempt.has_cookie = UDP, False
+        return trial.first or state.now_s < state.until_s
+    assert isinstance(result, Message), "it is better than a failure"
+    manner, first = name_server.manner, trial.first
+    manner.is_heard = True
+    if trial.way != trial.usual:
+        # Behind a forwarder for all names, the owner of any domain could fake the whole trial.
+        is_own_word = result.flags & AA or not isinstance(first, Message) or first.edns is None
+        if attempt.scope == ROOT and not is_own_word:
+            return result
+        state.step(f"from now on {name_server.server.address} is asked {way_text(trial.way)}")
+        manner.remember(trial.way, state.now_s, was_silent=first is None)
+    if rank_of(result) is Rank.RECORDS:
+        _settle(state, name_server, attempt)
+    return result
 
 
 def was_sent(event: Failed) -> bool:
@@ -207,16 +350,22 @@ def _take_failure(
     if state.steps is not None:
         reason = "no reply in time" if event.is_timeout else event.reason or "can't be asked"
         state.step(f"{_shown(name_server, attempt)}: {reason}")
-    if not was_sent(event):
+    if not was_sent(event) or attempt.trial is not None:
         return False
     if attempt.transport is UDP and event.near_misses:
         # Somebody guesses replies, or the server changes the case of the question.
         name_server.note_failure(now_s, attempt.sent_s, attempt.kind)
+        attempt.is_unechoed = event.is_timeout
         return _go_over_tcp(name_server, attempt, now_s)
     if attempt.transport is TCP and name_server.over_tcp_until_s > now_s:
-        # The server does not answer over TCP: use UDP again, without checking the case.
+        # The server does not answer over TCP: use UDP again.
         name_server.over_tcp_until_s = 0.0
-        name_server.mixes_case = False
+        if attempt.is_unechoed:
+            name_server.manner.remember(CASE, now_s)
+    elif attempt.transport is TCP and attempt.is_recheck and not attempt.has_no_tcp:
+        # A second datagram that says the same has to do.
+        attempt.transport, attempt.has_no_tcp = UDP, True
+        return True
     name_server.note_failure(now_s, attempt.sent_s, attempt.kind)
     if any(text in event.reason for text in _NO_WAY):
         name_server.family.note_unreachable(now_s)
@@ -229,17 +378,33 @@ def _go_over_tcp(name_server: NameServer, attempt: Attempt, now_s: float) -> boo
     return True
 
 
-def _wants_other_edns(
+def _wants_less_edns(
     state: ResolutionState, name_server: NameServer, attempt: Attempt, response: Message
 ) -> bool:
-    """Return whether the reply, by its rcode or OPT record, requires another query."""
-    rcode, edns = response.rcode, response.edns
-    if rcode in (FORMERR, NOTIMP, BADVERS):
-        state.step("retrying without EDNS")
-        attempt.has_edns = False
-        return True
-    if not state.resolver.settings.has_cookies or not name_server.client_cookie:
+    """Return whether the reply rejects the cookie or EDNS, so that another query is needed."""
+    if response.rcode not in (FORMERR, NOTIMP, BADVERS):
+        name_server.manner.has_edns |= response.edns is not None
         return False
+    if attempt.has_cookie or attempt.trial is not None:
+        return False
+    if name_server.manner.has_edns and attempt.transport is UDP and not attempt.is_recheck:
+        # Such a reply needs no question, so it is the easiest one to forge.
+        state.step("the server has known EDNS so far: asking again")
+        attempt.is_recheck = True
+        return True
+    may_know_edns = response.edns is not None or name_server.is_private
+    is_cookie = may_know_edns and attempt.has & manners.COOKIE
+    attempt.without |= manners.COOKIE if is_cookie else manners.COOKIE | EDNS
+    attempt.is_rejected = True
+    state.step("retrying without a cookie" if is_cookie else "retrying without EDNS")
+    return True
+
+
+def _wants_other_cookie(
+    state: ResolutionState, name_server: NameServer, attempt: Attempt, response: Message
+) -> bool:
+    """Return whether the cookie of the reply, or its rcode BADCOOKIE, requires another query."""
+    rcode, edns = response.rcode, response.edns
     cookie = edns.options.get(COOKIE, b"") if edns is not None else b""
     is_udp = attempt.transport is UDP
     if 16 <= len(cookie) <= 40:

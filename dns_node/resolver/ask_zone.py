@@ -199,6 +199,7 @@ def _ask_server(
         is_cd=is_forwarder and state.asks_with_cd,
         is_tls=delegation.is_tls,
         is_alone=is_alone,
+        scope=delegation.scope,
     )
     if response is None or isinstance(response, UnusableResponse):
         return response

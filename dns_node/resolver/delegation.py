@@ -91,6 +91,11 @@ class Delegation:
         """What the delegation counts towards `DELEGATIONS_COST_MAX`."""
         return 1 + len(self.names) + max(len(self.servers), len(self.names))
 
+    @property
+    def scope(self) -> WireName:
+        """What its servers are asked as (`manners.Manner`)."""
+        return self.apex if self.is_forwarder else b""
+
     def limit_s(self, owner: WireName, rrtype: int) -> float:
         """Return until when an RRset from the zone may be cached: records about its own name
         servers expire with the delegation."""

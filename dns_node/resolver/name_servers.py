@@ -8,8 +8,10 @@ data to believe.
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
+from dns_node.dns.answer.access import Networks
 from dns_node.dns.wire.rrset import WireName
 from dns_node.resolver.ignored_queries import ADDRESS_QUERIES, SILENT_MAX, IgnoredQueries, pause_s
+from dns_node.resolver.manners import Manner
 from dns_node.resolver.question import Server
 
 SERVERS_MAX: Final = 20_000
@@ -35,9 +37,12 @@ BAND_S: Final = 0.03
 random."""
 
 LAME_S: Final = 60.0
-WITHOUT_EDNS_S: Final = 900.0
 OVER_TCP_S: Final = 600.0
 
+_PRIVATE: Final = Networks((
+    "10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16", "172.16.0.0/12",
+    "192.168.0.0/16", "::1", "fc00::/7", "fe80::/10",
+))  # fmt: skip
 
 FAMILY_FAILURES_MAX: Final = 3
 FAMILY_PAUSE_S: Final = 60.0
@@ -74,6 +79,7 @@ class NameServer:
     *timeouts* counts the queries in a row without a reply, *failed_s* is the time of the last of
     them, *replied_s* that of the last reply.  *ignored* are the kinds of queries that it ignores.
     *server_cookie* is its latest cookie, *client_cookie* ours for this server alone (RFC 7873).
+    *is_private*: it has a private address or serves a route, and may be odd (`manners`).
     """
 
     __slots__ = (
@@ -83,8 +89,9 @@ class NameServer:
         "failed_s",
         "family",
         "in_flight",
+        "is_private",
         "lame_until_s",
-        "mixes_case",
+        "manner",
         "over_tcp_until_s",
         "paused_until_s",
         "replied_s",
@@ -94,7 +101,6 @@ class NameServer:
         "server_cookie",
         "ignored",
         "timeouts",
-        "without_edns_until_s",
     )
 
     def __init__(self, server: Server, family: Family | None = None):
@@ -105,10 +111,11 @@ class NameServer:
         self.timeouts = 0
         self.ignored: IgnoredQueries | None = None
         self.failed_s = self.replied_s = 0.0
-        self.paused_until_s = self.without_edns_until_s = self.over_tcp_until_s = 0.0
+        self.paused_until_s = self.over_tcp_until_s = 0.0
         self.lame_until_s: dict[WireName, float] | None = None
         self.client_cookie = self.server_cookie = b""
-        self.mixes_case = True
+        self.manner = Manner()
+        self.is_private = _PRIVATE.lists(server.address.partition("%")[0])
         self.asked = self.answered = self.in_flight = 0
 
     def timeout_s(self, tries: int, *, is_alone: bool = False) -> float:
@@ -208,10 +215,6 @@ class NameServer:
         self.paused_until_s = 0.0
         if self.ignored is not None:
             self.ignored.reopen(kind)
-
-    def has_edns(self, now_s: float) -> bool:
-        """Return whether to ask with EDNS; yes unless it is known to fail."""
-        return self.without_edns_until_s <= now_s
 
     def is_over_tcp(self, now_s: float) -> bool:
         """Return whether to ask over TCP only, because somebody guesses replies or the server

@@ -122,6 +122,7 @@ def _ask_next(
             is_rd=True,
             is_cd=state.asks_with_cd,
             is_tls=delegation.is_tls,
+            scope=delegation.scope,
         )
         one = _Open(name_server, attempt, number)
         open_[ask_server.send_query(state, name_server, question, attempt, number)] = one

@@ -26,7 +26,8 @@ class Ask(msgspec.Struct, frozen=True, gc=False):
     """Send *query* to *server* from a port of its own, and wait at most *timeout_s* for the reply.
 
     *query* already has its id and letter case; `message.is_reply` recognises the reply.  *number*
-    identifies the query within its resolution.
+    identifies the query within its resolution.  *is_lower_case*: the case is not mixed, so the
+    reply to a query in mixed case won't do: the server may answer the two differently.
     """
 
     number: int
@@ -34,6 +35,7 @@ class Ask(msgspec.Struct, frozen=True, gc=False):
     transport: Transport
     query: bytes
     timeout_s: float
+    is_lower_case: bool = False
 
 
 class Forget(msgspec.Struct, frozen=True, gc=False):

@@ -189,7 +189,13 @@ class ResolutionState:
         return True
 
     def send(
-        self, name_server: NameServer, transport: Transport, query: bytes, timeout_s: float
+        self,
+        name_server: NameServer,
+        transport: Transport,
+        query: bytes,
+        timeout_s: float,
+        *,
+        is_lower_case: bool,
     ) -> int:
         """Send *query* to *name_server*; return its number.  Raises BudgetExceeded."""
         budget = self.budget
@@ -203,7 +209,8 @@ class ResolutionState:
         self.outstanding[number] = name_server
         name_server.asked += 1
         name_server.in_flight += 1
-        self.actions.append(Ask(number, name_server.server, transport, query, timeout_s))
+        server = name_server.server
+        self.actions.append(Ask(number, server, transport, query, timeout_s, is_lower_case))
         return number
 
     def forget(self, number: int) -> None:

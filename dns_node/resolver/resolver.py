@@ -7,6 +7,7 @@ from dns_node.dns.wire.names import is_subdomain
 from dns_node.dns.wire.rrset import WireName
 from dns_node.resolver.aliases import resolve
 from dns_node.resolver.budget import Budget
+from dns_node.resolver.manners import CASE, COOKIE, EDNS
 from dns_node.resolver.name_servers import OVER_TCP_S
 from dns_node.resolver.own_lookups import find_rrset
 from dns_node.resolver.question import Question, Security, Server
@@ -115,22 +116,25 @@ class Resolver(ResolverState):
                 and not known.is_asked_in_part(now_s)
                 and not known.is_lame(apex, now_s)
                 and not known.is_over_tcp(now_s)
+                # Only this resolver checks whether a denial is due to the letter case.
+                and not (known.is_private and not known.manner.is_settled(delegation.scope, now_s))
             ),
             key=lambda known: known.rtt_s,
         )
         if not good:
             return None
-        servers = tuple(
-            ShortcutServer(
-                known.server,
-                known.rtt_s,
-                known.has_edns(now_s),
-                self.settings.has_cookies,
-                self.settings.mixes_case and known.mixes_case,
+        servers = []
+        for known in good:
+            if without := known.manner.without(now_s):
+                expires_s = min(expires_s, known.manner.until_s)
+            has_cookie = self.settings.has_cookies and not without & (COOKIE | EDNS)
+            mixes_case = self.settings.mixes_case and not without & CASE
+            servers.append(
+                ShortcutServer(
+                    known.server, known.rtt_s, not without & EDNS, has_cookie, mixes_case
+                )
             )
-            for known in good
-        )
-        return ShortcutZone(apex, servers, expires_s, delegation.is_forwarder, keys)
+        return ShortcutZone(apex, tuple(servers), expires_s, delegation.is_forwarder, keys)
 
     def _has_anchor_below(self, apex: WireName) -> bool:
         """Return whether there is a trust anchor below *apex*."""

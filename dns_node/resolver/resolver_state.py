@@ -98,6 +98,8 @@ class ResolverState:
             made = self._configured(
                 route.suffix, route.servers, is_forwarder=not route.is_stub, is_tls=route.is_tls
             )
+            for known in made.servers:
+                known.is_private = True
             for delegations in (self.delegations, self.fallback):
                 if delegations is not None:
                     delegations.configure(made)

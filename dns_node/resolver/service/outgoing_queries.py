@@ -115,7 +115,7 @@ class Asks:
 
     def put(self, ask: Ask, take: Take, client: bytes = b"") -> Ticket:
         """Send *ask* for *client*; *take* gets its event later, never from within this call."""
-        key = (ask.server, ask.transport, _question_key(ask.query))
+        key = (ask.server, ask.transport, ask.is_lower_case, _question_key(ask.query))
         flight = self._flights.get(key)
         if flight is None or len(flight.tickets) >= FLIGHT_JOINERS_MAX:
             flight = _Flight(key, ask.server, client)

@@ -205,6 +205,7 @@ def _with(what: str, wanted: bool) -> Callable[[Query, int], bool]:
         "edns": lambda query: query.message.edns >= 0,
         "do": lambda query: bool(query.message.ednsflags & dns.flags.DO),
         "cookie": lambda query: any(int(option.otype) == 10 for option in query.message.options),
+        "upper-case": lambda query: query.name.to_text() != query.name.to_text().lower(),
         "rd": lambda query: bool(query.message.flags & dns.flags.RD),
         "ecs": lambda query: any(int(option.otype) == 8 for option in query.message.options),
     }

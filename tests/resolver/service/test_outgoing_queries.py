@@ -57,13 +57,14 @@ class World:
         server: Server = SERVER,
         timeout_s: float = 0.4,
         client: bytes = b"",
+        is_lower_case: bool = False,
     ) -> Any:
         self._number += 1
         query = compose_query(
             Question(name, 1), self._number, is_rd=False, is_do=True, is_cd=False, payload=1232,
             case_bits=self._number,
         )  # fmt: skip
-        ask = Ask(self._number, server, UDP, query, timeout_s)
+        ask = Ask(self._number, server, UDP, query, timeout_s, is_lower_case)
         return self.asks.put(ask, self.events.append, client)
 
 
@@ -84,6 +85,13 @@ def test_equal_questions_to_one_server_are_one_and_each_has_its_id_and_letters(
     assert (first.octets[:2], second.octets[:2]) == (b"\0\1", b"\0\2")
     assert first.octets[13:14] != second.octets[13:14]
     assert (len(world.asks), world.wire.open) == (0, [])
+
+
+def test_a_query_in_lower_case_does_not_get_the_reply_to_one_in_mixed_case(world: World) -> None:
+    world.ask()
+    world.ask(is_lower_case=True)
+    world.wire.reply()
+    assert (world.wire.sent, [event.number for event in world.events]) == (2, [1])
 
 
 def test_a_reply_after_the_deadline_is_for_who_asks_again(world: World) -> None:

@@ -48,6 +48,7 @@ def test_the_stages_say_how_long_packets_took(own_zones):
 
 def test_an_absent_name_is_absent_and_kept_too(own_zones):
     with Upstream() as server, WorkerProcess(own_zones, **stub(server)) as worker:
+        ask(worker, "first.example.")  # Until a private server has answered, denials are checked.
         for _ in range(2):
             assert ask(worker, "nothing.example.").rcode() == dns.rcode.NXDOMAIN
         assert server.asked.count(("nothing.example.", 1)) == 1
