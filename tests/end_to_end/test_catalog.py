@@ -1,5 +1,6 @@
-"""Knot DNS follows the catalog zone of a cluster: it gets each zone, and loses those that go."""
+"""Catalog zones with Knot DNS: it follows that of a cluster, and serves a member of another."""
 
+import json
 from pathlib import Path
 
 import pytest
@@ -7,7 +8,7 @@ import pytest
 from dns_node.integrations.backends.served_serials import ask_serials
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.ports import free_ports
-from tests.end_to_end.primaries import CATALOG, KEY, SECRET
+from tests.end_to_end.primaries import CATALOG, KEY, SECRET, KnotPrimary, zone_text
 from tests.end_to_end.waiting import eventually
 from tests.integrations.backends.servers import Server
 
@@ -63,3 +64,29 @@ def test_another_server_follows_the_catalog(cluster_of: ClusterOf, tmp_path: Pat
         eventually(lambda: not follower.has("one.example."), 30, "the first zone to go")
     finally:
         follower.stop()
+
+
+def test_rfc9432_5_4_a_member_with_another_label_is_copied_anew(
+    cluster_of: ClusterOf, tmp_path: Path
+) -> None:
+    cluster = cluster_of(nodes=1, settings={"transfers": {"notify_ns": False}})
+    primary = KnotPrimary(tmp_path / "knot", text=zone_text(9, "www A 192.0.2.9"))
+    member, entry = f"{primary.zone}.", primary.entry(zone="list.invalid", own_catalog=True)
+    primary.start()
+    try:
+        cluster.start_all(zones=False)
+        cluster.done_with_keys(0, "ACCOUNT", KEY, "tsig", f"hmac-sha256:{SECRET}", "allow notify")
+
+        def list_as(label: str) -> None:
+            lines = 'version TXT "2"', f"{label}.zones PTR {member}"
+            (tmp_path / "list").write_text(f"$ORIGIN list.invalid.\n{zone_text(1, *lines)}")
+            cluster.done(0, "LOAD", str(tmp_path / "list"), "replace")
+
+        list_as("first")
+        cluster.done(0, "SETTINGS", "transfers.secondaries", json.dumps([entry]))
+        eventually(lambda: cluster.values(0, f"www.{member}") == ["192.0.2.9"], 60, "the member")
+        primary.begin_anew(zone_text(1, "www A 192.0.2.1"))
+        list_as("second")
+        eventually(lambda: cluster.values(0, f"www.{member}") == ["192.0.2.1"], 60, "the new one")
+    finally:
+        primary.stop()
