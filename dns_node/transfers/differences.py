@@ -9,13 +9,13 @@ from itertools import islice
 from typing import Final
 
 from dns_node.dns.wire.rrset import Node, RRset, WireName
-from dns_node.dns.wire.rrtypes import RRSIG, SOA
+from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import is_later, with_serial
 from dns_node.dns.zone import node_row
 from dns_node.store.history import ZoneDiff, parse_history
 from dns_node.store.lmdb_view import LmdbView
 from dns_node.store.rows import compose_u64, parse_u64
-from dns_node.transfers.outgoing import Record
+from dns_node.transfers.outgoing import Record, other_records, soa_record
 
 SMALL_RECORDS: Final = 1000
 """A difference of so many records is sent even when the zone has fewer."""
@@ -40,7 +40,7 @@ def find_difference(
     assert header is not None
     soa = (view.node(header.zone_id, apex) or {})[SOA]
     if not is_later(header.serial, serial):
-        return [_soa_record(apex, soa)]
+        return [soa_record(apex, soa)]
     records_max = max(header.records, SMALL_RECORDS)
     horizon = view.meta().history_horizon
     if revisions_max is not None:
@@ -66,25 +66,22 @@ def find_difference(
         _compare(owner, old, new, removed, added)
         if len(removed) + len(added) > records_max:
             return None
-    new_record = _soa_record(apex, soa)
+    new_record = soa_record(apex, soa)
     removed.sort(key=_order)
     added.sort(key=_order)
-    return [new_record, _soa_record(apex, old_soa), *removed, new_record, *added, new_record]
-
-
-def _soa_record(apex: WireName, rrset: RRset) -> Record:
-    return apex, SOA, rrset.ttl_s, rrset.rdatas[0]
+    return [new_record, soa_record(apex, old_soa), *removed, new_record, *added, new_record]
 
 
 def _order(record: Record) -> tuple[bytes, int, bytes, int]:
     owner, rrtype, ttl_s, rdata = record
-    return node_row.owner_key(owner), rrtype, rdata, ttl_s
+    return node_row.owner_key(owner.lower()), rrtype, rdata, ttl_s
 
 
 def _compare(
     owner: WireName, old: Node, new: Node, removed: list[Record], added: list[Record]
 ) -> None:
-    """Append the records that *owner* has lost and gained, except the SOA."""
+    """Append the records that *owner* has lost and gained, except the SOA.  One that has changed
+    its letter case is both."""
     for rrtype in {*old, *new}:
         before, after = old.get(rrtype), new.get(rrtype)
         if before != after:
@@ -94,12 +91,7 @@ def _compare(
 
 
 def _records(owner: WireName, rrset: RRset | None) -> set[Record]:
-    if rrset is None:
-        return set()
-    found = {(owner, RRSIG, rrset.ttl_s, rdata) for rdata in rrset.signatures}
-    if rrset.rrtype != SOA:
-        found |= {(owner, rrset.rrtype, rrset.ttl_s, rdata) for rdata in rrset.rdatas}
-    return found
+    return set() if rrset is None else set(other_records(owner, rrset))
 
 
 # ---- the two versions

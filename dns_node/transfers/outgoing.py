@@ -8,7 +8,7 @@ from typing import Final
 from dns_node.dns.wire.codes import AA, HEADER_SIZE_OCTETS, IN, QR
 from dns_node.dns.wire.compression import COMPRESSED_NAMES, NameWriter
 from dns_node.dns.wire.edns import Edns, compose_opt
-from dns_node.dns.wire.rrset import Node, WireName
+from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import RRSIG, SOA
 
 MESSAGE_SIZE_OCTETS: Final = 16_384
@@ -17,8 +17,24 @@ MESSAGE_SIZE_OCTETS: Final = 16_384
 POINTERS_MAX: Final = 1 << 16
 """Secondary servers read any number; answers have fewer, for resolvers that don't."""
 
-Record = tuple[WireName, int, int, bytes]
-"""Owner, type, TTL in seconds, rdata in canonical form."""
+Record = tuple[bytes, int, int, bytes]
+"""Owner, type, TTL in seconds and rdata, with the letter case that they were written in (RFC 5936
+section 3.4)."""
+
+
+def soa_record(apex: WireName, rrset: RRset) -> Record:
+    """Return the record of the SOA *rrset*."""
+    return rrset.spelled_owner or apex, SOA, rrset.ttl_s, rrset.written_rdatas[0]
+
+
+def other_records(owner: WireName, rrset: RRset) -> Iterator[Record]:
+    """Yield the records of *rrset*, unless it is the SOA, and then its signatures."""
+    spelled = rrset.spelled_owner or owner
+    if rrset.rrtype != SOA:
+        for rdata in rrset.written_rdatas:
+            yield spelled, rrset.rrtype, rrset.ttl_s, rdata
+    for rdata in rrset.signatures:
+        yield spelled, RRSIG, rrset.ttl_s, rdata
 
 
 def zone_records(apex: WireName, nodes: Iterable[tuple[WireName, Node]]) -> Iterator[Record]:
@@ -28,14 +44,10 @@ def zone_records(apex: WireName, nodes: Iterable[tuple[WireName, Node]]) -> Iter
     for owner, node in nodes:
         if soa is None:
             assert owner == apex and SOA in node, "a zone begins with its SOA"
-            soa = (owner, SOA, node[SOA].ttl_s, node[SOA].rdatas[0])
+            soa = soa_record(owner, node[SOA])
             yield soa
-        for rrtype, rrset in node.items():
-            if rrtype != SOA:
-                for rdata in rrset.rdatas:
-                    yield owner, rrtype, rrset.ttl_s, rdata
-            for rdata in rrset.signatures:
-                yield owner, RRSIG, rrset.ttl_s, rdata
+        for rrset in node.values():
+            yield from other_records(owner, rrset)
     if soa is not None:
         yield soa
 

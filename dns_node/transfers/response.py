@@ -18,7 +18,7 @@ from dns_node.native_module import find_module
 from dns_node.store.lmdb_view import LmdbView
 from dns_node.store.reader import LmdbReader
 from dns_node.transfers.differences import find_difference
-from dns_node.transfers.outgoing import Record, add_opt, compose_messages, zone_records
+from dns_node.transfers.outgoing import Record, add_opt, compose_messages, soa_record, zone_records
 
 ROWS_AT_ONCE: Final = 5000
 PART_OCTETS: Final = 1 << 20
@@ -96,7 +96,7 @@ class TransferResponse:
             if not more and len(reply) - 2 <= room_octets:
                 return reply
         soa = (self._view.node(self._zone_id, self._apex) or {})[SOA]
-        return next(self._messages([(self._apex, SOA, soa.ttl_s, soa.rdatas[0])]))
+        return next(self._messages([soa_record(self._apex, soa)]))
 
     def _whole_zone(self) -> Iterator[bytes]:
         message_id, question = self._request.message.message_id, self._request.question

@@ -1,11 +1,13 @@
 """Builds the zone that a transfer results in (pure)."""
 
-from collections.abc import Callable, Iterable, Mapping
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from dns_node.dns.wire.messages import Record
 from dns_node.dns.wire.rdata import covered_type
 from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import RRSIG
+from dns_node.dns.wire.spelling import spell_like, spelled_rrset
 from dns_node.transfers.parts import BadTransfer, Difference, Part, Unchanged, ZonePart
 
 Nodes = Mapping[WireName, Node]
@@ -85,25 +87,29 @@ class _ZoneCopy:
         self.add((part.new_soa, *part.added))
 
     def add(self, records: Iterable[Record]) -> None:
-        for (owner, rrtype), (ttl_s, rdatas, signatures) in _by_rrset(records).items():
+        """Add *records*; their letter case replaces that of the zone."""
+        for owner, new in _by_rrset(records):
             node = self._node(owner)
-            old = node.get(rrtype)
+            old = node.get(new.rrtype)
             if old is not None:
-                ttl_s = min(ttl_s, old.ttl_s)
-                rdatas.update(old.rdatas)
-                signatures.update(old.signatures)
-            self._put(node, owner, RRset(rrtype, ttl_s, _sorted(rdatas), _sorted(signatures)))
+                rdatas = _sorted({*old.rdatas, *new.rdatas})
+                signatures = _sorted({*old.signatures, *new.signatures})
+                both = RRset(new.rrtype, min(new.ttl_s, old.ttl_s), rdatas, signatures)
+                new = spell_like(both, old, new if new.rdatas else None)
+            self._put(node, owner, new)
 
     def remove(self, records: Iterable[Record]) -> None:
-        for (owner, rrtype), (_, rdatas, signatures) in _by_rrset(records).items():
+        """Remove *records*, whatever their letter case is."""
+        for owner, gone in _by_rrset(records):
             node = self._node(owner)
-            old = node.get(rrtype)
+            old = node.get(gone.rrtype)
+            rdatas, signatures = set(gone.rdatas), set(gone.signatures)
             if old is None or not (
                 rdatas.issubset(old.rdatas) and signatures.issubset(old.signatures)
             ):
                 raise BadTransfer("a difference removes a record that the zone does not have")
             left = _sorted(set(old.rdatas) - rdatas), _sorted(set(old.signatures) - signatures)
-            self._put(node, owner, RRset(rrtype, old.ttl_s, *left))
+            self._put(node, owner, spell_like(RRset(old.rrtype, old.ttl_s, *left), old))
 
     def finish(self) -> Nodes:
         """Return all nodes that were looked at; those without records are gone."""
@@ -131,17 +137,20 @@ class _ZoneCopy:
         node[rrset.rrtype] = rrset
 
 
-def _by_rrset(records: Iterable[Record]) -> dict[_Key, tuple[int, set[bytes], set[bytes]]]:
-    """Return the least TTL, the rdatas and the signatures of each RRset in *records*."""
-    found: dict[_Key, tuple[int, set[bytes], set[bytes]]] = {}
+def _by_rrset(records: Iterable[Record]) -> Iterator[tuple[WireName, RRset]]:
+    """Yield each RRset in *records* with its owner.  It has the least TTL, is spelled like its
+    first record, and may consist of signatures alone."""
+    found: defaultdict[_Key, list[Record]] = defaultdict(list)
     for record in records:
-        is_signature = record.rrtype == RRSIG
-        rrtype = covered_type(record.rdata) if is_signature else record.rrtype
-        key = record.owner, rrtype
-        ttl_s, rdatas, signatures = found.get(key) or (record.ttl_s, set(), set())
-        (signatures if is_signature else rdatas).add(record.rdata)
-        found[key] = min(ttl_s, record.ttl_s), rdatas, signatures
-    return found
+        rrtype = covered_type(record.rdata) if record.rrtype == RRSIG else record.rrtype
+        found[record.owner, rrtype].append(record)
+    for (owner, rrtype), group in found.items():
+        data = [each for each in group if each.rrtype != RRSIG]
+        spelled = (data[0].spelled_owner if data else b"") or owner
+        rdatas = [each.spelled_rdata or each.rdata for each in data]
+        signatures = [each.rdata for each in group if each.rrtype == RRSIG]
+        ttl_s = min(each.ttl_s for each in group)
+        yield owner, spelled_rrset(spelled, rrtype, ttl_s, rdatas, signatures)
 
 
 def _sorted(rdatas: set[bytes]) -> tuple[bytes, ...]:

@@ -7,11 +7,11 @@ from hypothesis import strategies as st
 
 from dns_node.cluster.operations.undo import undo_command_parts
 from dns_node.diagnostics.errors import InputError
-from dns_node.dns.wire.codes import IN
-from dns_node.dns.wire.messages import Record
+from dns_node.dns.wire.messages import BULK_LIMITS, parse
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.transfers import differences
 from dns_node.transfers.differences import find_difference
+from dns_node.transfers.outgoing import compose_messages
 from dns_node.transfers.parts import read_parts
 from dns_node.transfers.zone_copy import build_zone
 from tests.cluster.operations.commands import add, remove, replace
@@ -29,8 +29,9 @@ def follow(view, apex, old_serial, old_nodes):
     records = find_difference(view, apex, old_serial)
     if records is None:
         return None
-    message = [Record(owner, rrtype, IN, ttl_s, rdata) for owner, rrtype, ttl_s, rdata in records]
-    return dict(build_zone(old_nodes, read_parts(apex, old_serial, [message])))
+    sent = compose_messages(0, apex + b"\0\xfb\0\1", records)
+    messages = [parse(octets, BULK_LIMITS).answer for octets in sent]
+    return dict(build_zone(old_nodes, read_parts(apex, old_serial, messages)))
 
 
 def undo(store):
@@ -73,6 +74,22 @@ def test_many_changes_are_condensed_and_sorted(store):
         b"\1a" + APEX, b"\1z" + APEX,
     ]  # fmt: skip
     assert follow(store.reader, APEX, 1, old) == zones(store.reader)[APEX, serial(store)]
+
+
+def test_a_change_of_letter_case_alone_is_a_difference(store):
+    versions = [
+        "Web.example.com. MX 1 Mail.Example.NET.",
+        "WEB.example.com. MX 1 mail.example.net.",
+    ]
+    reload(store, zone_file(1, versions[0]))
+    old = zones(store.reader)[APEX, 1]
+    reload(store, zone_file(2, versions[1]))
+    records = find_difference(store.reader, APEX, 1)
+    assert [(owner, rdata) for owner, rrtype, _, rdata in records if rrtype != SOA] == [
+        (b"\3Web" + APEX, b"\0\1\4Mail\7Example\3NET\0"),
+        (b"\3WEB" + APEX, b"\0\1\4mail\7example\3net\0"),
+    ]
+    assert follow(store.reader, APEX, 1, old) == zones(store.reader)[APEX, 2]
 
 
 def test_a_client_with_the_present_or_a_later_serial_gets_the_soa_alone(example):

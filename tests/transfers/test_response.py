@@ -8,6 +8,7 @@ from hypothesis import strategies as st
 from dns_node.dns.wire.names import BadName, from_labels, parse_name
 from dns_node.dns.wire.rrset import RRset
 from dns_node.dns.wire.rrtypes import MX, NS, SOA, A
+from dns_node.dns.wire.spelling import fold_rdata, spelled_rrset
 from dns_node.native_module import find_module
 from dns_node.store.rows import Tally
 from dns_node.store.writer import StoreWriter
@@ -71,11 +72,25 @@ def writer(tmp_path_factory):
 zone_ids = iter(range(1, 1 << 30))
 
 
-@given(zones, st.booleans())
-def test_native_messages_are_those_of_the_definition(writer, zone, is_upper):
+def spelled(owner, rrset, random):
+    """Return *rrset* with capitals here and there."""
+
+    def spell(octets):
+        return bytes(each - 32 * (97 <= each <= 122 and random.random() < 0.3) for each in octets)
+
+    rdatas = [each if fold_rdata(rrset.rrtype, other := spell(each)) != each else other
+              for each in rrset.rdatas]  # fmt: skip
+    return spelled_rrset(spell(owner), rrset.rrtype, rrset.ttl_s, rdatas, rrset.signatures)
+
+
+@given(zones, st.booleans(), st.none() | st.randoms(use_true_random=True))
+def test_native_messages_are_those_of_the_definition(writer, zone, is_upper, random):
     zone_id = next(zone_ids)
     nodes = {owner: node(found) for owner, found in zone.items() if owner != APEX}
     nodes[APEX] = {SOA: RRset(SOA, 300, (SOA_RDATA,), (b"\0\6" + SIGNATURE,))}
+    if random is not None:
+        for owner, found in nodes.items():
+            nodes[owner] = node(spelled(owner, rrset, random) for rrset in found.values())
     with writer.begin() as transaction:
         transaction.put_rows(zone_id, Tally(), nodes)
     view = writer.reader()

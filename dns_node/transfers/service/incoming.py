@@ -180,7 +180,9 @@ class Fetcher:
         for part in parts:
             for record in part.records:
                 place += 1
-                builder.add(record.owner, record.rrtype, record.ttl_s, record.rdata, place)
+                owner = record.spelled_owner or record.owner
+                rdata = record.spelled_rdata or record.rdata
+                builder.add(owner, record.rrtype, record.ttl_s, rdata, place)
         contents = ZoneContents(apex, builder.finish(), has_serial=True)
         problems = Problems()
         # What other servers load is served here too, such as a CNAME beside other data.

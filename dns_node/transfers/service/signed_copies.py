@@ -85,8 +85,7 @@ def compare_whole(
     new: dict[WireName, dict[int, RRset]] = {}
     for owner, rrset in nodes.rrsets():
         if rrset.rrtype not in OF_SIGNER:
-            plain = RRset(rrset.rrtype, rrset.ttl_s, rrset.rdatas)
-            new.setdefault(owner, {})[rrset.rrtype] = plain
+            new.setdefault(owner, {})[rrset.rrtype] = rrset.with_signatures(())
     old = {owner: without_signing(node) for owner, node in view.walk(header.zone_id)}
     del old[apex][SOA]
     return compare(old, new)

@@ -1,6 +1,7 @@
 """What comes of a transfer: the differences from the store, a whole zone, or an error when the
 primary lies.  Each is put into a store as the node does it."""
 
+import io
 from contextlib import contextmanager
 
 import dns.message
@@ -14,6 +15,7 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.zone.copied import copy_origin
+from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.dns.zone.view import SourceKey
 from dns_node.transfers.client import Primary, TransferError, TransferLimits
 from dns_node.transfers.refresh import Version
@@ -42,7 +44,12 @@ def reply(octets, lines):
     for line in lines:
         owner, ttl, rrtype, data = line.split(None, 3)
         found.answer.append(dns.rrset.from_text(owner, int(ttl), "IN", rrtype, data))
-    return found.to_wire()
+    # Compression by dnspython would lose the letter case.
+    header = found.to_wire()[: 12 + len(query.question[0].name.to_wire()) + 4]
+    records = io.BytesIO()
+    for rrset in found.answer:
+        rrset.to_wire(records)
+    return header + records.getvalue()
 
 
 class OwnStore:
@@ -112,6 +119,27 @@ def test_the_first_version_comes_whole_and_later_ones_as_differences(site):
     assert site.check() is Version.LATER
     assert site.copy() == "follow"
     assert site.store.rrset("www.example.com A").rdatas == (bytes([192, 0, 2, 2]),)
+
+
+@pytest.mark.parametrize("has_ixfr", [True, False])
+def test_rfc5936_3_4_letter_case_is_kept_and_ignored_in_removals(site, has_ixfr):
+    def mx(owner, host):
+        return f"{owner}.example.com. 60 MX 1 {host}.test."
+
+    def stored(name):
+        return list(rrset_lines(parse_name(name), site.store.rrset(f"{name} MX")))
+
+    site.zone = soa(5), NS, mx("Web", "One"), mx("Web", "Two"), mx("Shop", "Old"), soa(5)
+    site.copy()
+    assert stored("shop.example.com") == ["Shop.example.com. 60 IN MX 1 Old.test."]
+    site.zone = soa(6), NS, mx("Web", "One"), mx("SHOP", "Alt"), soa(6)
+    if has_ixfr:
+        removed = mx("Web", "TWO"), mx("shop", "old")
+        site.difference = soa(6), soa(5), *removed, soa(6), mx("SHOP", "Alt"), soa(6)
+        site.zone = soa(6), NS
+    site.copy()
+    assert stored("web.example.com") == ["Web.example.com. 60 IN MX 1 One.test."]
+    assert stored("shop.example.com") == ["SHOP.example.com. 60 IN MX 1 Alt.test."]
 
 
 def test_a_server_without_ixfr_gives_differences_too(site):
