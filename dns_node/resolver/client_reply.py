@@ -5,6 +5,7 @@
 * RA is set, AA never: purely authoritative replies are composed elsewhere.  AD is set when all of
   the answer and authority sections is secure and the client set AD or DO (RFC 6840 sections 5.7 and
   5.8).  Answers that begin in our own zones have no AD, as these are not validated.
+* Data keep their letter case.  An owner is spelled as the question, or the alias before it, has it.
 * Bogus data becomes SERVFAIL, except for clients that validate themselves (CD).
 * The whole reply is cached as one message.  The client's reply is truncated as in `message_cache`,
   so that the first reply equals later ones from the cache.
@@ -20,7 +21,7 @@ from dns_node.dns.answer.respond import IDENTITY_SIZE_OCTETS_MAX, AnswerSettings
 from dns_node.dns.answer.sections import ADDITIONAL, ANSWER, AUTHORITY, ReplyWriter, Sections
 from dns_node.dns.wire.codes import AD, CD, OPCODE_MASK, QR, RA, RD, SERVFAIL, TC
 from dns_node.dns.wire.edns_codes import OTHER_ERROR
-from dns_node.dns.wire.rrtypes import NSEC, NSEC3
+from dns_node.dns.wire.rrtypes import CNAME, NSEC, NSEC3
 from dns_node.resolver.message_cache import MessageKey
 from dns_node.resolver.question import Outcome, Security
 
@@ -91,8 +92,12 @@ def _sections(recurse: Recurse, outcome: Outcome, is_do: bool) -> Sections:
     sections, qtype = Sections(), recurse.query.qtype
     for entry in recurse.local.entries[ANSWER]:
         sections.put(ANSWER, entry.owner, entry.rrset, ttl_s=entry.ttl_s)
+    written = sections.entries[ANSWER]
     for owned in outcome.answer:
-        sections.put(ANSWER, owned.owner, owned.rrset)
+        rrset = owned.rrset
+        if written and (before := written[-1].rrset).spelled_rdatas and before.rrtype == CNAME:
+            rrset = msgspec.structs.replace(rrset, spelled_owner=before.spelled_rdatas[0])
+        sections.put(ANSWER, owned.owner, rrset)
     # A negative answer must not be cached for longer than the SOA says (RFC 2308 section 5).
     ttl_s_max = outcome.ttl_s if outcome.ttl_s > 0 else _TTL_S_MAX
     for owned in outcome.authority:

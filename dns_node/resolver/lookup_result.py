@@ -8,8 +8,9 @@ import msgspec
 from dns_node.dns.answer.sections import ANSWER, AUTHORITY, Entry, Sections
 from dns_node.dns.wire.codes import NOERROR, NXDOMAIN, YXDOMAIN
 from dns_node.dns.wire.names import NAME_OCTETS_MAX, ROOT
-from dns_node.dns.wire.rrset import RRset, WireName
+from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import ANY, CNAME, NS, SOA
+from dns_node.dns.wire.spelling import alias_by_dname
 from dns_node.resolver.delegation import Delegation
 from dns_node.resolver.negative_answers import WHOLE_NAME, NegativeAnswer
 from dns_node.resolver.question import OwnedRRset, Question, Security
@@ -98,7 +99,7 @@ def _from_alias(qname: WireName, found: FoundRRset) -> LookupResult:
     target = qname[: -len(owned.owner)] + target
     if len(target) > NAME_OCTETS_MAX:
         return LookupResult(YXDOMAIN, (owned,), (), None, ttl_s, security, is_stale)
-    cname = OwnedRRset(qname, RRset(CNAME, ttl_s, (target,)), security)
+    cname = OwnedRRset(qname, alias_by_dname(owned.rrset, target), security)
     return LookupResult(NOERROR, (owned, cname), (), target, ttl_s, security, is_stale)
 
 
@@ -161,9 +162,7 @@ def _limited(owned: OwnedRRset, delegation: Delegation, now_s: float) -> OwnedRR
 
 
 def _with_ttl(owned: OwnedRRset, ttl_s: int) -> OwnedRRset:
-    rrset = owned.rrset
-    rrset = RRset(rrset.rrtype, ttl_s, rrset.rdatas, rrset.signatures)
-    return OwnedRRset(owned.owner, rrset, owned.security)
+    return OwnedRRset(owned.owner, owned.rrset.with_ttl(ttl_s), owned.security)
 
 
 def cache_result(
@@ -245,5 +244,5 @@ def from_sections(sections: Sections, question: Question) -> LookupResult | None
 def _held(entry: Entry) -> OwnedRRset:
     rrset = entry.rrset
     if rrset.ttl_s != entry.ttl_s:
-        rrset = RRset(rrset.rrtype, entry.ttl_s, rrset.rdatas, rrset.signatures)
+        rrset = rrset.with_ttl(entry.ttl_s)
     return OwnedRRset(entry.owner, rrset)

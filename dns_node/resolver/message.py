@@ -3,10 +3,12 @@
 import struct
 from typing import Final
 
+import msgspec
+
 from dns_node.diagnostics.errors import WireError
 from dns_node.dns.wire.codes import CD, FORMERR, HEADER_SIZE_OCTETS, NOTIMP, QR, QUERY, RD
-from dns_node.dns.wire.messages import Message, Question, parse
-from dns_node.dns.wire.names import end_of_name
+from dns_node.dns.wire.messages import Message, Question, Record, parse
+from dns_node.dns.wire.names import ancestors, end_of_name
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import OPT
 
@@ -17,11 +19,39 @@ _BIT_MASK: Final = bytes(0x20 if octet == 0x31 else 0 for octet in range(256))
 
 
 def parse_response(octets: bytes) -> Message:
-    """Return the response to a QUERY that *octets* hold; raises WireError when they hold none."""
+    """Return the response to a QUERY that *octets* hold; raises WireError when they hold none.
+
+    The capitals of the question are our own and random, so the data of the answer and authority
+    sections have none of them, even where the server has copied them there.
+    """
     message = parse(octets)
     if not message.flags & QR or message.opcode != QUERY:
         raise WireError("it is no response to a QUERY")
+    for record in message.answer + message.authority:
+        if record.spelled_rdata and message.question is not None:
+            asked = octets[HEADER_SIZE_OCTETS : HEADER_SIZE_OCTETS + len(message.question.qname)]
+            return _without_echo(message, asked)
     return message
+
+
+def _without_echo(message: Message, asked: bytes) -> Message:
+    """Return *message* with those ends of names in lower case that are spelled as *asked* ends."""
+    if end_of_name(asked, 0) != len(asked):
+        return message  # The question is compressed, so it is no copy of ours.
+    ends = [end for end in ancestors(asked) if end != end.lower()]
+
+    def mend(record: Record) -> Record:
+        spelled = record.spelled_rdata
+        for end in ends:
+            at = 0
+            while (at := spelled.find(end, at)) >= 0:
+                behind = at + len(end)
+                spelled, at = spelled[:at] + record.rdata[at:behind] + spelled[behind:], behind
+        spelled = b"" if spelled == record.rdata else spelled
+        return msgspec.structs.replace(record, spelled_rdata=spelled)
+
+    answer, authority = tuple(map(mend, message.answer)), tuple(map(mend, message.authority))
+    return msgspec.structs.replace(message, answer=answer, authority=authority)
 
 
 def compose_query(

@@ -23,6 +23,7 @@ from dns_node.dns.wire.names import NAME_OCTETS_MAX, ROOT, ancestors, is_subdoma
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import AAAA, ANY, CNAME, DNAME, DS, NS, NSEC, NSEC3, RRSIG, SOA, A
 from dns_node.dns.wire.soa import negative_ttl_s
+from dns_node.dns.wire.spelling import alias_by_dname
 from dns_node.resolver.credibility import Credibility
 from dns_node.resolver.question import OwnedRRset, Question
 from dns_node.resolver.response_kinds import (
@@ -184,12 +185,14 @@ class _Classifier:
                     return NameTooLong(
                         tuple(self.aliases), self._proofs(), self._credibility(len(self.aliases))
                     )
+                cname = alias_by_dname(dname.rrset, target)
                 if asks_for_aliases:
                     # The question asks for the CNAME synthesized from the DNAME.
                     made = groups[name, CNAME] = Group(dname.rrset.ttl_s)
                     made.rdatas.append(target)
+                    if cname.spelled_rdatas:
+                        made.spellings = {target: cname.spelled_rdatas[0]}
                     return name
-                cname = RRset(CNAME, dname.rrset.ttl_s, (target,))
                 self.aliases.append(OwnedRRset(name, cname))
             elif (group := groups.get((name, CNAME))) is not None and group.rdatas:
                 owned = owned_rrset(name, CNAME, group)

@@ -11,6 +11,7 @@ import msgspec
 
 from dns_node.dns.wire.names import labels
 from dns_node.dns.wire.rrset import RRset, WireName
+from dns_node.dns.wire.spelling import is_spelling_of
 from dns_node.resolver.credibility import Credibility
 from dns_node.resolver.negative_answers import NegativeAnswer, ResolutionFailure
 from dns_node.resolver.question import ExtendedError, OwnedRRset, Question, Security
@@ -136,7 +137,7 @@ def failure_key(question: Question, is_cd: bool) -> RRsetKey:
 def pack_rrset(rrset: RRset, ttl_s: int) -> bytes:
     """Return the data for an RRset to store for *ttl_s*."""
     if rrset.ttl_s != ttl_s:
-        rrset = RRset(rrset.rrtype, ttl_s, rrset.rdatas, rrset.signatures)
+        rrset = rrset.with_ttl(ttl_s)
     return _encode(rrset)
 
 
@@ -175,16 +176,11 @@ def unpack(
         rrset = _decode_rrset(entry.packed)
         ttl_s = rrset.ttl_s
         left_s = left_s if left_s < ttl_s or is_stale else ttl_s
-        rrset = RRset(rrset.rrtype, left_s, rrset.rdatas, rrset.signatures)
-        return OwnedRRset(owner, rrset, security), left_s, ttl_s
+        return OwnedRRset(owner, rrset.with_ttl(left_s), security), left_s, ttl_s
     ttl_s, sets = _decode_absence(entry.packed)
     left_s = left_s if left_s < ttl_s or is_stale else ttl_s
     authority = tuple(
-        OwnedRRset(
-            name,
-            RRset(rrset.rrtype, left_s, rrset.rdatas, rrset.signatures),
-            _SECURITIES[proven],
-        )
+        OwnedRRset(name, rrset.with_ttl(left_s), _SECURITIES[proven])
         for name, rrset, proven in sets
     )
     return NegativeAnswer(owner, entry.rrtype, authority, security), left_s, ttl_s
@@ -203,5 +199,8 @@ def check(entry: RRsetEntry) -> None:
         kept.rrset.rrtype != entry.rrtype or not kept.rrset.rdatas
     ):
         raise ValueError("an entry has the wrong type")
+    held = (kept,) if isinstance(kept, OwnedRRset) else kept.authority
+    if not all(is_spelling_of(owned.owner, owned.rrset) for owned in held):
+        raise ValueError("an entry's capitals are those of other records")
     if not is_rrset and state & KIND_BITS != NEGATIVE:
         raise ValueError("unknown kind of entry")

@@ -10,14 +10,16 @@ from dns_node.resolver.question import OwnedRRset
 
 
 class Group:
-    """Records of one owner and type."""
+    """Records of one owner and type.  *spellings* has the data with capitals, by their canonical
+    form; None when there are none."""
 
-    __slots__ = ("rdatas", "signatures", "ttl_s")
+    __slots__ = ("rdatas", "signatures", "spellings", "ttl_s")
 
     def __init__(self, ttl_s: int) -> None:
         self.ttl_s = ttl_s
         self.rdatas: list[bytes] = []
         self.signatures: list[bytes] = []
+        self.spellings: dict[bytes, bytes] | None = None
 
 
 Groups = dict[tuple[WireName, int], Group]
@@ -49,6 +51,9 @@ def group_records(records: Iterable[Record], zone: WireName, qclass: int) -> Gro
             found.signatures.append(record.rdata)
         else:
             found.rdatas.append(record.rdata)
+            if record.spelled_rdata:
+                found.spellings = found.spellings or {}
+                found.spellings[record.rdata] = record.spelled_rdata
     return groups
 
 
@@ -69,7 +74,9 @@ def adopt_signatures(groups: Groups, records: Iterable[Record]) -> None:
 def owned_rrset(owner: WireName, rrtype: int, found: Group) -> OwnedRRset:
     """Return the RRset of a group with its owner name."""
     rdatas, signatures = sorted_once(found.rdatas), sorted_once(found.signatures)
-    return OwnedRRset(owner, RRset(rrtype, found.ttl_s, rdatas, signatures))
+    spellings = found.spellings
+    spelled = tuple(spellings.get(rdata, rdata) for rdata in rdatas) if spellings else ()
+    return OwnedRRset(owner, RRset(rrtype, found.ttl_s, rdatas, signatures, b"", spelled))
 
 
 def sorted_once(rdatas: list[bytes]) -> tuple[bytes, ...]:

@@ -47,6 +47,9 @@ NAMES = [
     QNAME,
     b"\3WwW\7eXample\0",
     ALIAS,
+    ALIAS.upper(),
+    b"\4Mail\7eXample\0",
+    b"\2NS\5other\0",
     ZONE,
     b"\2ns" + ZONE,
     b"\1a" + QNAME,
@@ -140,7 +143,7 @@ def rdatas(draw, rrtype):
 def replies(draw):
     """(qtype, way, message): a reply as it may be, most often one that makes sense."""
     qtype = draw(st.sampled_from(QTYPES))
-    writer = Writer(QNAME, qtype)
+    writer = Writer(draw(st.sampled_from([QNAME, b"\3WwW\7eXample\0"])), qtype)
     counts = []
     shape = draw(st.sampled_from(["answer", "alias", "negative"] * 3 + ["any"]))
     for section in range(3):
@@ -148,7 +151,7 @@ def replies(draw):
         for owner, rrtype in draw(_shaped(shape, section, qtype)):
             parts = draw(rdatas(rrtype))
             if shape == "alias" and rrtype == CNAME:
-                parts = [(ALIAS,)]
+                parts = [(draw(st.sampled_from([ALIAS, b"\3CDN\1x\7eXample\0"])),)]
             is_odd = draw(st.integers(0, 99)) == 99
             writer.record(
                 owner,
@@ -222,8 +225,7 @@ def define(qtype, way, message, others=()):
     resolution = resolver.resolve(question, NOW_S)
     [ask] = resolution.begin(NOW_S)
     assert isinstance(ask, Ask)
-    # No letter is in upper case: the chance is none.
-    assert ask.query[12 : 12 + len(QNAME) + 4] == message[12 : 12 + len(QNAME) + 4]
+    assert ask.query[12 : 12 + len(QNAME)] == message[12 : 12 + len(QNAME)].lower()
     actions = resolution.feed(Replied(ask.number, ask.query[:2] + message[2:], 0.01), NOW_S)
     outcomes = [action for action in actions if isinstance(action, Outcome)]
     if not outcomes or resolution.budget.spent.queries > 1:
@@ -292,6 +294,8 @@ EVERYDAY = {
     "with servers and glue": plain(A, [ADDRESS], SERVERS, [GLUE, EDNS]),
     "mixed letters": plain(A, [(b"\3wWW\7EXAMPLE\0", *ADDRESS[1:])]),
     "mail": plain(MX, [(QNAME, MX, 60, b"\0\x0a", (b"\4mail" + ZONE,))], [], [GLUE, EDNS]),
+    "capitals": plain(PTR, [(QNAME, PTR, 60, (b"\x0eOffice Printer" + QNAME,))]),
+    "alias with capitals": plain(A, [(QNAME, CNAME, 60, (ALIAS.upper(),)), (ALIAS, *ADDRESS[1:])]),
     "text": plain(TXT, [(QNAME, TXT, 60, b"\x05hello"), (QNAME, TXT, 60, b"\x03a b")]),
     "alias": plain(A, [(QNAME, CNAME, 60, (ALIAS,)), (ALIAS, *ADDRESS[1:])]),
     "service": plain(SRV, [(QNAME, SRV, 60, b"\0\0\0\0\1\xbb", (OTHER,))]),

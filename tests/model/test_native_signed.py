@@ -269,3 +269,14 @@ def test_a_reply_that_costs_more_checks_than_python_counts_is_handed_up():
 def test_what_needs_more_than_the_zone_s_word_for_the_name_is_handed_up(name):
     of, qname = signed("P-256"), f"{name}.example."
     assert judge(of, as_question(qname, A), of.reply(qname, A).to_wire(), True) is None
+
+
+@pytest.mark.parametrize("is_do", [False, True])
+@pytest.mark.parametrize(("qname", "qtype"), [("mail", MX), ("cdn", A), ("cdn", TXT)])
+def test_rfc4034_6_2_capitals_in_signed_data_are_valid_and_kept(qname, qtype, is_do):
+    of, question = signed("P-256"), as_question(f"{qname}.example.", qtype)
+    message = of.reply(f"{qname}.example.", qtype).to_wire().replace(b"\3www", b"\3WwW", 1)
+    kept = judge(of, question, message, is_do)
+    assert kept is not None and kept == define(of, question, message, is_do)
+    reply = dns.message.from_wire(kept[0])
+    assert reply.flags & dns.flags.AD and str(reply.answer[0][0]).endswith("WwW.example.")

@@ -10,6 +10,7 @@ from dns_node.dns.wire.codes import NXDOMAIN, REFUSED, YXDOMAIN
 from dns_node.dns.wire.names import NAME_OCTETS_MAX
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import ANY, CNAME, DS, NS, SOA
+from dns_node.dns.wire.spelling import alias_by_dname
 from dns_node.dns.zone.find import (
     Alias,
     DNameFound,
@@ -137,9 +138,7 @@ class _Step:
             self.sections.rcode = YXDOMAIN  # RFC 6672 section 2.2
             return None
         # The CNAME has the DNAME's TTL and no signature (RFC 6672 sections 3.1 and 5.3.1).
-        spelled = tuple(synthesized[: -len(target)] + each for each in rrset.spelled_rdatas[:1])
-        cname = RRset(CNAME, rrset.ttl_s, (synthesized,), spelled_rdatas=spelled)
-        self.sections.put(ANSWER, name, cname)
+        self.sections.put(ANSWER, name, alias_by_dname(rrset, synthesized))
         return None if qtype in (CNAME, ANY) else synthesized
 
     def _refer(self, referral: Referral) -> None:

@@ -32,6 +32,17 @@ class RRset(msgspec.Struct, frozen=True, array_like=True, gc=False):
         """The data to show or send."""
         return self.spelled_rdatas or self.rdatas
 
+    def with_ttl(self, ttl_s: int) -> "RRset":
+        """Return the same records with another TTL."""
+        return RRset(
+            self.rrtype,
+            ttl_s,
+            self.rdatas,
+            self.signatures,
+            self.spelled_owner,
+            self.spelled_rdatas,
+        )
+
     def with_signatures(self, signatures: tuple[bytes, ...]) -> "RRset":
         """Return the same records with other *signatures*."""
         return RRset(

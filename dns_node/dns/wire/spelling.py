@@ -10,7 +10,7 @@ from typing import Final
 
 from dns_node.dns.wire.names import end_of_name
 from dns_node.dns.wire.rrset import RRset, WireName
-from dns_node.dns.wire.rrtypes import NAPTR, RRSIG, SIG, TYPES
+from dns_node.dns.wire.rrtypes import CNAME, NAPTR, RRSIG, SIG, TYPES
 
 SPELLED_TYPES: Final = {
     code: known.layout
@@ -92,6 +92,12 @@ def written_otherwise(rrset: RRset, other: RRset | None) -> RRset:
     kept = frozenset(other.written_rdatas)
     pairs = zip(rrset.rdatas, rrset.written_rdatas, strict=True)
     return part_of(rrset, tuple(rdata for rdata, written in pairs if written not in kept))
+
+
+def alias_by_dname(dname: RRset, target: WireName) -> RRset:
+    """Return the CNAME to *target* that *dname* stands for, with its TTL and its capitals."""
+    spelled = tuple(target[: -len(each)] + each for each in dname.spelled_rdatas[:1])
+    return RRset(CNAME, dname.ttl_s, (target,), spelled_rdatas=spelled)
 
 
 def without_spelling(rrset: RRset | None) -> RRset | None:

@@ -261,7 +261,7 @@ def _apply(
     alias = next((rrset for rrset in action.rrsets if rrset.rrtype == CNAME), None)
     if alias is None:
         data = tuple(
-            OwnedRRset(name, RRset(rrset.rrtype, ttl_s, rrset.rdatas), Security.INSECURE)
+            OwnedRRset(name, rrset.with_ttl(ttl_s), Security.INSECURE)
             for rrset in action.rrsets
             if rrset.rrtype == question.qtype
         )
@@ -270,7 +270,9 @@ def _apply(
         target = redirect(alias.rdatas[0], name)
     except BadName:
         return Answered(_rewritten(hit, NXDOMAIN, prefix), is_shared, rule)
-    owned = OwnedRRset(name, RRset(CNAME, ttl_s, (target,)), Security.INSECURE)
+    is_wild = target != alias.rdatas[0]
+    rrset = RRset(CNAME, ttl_s, (target,)) if is_wild else alias.with_ttl(ttl_s)
+    owned = OwnedRRset(name, rrset, Security.INSECURE)
     if question.qtype == CNAME:
         return Answered(_rewritten(hit, NOERROR, (*prefix, owned)), is_shared, rule)
     outcome = yield Resolve(Question(target, question.qtype))

@@ -258,7 +258,7 @@ def read_action(spelled: WireName, node: Mapping[int, RRset], apex: WireName) ->
     if only is not None and only.rdatas == (ROOT,):  # as in nearly all rules of long lists
         return _to_nothing(only.ttl_s)
     rrsets = [
-        RRset(rrtype, rrset.ttl_s, rrset.rdatas)
+        RRset(rrtype, rrset.ttl_s, rrset.rdatas, spelled_rdatas=rrset.spelled_rdatas)
         for rrtype, rrset in sorted(node.items())
         if rrtype not in _NOT_DATA and not is_meta_type(rrtype)
     ]
@@ -301,7 +301,7 @@ def compose_rule(apex: WireName, key: RuleKey, action: Action) -> str:
     return "".join(
         f"{owner} {action.ttl_s} {type_text(rrset.rrtype)} {rdata_text(rrset.rrtype, rdata)}\n"
         for rrset in action.rrsets
-        for rdata in rrset.rdatas
+        for rdata in rrset.written_rdatas
     )
 
 

@@ -159,7 +159,7 @@ def _verdict_lines(verdict: Decision) -> Iterator[str]:
 def _record_lines(held: OwnedRRset) -> Iterator[str]:
     head = f"  {name_text(held.owner)} {held.rrset.ttl_s} {type_text(held.rrset.rrtype)} "
     signed = f"  ({len(held.rrset.signatures)} RRSIG)" if held.rrset.signatures else ""
-    for rdata in held.rrset.rdatas:
+    for rdata in held.rrset.written_rdatas:
         try:
             text = rdata_text(held.rrset.rrtype, rdata)
         except Exception:  # what a server sent need not be in form

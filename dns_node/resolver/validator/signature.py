@@ -24,7 +24,7 @@ from dns_node.dns.wire.edns_codes import (
     SIGNATURE_NOT_YET_VALID,
 )
 from dns_node.dns.wire.names import is_subdomain, is_wildcard, labels
-from dns_node.dns.wire.rrset import RRset, WireName
+from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import DNSKEY
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.question import OwnedRRset, Security
@@ -208,6 +208,5 @@ def _secured(owned: OwnedRRset, signatures: list[Signature], now_s: float) -> Ow
     left_s = min((signature.expiration - int(now_s)) & _MASK for signature in signatures)
     ttl_s = min(rrset.ttl_s, signatures[0].original_ttl_s, left_s)
     rdatas = tuple(sorted(signature.rdata for signature in signatures))
-    return OwnedRRset(
-        owned.owner, RRset(rrset.rrtype, ttl_s, rrset.rdatas, rdatas), Security.SECURE
-    )
+    secured = msgspec.structs.replace(rrset, ttl_s=ttl_s, signatures=rdatas)
+    return OwnedRRset(owned.owner, secured, Security.SECURE)

@@ -204,3 +204,13 @@ def test_over_tls_the_certificate_counts_where_a_name_is_given(certificate, ask)
             status, _, err = ask(*words, *wrong)
             assert status == 2 and "TLS: " in err
         assert "Successes: 20" in ask(*words, "--count", 20)[1]
+
+
+@pytest.mark.parametrize("form", [(), ("+short",), ("+json",)])
+def test_names_are_shown_as_they_were_sent(ask, form):
+    def answer(octets, _transport):
+        return [reply_to(octets, ("_ipp._tcp.example.", 60, "PTR", "Printer._ipp._tcp.example."))]
+
+    with serve(answer) as port:
+        status, out, _ = ask("_IPP._tcp.example", "PTR", f"@127.0.0.1:{port}", *form)
+    assert status == 0 and "Printer._IPP._tcp.example." in out

@@ -1,6 +1,7 @@
 //! Names in a message of a server (`dns_node.resolver.message`).
 
 use crate::name::NAME_OCTETS_MAX;
+use crate::query::HEADER_SIZE_OCTETS;
 
 /// Compression pointers that are followed in one name.
 const POINTERS_MAX: usize = 32;
@@ -11,12 +12,19 @@ const NAMES_SIZE_OCTETS_MAX: usize = 65_536;
 pub struct Octets<'m> {
     octets: &'m [u8],
     room: usize,
+    /// Where the name of the question ends.
+    qname_end: usize,
 }
 
 impl<'m> Octets<'m> {
-    /// Begin to read *octets*.
-    pub fn new(octets: &'m [u8]) -> Octets<'m> {
-        Octets { octets, room: NAMES_SIZE_OCTETS_MAX }
+    /// Begin to read *octets*, whose question has a name of *qname_octets*.
+    pub fn new(octets: &'m [u8], qname_octets: usize) -> Octets<'m> {
+        Octets { octets, room: NAMES_SIZE_OCTETS_MAX, qname_end: HEADER_SIZE_OCTETS + qname_octets }
+    }
+
+    /// The name of the question as it was sent, with our random capitals.
+    pub fn qname(&self) -> Option<&'m [u8]> {
+        self.part(HEADER_SIZE_OCTETS, self.qname_end)
     }
 
     /// The octets from *start* to *end*.
@@ -43,6 +51,15 @@ impl<'m> Octets<'m> {
     /// there is none, or it costs too much.
     pub fn name(&mut self, start: usize, name: &mut Vec<u8>) -> Option<usize> {
         let begin = name.len();
+        let end = self.spelled_name(start, name)?;
+        // Length octets are at most 63, below "A".
+        name[begin..].make_ascii_lowercase();
+        Some(end)
+    }
+
+    /// The same with the capitals of the name, except for those in the question.
+    pub fn spelled_name(&mut self, start: usize, name: &mut Vec<u8>) -> Option<usize> {
+        let begin = name.len();
         let (mut offset, mut segment, mut end, mut pointers) = (start, start, 0, 0);
         loop {
             let size = usize::from(*self.octets.get(offset)?);
@@ -61,14 +78,19 @@ impl<'m> Octets<'m> {
             if size > 63 {
                 return None;
             }
+            let label_at = name.len();
             name.extend_from_slice(self.octets.get(offset..offset + 1 + size)?);
+            if offset < self.qname_end {
+                let asked = name[label_at..].iter_mut().take(self.qname_end - offset);
+                asked
+                    .skip(HEADER_SIZE_OCTETS.saturating_sub(offset))
+                    .for_each(u8::make_ascii_lowercase);
+            }
             if name.len() - begin > NAME_OCTETS_MAX {
                 return None;
             }
             offset += 1 + size;
             if size == 0 {
-                // Length octets are at most 63, below "A".
-                name[begin..].make_ascii_lowercase();
                 self.room = self.room.checked_sub(name.len() - begin)?;
                 return Some(if end == 0 { offset } else { end });
             }
@@ -82,7 +104,7 @@ mod tests {
 
     fn read(octets: &[u8], start: usize) -> Option<(Vec<u8>, usize)> {
         let mut name = Vec::new();
-        let end = Octets::new(octets).name(start, &mut name)?;
+        let end = Octets::new(octets, 0).name(start, &mut name)?;
         Some((name, end))
     }
 

@@ -5,6 +5,7 @@
 //! records that `dns_node.resolver.response_classifier` accepts too are used.  In a signed zone each
 //! RRset comes with its signature, which `validation` checks.
 
+mod spelling;
 mod validation;
 
 use crate::name::is_at_or_below;
@@ -12,6 +13,7 @@ use crate::query::HEADER_SIZE_OCTETS;
 use crate::recursion::names::Octets;
 use crate::rows::RRset;
 use crate::rrtypes::{rdata_names, A, AAAA, CNAME, NAPTR, NS, NSEC, NSEC3, OPT, RRSIG, SIG, SOA};
+use crate::spelling::has_capitals;
 
 const SECTION_RECORDS_MAX: u16 = 256;
 const RRSET_RECORDS_MAX: usize = 100;
@@ -62,6 +64,8 @@ struct Group {
     rdatas: u16,
     signatures: u16,
     body: (u32, u32),
+    /// `RRset::spelling`, in the same buffer as the body.
+    spelling: (u32, u32),
 }
 
 /// Room to read replies in, and what was read last.
@@ -73,6 +77,10 @@ pub struct Reading {
     /// Owner names and rdatas, in lower case and written out.
     octets: Vec<u8>,
     parts: Vec<Part>,
+    /// The rdatas that have capitals, as they are spelled.
+    spelled: Vec<u8>,
+    /// Their records, and where they are in `spelled`.
+    spellings: Vec<(Part, (u32, u32))>,
     soa: Option<Part>,
     /// The NSEC or NSEC3 record.
     proof: Option<Part>,
@@ -103,7 +111,8 @@ impl Reading {
         self.groups.iter().map(|group| {
             let &Group { rrtype, ttl_s, rdatas, signatures, .. } = group;
             let body = slice(&self.body, group.body);
-            let rrset = RRset { rrtype, ttl_s, rdatas, signatures, body, spelling: &[] };
+            let spelling = slice(&self.body, group.spelling);
+            let rrset = RRset { rrtype, ttl_s, rdatas, signatures, body, spelling };
             (slice(&self.octets, group.owner), rrset)
         })
     }
@@ -127,12 +136,14 @@ impl Reading {
     pub fn read(&mut self, message: &[u8], sent: &SentQuestion<'_>) -> Option<()> {
         self.octets.clear();
         self.parts.clear();
+        self.spelled.clear();
+        self.spellings.clear();
         self.groups.clear();
         self.targets.clear();
         self.body.clear();
         self.signatures.clear();
         (self.cookie, self.soa, self.proof) = (None, None, None);
-        (self.has_opt, self.is_secure) = (false, false);
+        (self.has_opt, self.is_secure, self.answers) = (false, false, 0);
         let head = message.get(..HEADER_SIZE_OCTETS)?;
         self.rcode = head[3] & 15;
         let is_plain = head[2] & 0xF8 == 0x80
@@ -147,7 +158,7 @@ impl Reading {
         if counts.iter().any(|&count| count > SECTION_RECORDS_MAX) {
             return None;
         }
-        let mut octets = Octets::new(message);
+        let mut octets = Octets::new(message, sent.qname.len());
         let mut offset = HEADER_SIZE_OCTETS + sent.qname.len() + 4;
         for (section, &records) in counts.iter().enumerate() {
             for _ in 0..records {
@@ -194,9 +205,13 @@ impl Reading {
         if rrclass != IN || rrtype == RRSIG && !is_signed {
             return None;
         }
+        let spelled_at = self.spelled.len();
         self.rdata(octets, rrtype, start, end)?;
         let ttl_s = if ttl_s > TTL_S_MAX { 0 } else { ttl_s };
         let part = Part { owner, rrtype, ttl_s, rdata: (owner.1, self.octets.len() as u32) };
+        if self.spelled.len() > spelled_at && matches!((section, rrtype), (0, _) | (1, SOA)) {
+            self.note_spelling(part, spelled_at, octets.qname()?);
+        }
         match (section, rrtype) {
             (0 | 1, RRSIG) => {
                 let at = part.rdata.0 as usize;
@@ -292,7 +307,8 @@ impl Reading {
         }
         let body = (begin, self.body.len() as u32);
         let rdatas = self.spans.len() as u16;
-        self.groups.push(Group { owner, rrtype, ttl_s, rdatas, signatures: 0, body });
+        let spelling = if self.spellings.is_empty() { (0, 0) } else { self.spell(owner, rrtype) };
+        self.groups.push(Group { owner, rrtype, ttl_s, rdatas, signatures: 0, body, spelling });
     }
 
     /// Whether what stands at the end of the aliases, *owner*, is all there.
@@ -312,7 +328,8 @@ impl Reading {
         is_it
     }
 
-    /// Append the rdata from *start* to *end* with its names written out, in lower case.
+    /// Append the rdata from *start* to *end* with its names written out, in lower case; if they
+    /// have capitals, also to `spelled` as it is.
     fn rdata(
         &mut self,
         octets: &mut Octets<'_>,
@@ -330,15 +347,23 @@ impl Reading {
                 return Some(());
             }
         };
+        let begin = self.octets.len();
         self.octets.extend_from_slice(octets.part(start, start + before)?);
         let mut offset = start + before;
         for _ in 0..names {
-            offset = octets.name(offset, &mut self.octets)?;
+            offset = octets.spelled_name(offset, &mut self.octets)?;
         }
+        let names = begin + before..self.octets.len();
         if !(behind_min..=behind_max).contains(&end.checked_sub(offset)?) {
             return None;
         }
         self.octets.extend_from_slice(octets.part(offset, end)?);
+        if has_capitals(&self.octets[names.clone()]) {
+            if rrtype != RRSIG {
+                self.spelled.extend_from_slice(&self.octets[begin..]);
+            }
+            self.octets[names].make_ascii_lowercase();
+        }
         Some(())
     }
 

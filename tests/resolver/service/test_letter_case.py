@@ -1,0 +1,62 @@
+"""A client gets the names in record data as their authority has sent them."""
+
+import dns.flags
+import dns.message
+import dns.rrset
+import pytest
+
+from tests.resolver.service.clients import ask
+from tests.resolver.service.upstream import Upstream, forward, stub
+from tests.transports.conftest import data_path
+from tests.transports.worker_process import WorkerProcess
+
+__all__ = ["data_path"]  # by the definition, then natively
+
+PRINTER = r"Office\032Printer"
+
+
+class Spelling(Upstream):
+    """Has data with capitals, and copies the random ones of the question into them."""
+
+    def reply_to(self, query, is_tcp=False):
+        reply = dns.message.make_response(query)
+        reply.flags |= dns.flags.AA
+        qname, qtype = query.question[0].name, query.question[0].rdtype.name
+        records = {
+            "PTR": [(qname, "PTR", f"{PRINTER}.{qname}")],  # with a pointer to the question
+            "SRV": [(qname, "SRV", f"0 0 631 Host.{qname.parent()}")],  # without one
+            "A": [(qname, "CNAME", "Host.example."), ("host.example.", "A", "192.0.2.1")],
+        }
+        for owner, rrtype, text in records.get(qtype, ()):
+            reply.answer.append(dns.rrset.from_text(owner, 60, "IN", rrtype, text))
+        if not reply.answer:
+            soa = "NS.example. Host\\.Master.Other. 1 2 3 4 60"
+            reply.authority.append(dns.rrset.from_text("example.", 60, "IN", "SOA", soa))
+        return reply
+
+
+def said(worker, *arguments, **options):
+    reply = ask(worker, *arguments, **options)
+    return [f"{rrset.name} {rrset[0]}" for rrset in (*reply.answer, *reply.authority)]
+
+
+@pytest.mark.parametrize("mode", [stub, forward])
+def test_capitals_reach_the_client_from_servers_and_caches(own_zones, data_path, mode):
+    with Spelling() as server, WorkerProcess(own_zones, **mode(server)) as worker:
+        for number in range(4):
+            name = f"service{number}.example."
+            # From the server, from the message cache, and from the RRset cache if Python has asked.
+            for how in ({}, {}, {"want_dnssec": True}):
+                assert said(worker, name, "PTR", **how) == [f"{name} {PRINTER}.{name}"]
+                assert said(worker, name, "SRV", **how) == [f"{name} 0 0 631 Host.example."]
+                assert said(worker, name, "TXT", **how) == [
+                    "example. NS.example. Host\\.Master.Other. 1 2 3 4 60"
+                ]
+                assert said(worker, f"a{name}", "A", **how) == [
+                    f"a{name} Host.example.",
+                    "Host.example. 192.0.2.1",
+                ]
+        assert said(worker, "away.ours.", "PTR")[1] == f"web.example. {PRINTER}.web.example."
+        assert said(worker, "SERVICE0.Example.", "SRV") == [
+            "SERVICE0.Example. 0 0 631 Host.example."
+        ]
