@@ -121,6 +121,8 @@ def fetch_needed(
     state.in_progress.append(question)
     try:
         found = yield from referrals.follow(state, question, depth, avoided)
+        if found is None and state.falls_back():
+            found = yield from referrals.follow(state, question, depth, avoided)
     finally:
         state.in_progress.pop()
     if found is None:
