@@ -9,22 +9,23 @@ server may not have understood the query (`manners`).
 from typing import Final
 
 from dns_node.diagnostics.errors import WireError
-from dns_node.dns.wire.codes import AA, BADCOOKIE, BADVERS, FORMERR, NOTIMP, TC
+from dns_node.dns.wire.codes import BADCOOKIE, BADVERS, FORMERR, NOTIMP, TC
 from dns_node.dns.wire.edns import UDP_SIZE_OCTETS
 from dns_node.dns.wire.edns_codes import COOKIE, NETWORK_ERROR
 from dns_node.dns.wire.messages import Message
-from dns_node.dns.wire.names import ROOT, name_text
+from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rdata import type_text
 from dns_node.dns.wire.rrset import WireName
-from dns_node.dns.wire.rrtypes import SOA
-from dns_node.dns.wire.transport import TCP, TLS, UDP, Transport
+from dns_node.dns.wire.transport import TCP, TLS, UDP
 from dns_node.resolver import manners
-from dns_node.resolver.manners import CASE, EDNS, Rank, Result, Trial, rank_of, way_text
+from dns_node.resolver.attempt import Attempt, first_attempt
+from dns_node.resolver.manners import CASE, EDNS, way_text
 from dns_node.resolver.message import compose_query, parse_response
 from dns_node.resolver.name_servers import FIRST_TIMEOUT_S, OVER_TCP_S, STREAM_TIMEOUT_S, NameServer
 from dns_node.resolver.question import Failed, Question, Replied
 from dns_node.resolver.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.response_kinds import ErrorResponse, UnusableResponse
+from dns_node.resolver.trials import judge
 
 ATTEMPTS_MAX: Final = 6 + manners.TRIAL_QUERIES_MAX
 """How many ways of asking are tried with one server for one question."""
@@ -43,69 +44,6 @@ _NO_WAY: Final = ("network is unreachable", "cannot assign requested address")
 
 _NOT_SENT: Final = ("too many queries", "too many connections")
 """How the reason begins when the query was never sent: the server is not to blame."""
-
-
-class Attempt:
-    """How a server is asked: the transport, the flags, the kind of question
-    (`ignored_queries.query_kind`), and what the query does *without* (`manners`).
-
-    *has* is what the last query had of all that can be left out.  *scope* is None unless a *trial*
-    may begin.  *is_recheck*: a doubtful reply has already made us ask again.  *has_no_tcp*: that
-    failed over TCP.  *is_unechoed*: datagrams came over UDP, but none with our letters.
-    *is_rejected*: the server has rejected a cookie or EDNS.
-    """
-
-    __slots__ = (
-        "has", "has_cookie", "has_no_tcp", "is_cd", "is_rd", "is_recheck", "is_rejected",
-        "is_unechoed", "kind", "scope", "sent_s", "transport", "trial", "without",
-    )  # fmt: skip
-
-    def __init__(self, transport: Transport, without: int, is_rd: bool, is_cd: bool, kind: int):
-        self.kind = kind
-        self.transport = transport
-        self.without = without
-        self.has = 0
-        self.is_rd = is_rd
-        self.is_cd = is_cd
-        self.is_recheck = self.has_cookie = self.has_no_tcp = self.is_unechoed = False
-        self.is_rejected = False
-        self.sent_s = 0.0
-        self.scope: WireName | None = None
-        self.trial: Trial | None = None
-
-    @property
-    def is_spoof_proof(self) -> bool:
-        """Whether a handshake, or a cookie that only the server knows, proves who sent the
-        reply."""
-        return self.has_cookie or self.transport is not UDP
-
-
-def first_attempt(
-    name_server: NameServer,
-    now_s: float,
-    kind: int,
-    *,
-    is_rd: bool,
-    is_cd: bool,
-    is_tls: bool,
-    scope: WireName | None = None,
-) -> Attempt:
-    """Return how to ask *name_server* first, given what is known about it.  With a *scope*
-    (`manners.Manner`), a private server may be put on trial."""
-    if is_tls:
-        transport = TLS
-    elif name_server.over_tcp_until_s > now_s:
-        transport = TCP
-    else:
-        transport = UDP
-    manner = name_server.manner
-    attempt = Attempt(transport, manner.without(now_s), is_rd, is_cd, kind)
-    if scope is not None and name_server.is_private and transport is UDP:
-        attempt.scope = scope
-        if manner.begins_silent_trial(name_server.timeouts, now_s):
-            attempt.trial = Trial(attempt.without, CASE | manners.COOKIE | EDNS, None)
-            attempt.without = attempt.trial.way
-    return attempt
 
 
 def ask(
@@ -221,26 +159,7 @@ def process_event(
         result = _take_failure(state, name_server, attempt, event)
     else:
         result = _take_reply(state, name_server, question, attempt, event)
-    if result is True:
-        return True
-    if attempt.trial is not None:
-        return _go_on_with_trial(state, name_server, attempt, attempt.trial, result or None)
-    if result is False:
-        return False
-    manner, rank = name_server.manner, rank_of(result)
-    manner.is_heard = True
-    if rank is not Rank.FAILURE and attempt.is_rejected:
-        manner.remember(attempt.without, state.now_s)
-    if attempt.scope is None:
-        return result
-    if rank is Rank.RECORDS:
-        _settle(state, name_server, attempt)
-    elif suspects := _suspects(name_server, attempt, result, state.now_s):
-        state.step("the server may not have understood the query")
-        attempt.trial = Trial(attempt.without, suspects, result)
-        attempt.without, attempt.transport = attempt.trial.way, UDP
-        return True
-    return result
+    return result is True or judge(state, name_server, attempt, result or None)
 
 
 def _take_reply(
@@ -283,59 +202,6 @@ def _take_reply(
         attempt.transport = TCP
         return True
     return response
-
-
-def _settle(state: ResolutionState, name_server: NameServer, attempt: Attempt) -> None:
-    """Record that the usual way has brought records, unless TCP hid the letter case."""
-    if attempt.scope is not None and attempt.transport is UDP:
-        name_server.manner.settle(attempt.scope, state.now_s)
-
-
-def _suspects(
-    name_server: NameServer, attempt: Attempt, result: Message | UnusableResponse, now_s: float
-) -> int:
-    """Return what in the query may have caused *result*, a denial or an error; 0 for nothing."""
-    assert attempt.scope is not None, "a trial may begin"
-    is_settled = name_server.manner.is_settled(attempt.scope, now_s)
-    if isinstance(result, Message) and rank_of(result) is not Rank.FAILURE:
-        # A forwarder for all names may resolve most of them well, and deny only its own.
-        is_bare = not any(record.rrtype == SOA for record in result.authority)
-        return attempt.has & CASE if not is_settled or is_bare and attempt.scope == ROOT else 0
-    if is_settled:
-        return 0
-    if name_server.server_cookie:
-        return attempt.has & CASE
-    return attempt.has & ~EDNS if name_server.manner.has_edns else attempt.has
-
-
-def _go_on_with_trial(
-    state: ResolutionState, name_server: NameServer, attempt: Attempt, trial: Trial, result: Result
-) -> Message | UnusableResponse | bool:
-    """Take the *result* of a query of *trial*; return as `process_event` does."""
-    left_s = state.budget.deadline_s - state.now_s
-    is_good = trial.take(result, is_hurried=left_s < 2 * name_server.timeout_s(0))
-    if is_good is None:
-        # The server works, so there is no need to fall back to recursion in time.
-        state.until_s = state.budget.deadline_s
-        attempt.without, attempt.transport = trial.way, UDP
-        return True
-    attempt.trial, attempt.without = None, trial.usual
-    if not is_good:
-        attempt.transport, attempt.has_cookie = UDP, False
-        return trial.first or state.now_s < state.until_s
-    assert isinstance(result, Message), "it is better than a failure"
-    manner, first = name_server.manner, trial.first
-    manner.is_heard = True
-    if trial.way != trial.usual:
-        # Behind a forwarder for all names, the owner of any domain could fake the whole trial.
-        is_own_word = result.flags & AA or not isinstance(first, Message) or first.edns is None
-        if attempt.scope == ROOT and not is_own_word:
-            return result
-        state.step(f"from now on {name_server.server.address} is asked {way_text(trial.way)}")
-        manner.remember(trial.way, state.now_s, was_silent=first is None)
-    if rank_of(result) is Rank.RECORDS:
-        _settle(state, name_server, attempt)
-    return result
 
 
 def was_sent(event: Failed) -> bool:

@@ -17,11 +17,13 @@ from dns_node.resolver.question import OwnedRRset, Question, Security
 from dns_node.resolver.response_kinds import (
     AliasResponse,
     ClassifiedResponse,
+    ErrorResponse,
     NameTooLong,
     NoDataResponse,
     NxDomainResponse,
     PositiveAnswer,
     ReferralResponse,
+    UnusableResponse,
 )
 from dns_node.resolver.rrset_cache import RRsetCache
 from dns_node.resolver.rrset_entry import FoundRRset, RRsetKey, key_of
@@ -181,6 +183,7 @@ def cache_result(
     still replaces older data (RFC 8767 section 4).
     """
     assert not isinstance(classified, ReferralResponse), "referrals are kept as delegations"
+    assert not isinstance(classified, ErrorResponse | UnusableResponse), "they have no result"
     keys: list[RRsetKey] = []
     if result.security is Security.BOGUS or isinstance(classified, NameTooLong):
         return keys

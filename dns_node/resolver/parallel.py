@@ -7,7 +7,7 @@ from typing import Final
 
 from dns_node.dns.wire.codes import NOERROR, NXDOMAIN
 from dns_node.resolver import ask_server
-from dns_node.resolver.ask_server import Attempt
+from dns_node.resolver.attempt import Attempt, first_attempt
 from dns_node.resolver.delegation import Delegation
 from dns_node.resolver.ignored_queries import query_kind
 from dns_node.resolver.local_data import is_elsewhere
@@ -115,7 +115,7 @@ def _ask_next(
             return
         free.remove(name_server)
         tries[name_server] = number + 1
-        attempt = ask_server.first_attempt(
+        attempt = first_attempt(
             name_server,
             now_s,
             kind,

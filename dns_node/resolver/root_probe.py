@@ -8,6 +8,7 @@ from dns_node.dns.wire.codes import NOERROR, SERVFAIL
 from dns_node.dns.wire.names import ROOT
 from dns_node.dns.wire.rrtypes import NS, SOA
 from dns_node.resolver import ask_server
+from dns_node.resolver.attempt import first_attempt
 from dns_node.resolver.ignored_queries import query_kind
 from dns_node.resolver.name_servers import NameServer
 from dns_node.resolver.outage import LOOK_S, Outage
@@ -81,9 +82,7 @@ def _ask_any(
     question = state.question
     kind, asked, has_reply = query_kind(question.qtype), {}, None
     for known in servers:
-        attempt = ask_server.first_attempt(
-            known, state.now_s, kind, is_rd=is_rd, is_cd=False, is_tls=is_tls
-        )
+        attempt = first_attempt(known, state.now_s, kind, is_rd=is_rd, is_cd=False, is_tls=is_tls)
         # As if asked before: an unknown server gets the full timeout too.
         number = ask_server.send_query(state, known, question, attempt, ASKED_BEFORE)
         asked[number] = known, attempt

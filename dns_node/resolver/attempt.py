@@ -1,0 +1,70 @@
+"""How one question is put to one server, and how to begin."""
+
+from dns_node.dns.wire.rrset import WireName
+from dns_node.dns.wire.transport import TCP, TLS, UDP, Transport
+from dns_node.resolver import manners
+from dns_node.resolver.manners import CASE, EDNS, Trial
+from dns_node.resolver.name_servers import NameServer
+
+
+class Attempt:
+    """How a server is asked: the transport, the flags, the kind of question
+    (`ignored_queries.query_kind`), and what the query does *without* (`manners`).
+
+    *has* is what the last query had of all that can be left out.  *scope* is None unless a *trial*
+    may begin.  *is_recheck*: a doubtful reply has already made us ask again.  *has_no_tcp*: that
+    failed over TCP.  *is_unechoed*: datagrams came over UDP, but none with our letters.
+    *is_rejected*: the server has rejected a cookie or EDNS.
+    """
+
+    __slots__ = (
+        "has", "has_cookie", "has_no_tcp", "is_cd", "is_rd", "is_recheck", "is_rejected",
+        "is_unechoed", "kind", "scope", "sent_s", "transport", "trial", "without",
+    )  # fmt: skip
+
+    def __init__(self, transport: Transport, without: int, is_rd: bool, is_cd: bool, kind: int):
+        self.kind = kind
+        self.transport = transport
+        self.without = without
+        self.has = 0
+        self.is_rd = is_rd
+        self.is_cd = is_cd
+        self.is_recheck = self.has_cookie = self.has_no_tcp = self.is_unechoed = False
+        self.is_rejected = False
+        self.sent_s = 0.0
+        self.scope: WireName | None = None
+        self.trial: Trial | None = None
+
+    @property
+    def is_spoof_proof(self) -> bool:
+        """Whether a handshake, or a cookie that only the server knows, proves who sent the
+        reply."""
+        return self.has_cookie or self.transport is not UDP
+
+
+def first_attempt(
+    name_server: NameServer,
+    now_s: float,
+    kind: int,
+    *,
+    is_rd: bool,
+    is_cd: bool,
+    is_tls: bool,
+    scope: WireName | None = None,
+) -> Attempt:
+    """Return how to ask *name_server* first, given what is known about it.  With a *scope*
+    (`manners.Manner`), a private server may be put on trial."""
+    if is_tls:
+        transport = TLS
+    elif name_server.over_tcp_until_s > now_s:
+        transport = TCP
+    else:
+        transport = UDP
+    manner = name_server.manner
+    attempt = Attempt(transport, manner.without(now_s), is_rd, is_cd, kind)
+    if scope is not None and name_server.is_private and transport is UDP:
+        attempt.scope = scope
+        if manner.begins_silent_trial(name_server.timeouts, now_s):
+            attempt.trial = Trial(attempt.without, CASE | manners.COOKIE | EDNS, None)
+            attempt.without = attempt.trial.way
+    return attempt

@@ -1,0 +1,102 @@
+"""Decides whether to believe what a query brought, or to ask in another way first (`manners`)."""
+
+from dns_node.dns.wire.codes import AA
+from dns_node.dns.wire.messages import Message
+from dns_node.dns.wire.names import ROOT
+from dns_node.dns.wire.rrtypes import SOA
+from dns_node.dns.wire.transport import UDP
+from dns_node.resolver.attempt import Attempt
+from dns_node.resolver.manners import CASE, EDNS, Rank, Result, Trial, rank_of, way_text
+from dns_node.resolver.name_servers import NameServer
+from dns_node.resolver.resolution_state import ResolutionState
+from dns_node.resolver.response_kinds import UnusableResponse
+
+
+def judge(
+    state: ResolutionState, name_server: NameServer, attempt: Attempt, result: Result
+) -> Message | UnusableResponse | bool:
+    """Take the *result* of *attempt*.  Return the response to use, False when there is none, and
+    True when *attempt* was changed and the question has to be asked again."""
+    if attempt.trial is not None:
+        return _go_on_with_trial(state, name_server, attempt, attempt.trial, result)
+    if result is None:
+        return False
+    manner, rank = name_server.manner, rank_of(result)
+    manner.is_heard = True
+    if rank is not Rank.FAILURE and attempt.is_rejected:
+        manner.remember(attempt.without, state.now_s)
+    if attempt.scope is None:
+        return result
+    if rank is Rank.RECORDS:
+        _settle(state, name_server, attempt)
+    elif attempt.has & manner.without(state.now_s):
+        # Meanwhile, another question has found out how to ask this server.
+        attempt.without |= manner.without(state.now_s)
+        return True
+    elif suspects := _suspects(name_server, attempt, result, state.now_s):
+        state.step("the server may not have understood the query")
+        attempt.trial = Trial(attempt.without, suspects, result)
+        attempt.without, attempt.transport = attempt.trial.way, UDP
+        return True
+    return result
+
+
+def _settle(state: ResolutionState, name_server: NameServer, attempt: Attempt) -> None:
+    """Record that the usual way has brought records, unless TCP hid the letter case."""
+    if attempt.scope is not None and attempt.transport is UDP:
+        name_server.manner.settle(attempt.scope, state.now_s)
+
+
+def _suspects(
+    name_server: NameServer, attempt: Attempt, result: Message | UnusableResponse, now_s: float
+) -> int:
+    """Return what in the query may have caused *result*, a denial or an error; 0 for nothing."""
+    assert attempt.scope is not None, "a trial may begin"
+    is_settled = name_server.manner.is_settled(attempt.scope, now_s)
+    if isinstance(result, Message) and rank_of(result) is not Rank.FAILURE:
+        # A forwarder for all names may resolve most of them well, and deny only its own.
+        is_bare = not any(record.rrtype == SOA for record in result.authority)
+        return attempt.has & CASE if not is_settled or is_bare and attempt.scope == ROOT else 0
+    if is_settled:
+        return 0
+    if name_server.server_cookie:
+        return attempt.has & CASE
+    return attempt.has & ~EDNS if name_server.manner.has_edns else attempt.has
+
+
+def _is_own_failure(trial: Trial) -> bool:
+    """Return whether *trial* began with a failure that a working forwarder does not pass on: no
+    reply to anything, a malformed one, or an error without EDNS."""
+    first = trial.first
+    if not isinstance(first, Message):
+        return True
+    return rank_of(first) is Rank.FAILURE and first.edns is None and not trial.usual & EDNS
+
+
+def _go_on_with_trial(
+    state: ResolutionState, name_server: NameServer, attempt: Attempt, trial: Trial, result: Result
+) -> Message | UnusableResponse | bool:
+    """Take the *result* of a query of *trial*; return as `judge` does."""
+    left_s = state.budget.deadline_s - state.now_s
+    is_good = trial.take(result, is_hurried=left_s < 2 * name_server.timeout_s(0))
+    if is_good is None:
+        # The server works, so there is no need to fall back to recursion in time.
+        state.until_s = state.budget.deadline_s
+        attempt.without, attempt.transport = trial.way, UDP
+        return True
+    attempt.trial, attempt.without = None, trial.usual
+    if not is_good:
+        attempt.transport, attempt.has_cookie = UDP, False
+        return trial.first or state.now_s < state.until_s
+    assert isinstance(result, Message), "it is better than a failure"
+    manner, first = name_server.manner, trial.first
+    manner.is_heard = True
+    if trial.way != trial.usual:
+        # Behind a forwarder for all names, the owner of any domain could fake the whole trial.
+        if attempt.scope == ROOT and not (result.flags & AA or _is_own_failure(trial)):
+            return result
+        state.step(f"from now on {name_server.server.address} is asked {way_text(trial.way)}")
+        manner.remember(trial.way, state.now_s, was_silent=first is None)
+    if rank_of(result) is Rank.RECORDS:
+        _settle(state, name_server, attempt)
+    return result
