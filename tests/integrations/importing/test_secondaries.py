@@ -26,7 +26,7 @@ def test_thousands_of_zones_are_listed_in_a_zone_for_each_primary():
     few, many, more = copies(3, "192.0.2.1"), copies(5000, "192.0.2.2"), copies(60, "192.0.2.3")
     entries, catalogs = list_secondaries([*few, *many, *more])
     assert len(json.dumps(entries)) < SHARED_OCTETS_MAX / 10
-    found = [read_members(one.origin, one.nodes.items()) for one in catalogs]
+    found = [set(read_members(one.origin, one.nodes.items())) for one in catalogs]
     assert found == [{zone.apex for zone in zones} for zones in (many, more)]
     assert list_secondaries(many)[0] == entries[3:4]  # the same at the next import
 
