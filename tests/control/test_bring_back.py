@@ -4,11 +4,12 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from dns_node.control.answer import Done, Refused
 from dns_node.dns.wire.names import parse_name
+from dns_node.store.rewind import rewind
 from tests.control.test_extent import ask_line, records, steps
 from tests.doors.fake_node import FakeNode
 
@@ -29,6 +30,10 @@ def revision(node: FakeNode) -> int:
         return view.revision()
 
 
+REPLACED = ["ADD z.test A 192.0.2.1", "ADD z.test A 192.0.2.2", "DROP z.test", "ADD z.test TXT x"]
+
+
+@example(wanted=REPLACED)
 @given(st.lists(steps | st.integers(1, 9).map("UNDO z.test {}".format), max_size=10))
 def test_any_earlier_contents_come_back_whatever_happened_since(
     tmp_path_factory: pytest.TempPathFactory, wanted: list[str]
@@ -45,6 +50,18 @@ def test_any_earlier_contents_come_back_whatever_happened_since(
             assert not contents or records(node, ZONE) == contents
     finally:
         node.close()
+
+
+@pytest.mark.parametrize("steps", [REPLACED, REPLACED[:3]])
+def test_a_backup_goes_back_past_a_zone_that_was_brought_back(node: FakeNode, steps) -> None:
+    known = []
+    for step in steps:
+        ask_line(node, step)
+        known.append((revision(node), records(node)))
+    ask_line(node, f"UNDO z.test {known[0][0]}")
+    with node.machine.writer.begin() as transaction:
+        rewind(transaction, known[1][0])
+    assert records(node) == known[1][1]
 
 
 def test_a_zone_that_is_as_it_was_stays_as_it_is(node: FakeNode) -> None:
