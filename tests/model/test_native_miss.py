@@ -59,7 +59,7 @@ NAMES = [
 QTYPES = [A, A, AAAA, CNAME, SOA, PTR, MX, TXT, SRV, HTTPS]
 SERVER, OTHER_SERVER = Server("192.0.2.53"), Server("192.0.2.54")
 CACHE = CacheSettings(ttl_max_s=5000, negative_ttl_max_s=700)
-BASE = {"validates": False, "has_cookies": False, "cache": CACHE}
+BASE = {"validates": False, "has_cookies": False, "mixes_case": False, "cache": CACHE}
 STUB = ResolverSettings(routes=(Route(ZONE, (SERVER,), is_stub=True),), **BASE)
 FORWARD = ResolverSettings(mode=Mode.FORWARDING, upstreams=(SERVER,), falls_back=False, **BASE)
 SUFFIX = ResolverSettings(routes=(Route(ZONE, (SERVER,)),), **BASE)
@@ -225,7 +225,7 @@ def define(qtype, way, message, others=()):
     resolution = resolver.resolve(question, NOW_S)
     [ask] = resolution.begin(NOW_S)
     assert isinstance(ask, Ask)
-    assert ask.query[12 : 12 + len(QNAME)] == message[12 : 12 + len(QNAME)].lower()
+    assert ask.query[12 : 12 + len(QNAME)] == QNAME
     actions = resolution.feed(Replied(ask.number, ask.query[:2] + message[2:], 0.01), NOW_S)
     outcomes = [action for action in actions if isinstance(action, Outcome)]
     if not outcomes or resolution.budget.spent.queries > 1:

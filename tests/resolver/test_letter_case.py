@@ -3,13 +3,19 @@
 import msgspec
 import pytest
 
-from dns_node.dns.wire.rrtypes import SRV
+from dns_node.dns.wire.rrtypes import CNAME, PTR, SRV
+from dns_node.dns.wire.spelling import spelled_rrset
 from dns_node.resolver.cache_file import compose_blocks, parse_blocks
 from dns_node.resolver.credibility import Credibility
 from dns_node.resolver.lookup_result import from_cache
+from dns_node.resolver.policy.policy import Policy
+from dns_node.resolver.policy.rpz_match import PolicyZone
+from dns_node.resolver.policy.rpz_rules import SkippedRules, read_rules
+from dns_node.resolver.policy.rpz_table import Table, make_table
 from dns_node.resolver.response_classifier import classify_response
 from dns_node.resolver.rrset_cache import RRsetCache
-from tests.resolver.wire import name, question, response
+from tests.resolver.policy.policy_zones import APEX, play
+from tests.resolver.wire import name, question, response, rrset
 
 NOW_S = 1000.0
 SERVICE = "_ipp._tcp.example SRV"
@@ -71,3 +77,13 @@ def test_the_alias_for_a_dname_has_its_capitals_and_none_of_the_question(qtype):
     dname, alias = (*said.aliases, *getattr(said, "answer", ()))
     assert alias.rrset.written_rdatas == (b"\3www\3New\5Other\0",)
     assert written(cache_with(dname), "x.old.example A")[1] == b"\1x\3New\5Other\0"
+
+
+@pytest.mark.parametrize(("rrtype", "qtype"), [(PTR, "PTR"), (CNAME, "CNAME")])
+def test_the_data_of_a_policy_zone_keep_their_capitals(rrtype, qtype):
+    owner, target = b"\3bad" + APEX, b"\6Garden\5Other\0"
+    nodes = [(owner, {rrtype: spelled_rrset(owner, rrtype, 60, [target])})]
+    rules = read_rules(APEX, nodes, SkippedRules())
+    table = Table(make_table(APEX, rrset("SOA", ". . 1 2 3 4 5"), rules))
+    decision, _ = play(Policy(zones=(PolicyZone(APEX, table),)), f"bad. {qtype}")
+    assert decision.outcome.answer[0].rrset.written_rdatas == (target,)

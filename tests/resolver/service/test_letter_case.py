@@ -5,10 +5,12 @@ import dns.message
 import dns.rrset
 import pytest
 
+from tests.dns.answer.dict_view import zone_from_text
 from tests.resolver.service.clients import ask
+from tests.resolver.service.conftest import OURS
 from tests.resolver.service.upstream import Upstream, forward, stub
 from tests.transports.conftest import data_path
-from tests.transports.worker_process import WorkerProcess
+from tests.transports.worker_process import WorkerProcess, fill
 
 __all__ = ["data_path"]  # by the definition, then natively
 
@@ -60,3 +62,15 @@ def test_capitals_reach_the_client_from_servers_and_caches(own_zones, data_path,
         assert said(worker, "SERVICE0.Example.", "SRV") == [
             "SERVICE0.Example. 0 0 631 Host.example."
         ]
+
+
+def test_capitals_outlive_a_restart(tmp_path, data_path):
+    fill(tmp_path, zone_from_text("ours.", OURS, 1))
+    names = [f"service{number}.example." for number in range(4)]
+    with Spelling() as server:
+        for _ in range(2):
+            with WorkerProcess(tmp_path, **stub(server, cache={"persistent": True})) as worker:
+                for name in names:
+                    assert said(worker, name, "PTR") == [f"{name} {PRINTER}.{name}"]
+                assert worker.terminate() == 0
+            server.delay_s = None
