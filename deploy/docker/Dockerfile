@@ -32,7 +32,8 @@ COPY --from=build /opt/dns-node /opt/dns-node
 COPY deploy/docker/dns-config.json /etc/dns-node/
 ENV PATH=/opt/dns-node/bin:/usr/bin:/bin \
     DNS_NODE_CONFIG=/etc/dns-node/dns-config.json \
-    DNS_NODE_ID=0
+    DNS_NODE_ID=0 \
+    container=oci
 USER 65532:65532
 WORKDIR /var/lib/dns-node
 VOLUME /var/lib/dns-node

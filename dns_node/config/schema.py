@@ -55,7 +55,8 @@ class AutoZones:
     name_servers: tuple[str, ...] = setting(
         list_of(name_server(), least=1),
         "The NS records of the zone. `{zone}` stands for its name. The first one is also the SOA's"
-        " MNAME.",
+        " MNAME. Once a node answers beyond loopback, the default is no longer used: the node "
+        "takes the name servers of the other zones or its own name, or asks for this setting.",
         ["localhost."],
         is_live=True,
     )

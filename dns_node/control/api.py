@@ -108,6 +108,8 @@ class NodeApi:
         """Returns the progress of the secondary servers that this node notifies."""
         self.waiting: Callable[[], str] = lambda: ""
         """Returns why this node does not take part yet; '' once it does."""
+        self.server_reminder = ""
+        """See `NodeStatus`."""
         self._began_s = time.monotonic()
         self._silence = NO_CLUSTER_YET
 
@@ -210,6 +212,7 @@ class NodeApi:
             self.secondaries(),
             self.exchanged(),
             self.refusals.counts,
+            self.server_reminder,
         )
 
     def find_obstacle(self) -> str:

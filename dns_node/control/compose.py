@@ -4,18 +4,22 @@ import time
 from collections.abc import Sequence
 from functools import lru_cache
 
+import msgspec
+
 from dns_node.cluster.operations.command import Command, Operation
 from dns_node.cluster.operations.conditions import StoreRevisionIs
-from dns_node.cluster.operations.records import Add, Replace, find_additions
-from dns_node.config.schema import AutoZones
+from dns_node.cluster.operations.records import Add, Remove, Replace, find_additions
+from dns_node.config.schema import AutoZones, Settings
+from dns_node.control.host import Host
+from dns_node.control.name_servers import NOBODY, choose_name_servers, is_local
 from dns_node.control.request import Actor, Edits, Options
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import is_wildcard, name_text
-from dns_node.dns.wire.rrset import WireName
-from dns_node.dns.wire.rrtypes import CNAME
+from dns_node.dns.wire.rrset import RRset, WireName
+from dns_node.dns.wire.rrtypes import CNAME, NS
 from dns_node.dns.zone.apex import candidate_apex, describe_public_domain, template
 from dns_node.dns.zone.record_template import ZoneTemplate
-from dns_node.dns.zone.view import View
+from dns_node.store.rows import StateView
 
 NEW_ZONES_MAX = 500
 """All other changes wait while the store judges one."""
@@ -37,33 +41,55 @@ def _first_serial_of(day: int) -> int:
     return ((date.tm_year * 100 + date.tm_mon) * 100 + date.tm_mday) * 100 + 1
 
 
-def zone_candidates(
-    view: View,
-    operations: Sequence[Operation],
-    auto_zones: AutoZones,
-    *,
-    is_name_only: bool = False,
-) -> tuple[ZoneTemplate, ...]:
-    """Return a template for each zone that *operations* would need and *view* does not have.  If it
-    *is_name_only*, each new name has a zone of its own.
+def _find_new_zones(
+    view: StateView, operations: Sequence[Operation], *, is_name_only: bool
+) -> dict[WireName, list[WireName]]:
+    """Return the zones that *operations* would need and *view* does not have, each with the name
+    servers that they give it.  If it *is_name_only*, each new name has a zone of its own.
 
-    Without ``auto_zones.enabled`` there are none.  Apply uses a template only if no zone encloses
-    the name by then.  Raises InputError for a name that gets no zone (public suffixes, single
-    labels).
+    Raises InputError for a name that gets no zone (public suffixes, single labels).
     """
-    if not auto_zones.enabled:
-        return ()
-    found: dict[bytes, ZoneTemplate] = {}
+    found: dict[WireName, list[WireName]] = {}
     for operation in find_additions(operations):
         if view.enclosing_zone(operation.owner) is not None:
             continue
         apex = _single_name(operation) if is_name_only else candidate_apex(operation.owner)
-        if apex not in found:
-            found[apex] = zone_template(apex, auto_zones)
+        servers = found.setdefault(apex, [])
+        if (operation.owner, operation.rrtype) == (apex, NS):
+            servers += operation.rdatas
         if len(found) > NEW_ZONES_MAX:
             what = f"one change can create {NEW_ZONES_MAX} zones at most."
             raise InputError([Problem("", what, "Make several changes, or load zone files.")])
-    return tuple(found.values())
+    return found
+
+
+def _suggest_zones(
+    view: StateView, operations: Sequence[Operation], settings: Settings, host: Host,
+    *, is_name_only: bool,
+) -> tuple[tuple[ZoneTemplate, ...], tuple[Remove, ...]]:  # fmt: skip
+    """Return a template for each zone that *operations* would need, and what has to follow them.
+    Apply uses a template only if no zone encloses the name by then.  Raises InputError if a zone
+    can't be made."""
+    if not settings.auto_zones.enabled:
+        return (), ()
+    templates, removals = [], []
+    chosen: dict[tuple[bool, tuple[WireName, ...]], AutoZones] = {}
+    for apex, given in _find_new_zones(view, operations, is_name_only=is_name_only).items():
+        may_ask = not is_name_only and not is_local(apex, settings)
+        if (case := (may_ask, tuple(given))) not in chosen:
+            chosen[case] = choose_name_servers(view, apex, settings, host, given, may_ask=may_ask)
+        made = zone_template(apex, chosen[case])
+        if given and chosen[case] != settings.auto_zones:
+            # A new zone that ends up as its template counts as empty, and is not kept.
+            made = msgspec.structs.replace(made, ns=RRset(NS, made.ns.ttl_s, (NOBODY,)))
+            if not any(_replaces_servers(each, apex) for each in operations):
+                removals.append(Remove(apex, NS, (NOBODY,)))
+        templates.append(made)
+    return tuple(templates), tuple(removals)
+
+
+def _replaces_servers(operation: Operation, apex: WireName) -> bool:
+    return isinstance(operation, Replace) and (operation.owner, operation.rrtype) == (apex, NS)
 
 
 def _single_name(change: Add | Replace) -> WireName:
@@ -96,16 +122,20 @@ def zone_template(apex: WireName, auto_zones: AutoZones) -> ZoneTemplate:
 
 
 def compose(
-    view: View,
+    view: StateView,
     actor: Actor,
     edits: Edits,
     options: Options,
-    auto_zones: AutoZones,
+    settings: Settings,
+    host: Host,
     now_ms: int,
     operation_id: bytes,
 ) -> Command:
     """Return the command that makes *edits*, proposed at *now_ms* with *operation_id*; InputError
-    as `zone_candidates` raises it."""
+    if it needs a zone that can't be made."""
+    candidates, removals = _suggest_zones(
+        view, edits.operations, settings, host, is_name_only=options.is_name_only
+    )
     revision = options.if_revision
     conditions = () if revision is None else (StoreRevisionIs(revision),)
     return Command(
@@ -113,11 +143,9 @@ def compose(
         proposed_at_ms=now_ms,
         door=actor.door,
         actor=actor.name,
-        operations=edits.operations,
+        operations=(*edits.operations, *removals),
         preconditions=(*conditions, *edits.preconditions),
-        candidates=zone_candidates(
-            view, edits.operations, auto_zones, is_name_only=options.is_name_only
-        ),
+        candidates=candidates,
         serial_floor=serial_floor(now_ms),
         reason=options.reason or edits.reason,
         dry_run=options.is_dry_run,

@@ -11,16 +11,13 @@ from dns_node.cluster.operations.records import find_additions
 from dns_node.cluster.operations.settings import changed_settings
 from dns_node.config.cluster_settings import PRIVATE
 from dns_node.config.recursion import RecursionSection
+from dns_node.config.schema import Settings
+from dns_node.control.name_servers import LOCALHOST, NOBODY, are_named, read_name_servers
 from dns_node.dns.answer.closest_zone import Routes, closer_route
-from dns_node.dns.wire.names import parent, parse_name
+from dns_node.dns.wire.names import parent
 from dns_node.dns.wire.rrset import WireName
-from dns_node.dns.wire.rrtypes import NS
 from dns_node.dns.zone.view import View
 from dns_node.store.history import KeyDiff
-
-_LOCALHOST = parse_name("localhost.")
-_POLICY = parse_name("rpz.")
-"""Policy zones, which nobody asks for, usually end so."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,10 +38,18 @@ class NamesInherited:
 
 @dataclass(frozen=True, slots=True)
 class LocalNameServer:
-    """The only name server of the new zones *apexes* is ``localhost.``: no other machine can use
-    it."""
+    """The only name server of the new zones *apexes* is *server*: no other machine can use it."""
 
     apexes: tuple[WireName, ...]
+    server: WireName = LOCALHOST
+
+
+@dataclass(frozen=True, slots=True)
+class NameServersFound:
+    """Nobody has named the name servers of the new zones *apexes*, so they got these *servers*."""
+
+    apexes: tuple[WireName, ...]
+    servers: tuple[WireName, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,7 +105,7 @@ class ItemsGone:
 
 Consequence = (
     NamesReleased | NamesInherited | LocalNameServer | NamesHidden | RecordsHidden | NamesRouted
-    | NoUpstreams | ItemsGone
+    | NoUpstreams | ItemsGone | NameServersFound
 )  # fmt: skip
 
 
@@ -136,10 +141,8 @@ def find_routed(view: View, made: Command, routes: Routes) -> Iterator[Consequen
             return
 
 
-def find_consequences(
-    view: View, made: Command, done: command.Applied, *, is_resolving: bool
-) -> Iterator[Consequence]:
-    """Yield what the user should know of the command *made*, from *view* after the change.
+def find_heirs(view: View, done: command.Applied, *, is_resolving: bool) -> Iterator[Consequence]:
+    """Yield who answers for the zones that a change has dropped, from *view* after it was *done*.
 
     *is_resolving* says whether this node resolves names outside the cluster's zones.
     """
@@ -148,10 +151,6 @@ def find_consequences(
         yield NamesReleased(released, is_resolving)
     if inherited := tuple((apex, heir) for apex, heir in withdrawn if heir is not None):
         yield NamesInherited(inherited)
-    created = {apex for apex, _ in done.zones}.intersection(c.apex for c in made.candidates)
-    lost = (apex for apex in created if _is_served_by_localhost(view, apex))
-    if found := tuple(sorted(apex for apex in lost if not apex.endswith(_POLICY))):
-        yield LocalNameServer(found)
 
 
 def _zone_above(view: View, apex: WireName) -> WireName | None:
@@ -159,7 +158,26 @@ def _zone_above(view: View, apex: WireName) -> WireName | None:
     return found[0] if found else None
 
 
-def _is_served_by_localhost(view: View, apex: WireName) -> bool:
-    header = view.zone(apex)
-    node = view.node(header.zone_id, apex) if header else None
-    return node is not None and NS in node and node[NS].rdatas == (_LOCALHOST,)
+def find_unnamed_servers(
+    view: View, made: Command, done: command.Applied, settings: Settings
+) -> Iterator[Consequence]:
+    """Yield what to know of the name servers that the command *made* has suggested for new zones,
+    from *view* after it was *done*."""
+    changed = dict(done.zones)
+    zones: dict[tuple[WireName, ...], list[WireName]] = {}
+    for each in made.candidates:
+        header = view.zone(each.apex) if each.apex in changed else None
+        if header and read_name_servers(view, each.apex, header, settings) == each.ns.rdatas:
+            zones.setdefault(each.ns.rdatas, []).append(each.apex)
+    for servers, apexes in zones.items():
+        yield from judge_servers(tuple(sorted(apexes)), servers, settings)
+
+
+def judge_servers(
+    apexes: tuple[WireName, ...], servers: tuple[WireName, ...], settings: Settings
+) -> Iterator[Consequence]:
+    """Yield what to know of new zones that brought no name servers, and got *servers*."""
+    if servers in ((LOCALHOST,), (NOBODY,)):
+        yield LocalNameServer(apexes, servers[0])
+    elif not are_named(settings):
+        yield NameServersFound(apexes, servers)

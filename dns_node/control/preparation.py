@@ -23,6 +23,7 @@ from dns_node.control.answer import Answer, Done, Refused, answer_to
 from dns_node.control.compose import compose
 from dns_node.control.domain_guard import find_claim
 from dns_node.control.extent import find_extent
+from dns_node.control.host import Host
 from dns_node.control.mass_removal import NO_LOSS, find_loss, find_mass_removal, may_remove_much
 from dns_node.control.request import Actor, BringBack, Edits, Options, Request, Undo
 from dns_node.control.sealed_settings import seal_settings
@@ -46,12 +47,14 @@ QUICK_OCTETS_MAX: Final = 64 * ITEM_OCTETS
 
 class Circumstances(msgspec.Struct, frozen=True):
     """What a request depends on besides the store: the settings, the time of the cluster, the
-    operation id unless the request has one, and the keys of the cluster by their ids."""
+    operation id unless the request has one, the keys of the cluster by their ids, and the machine.
+    """
 
     settings: Settings
     now_ms: int
     operation_id: bytes
     keys: Mapping[str, bytes]
+    host: Host
 
 
 def is_quick(view: LmdbReader, request: Request, options: Options) -> bool:
@@ -111,12 +114,13 @@ def prepare(
         tried = Done(view.revision(), has_changed=True, notes=(note,))
         return tried if options.is_dry_run else edits
     operation_id = options.operation or given.operation_id
-    auto_zones = given.settings.auto_zones
     # This node may be behind: the change is not made if rights or zones are others by now.
     if own_rights or rights.conditions:
         more = (*own_rights, *rights.conditions)
         edits = replace(edits, preconditions=(*edits.preconditions, *more))
-    command = compose(view, actor, edits, options, auto_zones, given.now_ms, operation_id)
+    command = compose(
+        view, actor, edits, options, given.settings, given.host, given.now_ms, operation_id
+    )
     prepared = sign_command(view, command, given.keys, now_s)
     if isinstance(prepared, Edits):
         prepared = replace(prepared, loss=edits.loss or prepared.loss)

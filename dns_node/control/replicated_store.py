@@ -27,17 +27,18 @@ from dns_node.config.shared_settings import in_force
 from dns_node.control.answer import Answer, Done, Refused, Visibility, answer_to
 from dns_node.control.consequences import (
     Consequence,
-    LocalNameServer,
     NamesHidden,
     RecordsHidden,
-    find_consequences,
+    find_heirs,
     find_items_gone,
     find_missing_upstreams,
     find_routed,
+    find_unnamed_servers,
 )
 from dns_node.control.domain_guard import Known, find_new_zones, may_make_zones, refuse_hiding
 from dns_node.control.extent import Extent, find_extent
 from dns_node.control.hidden_records import find_hidden_records, may_hide_records
+from dns_node.control.host import Host
 from dns_node.control.jobs import NoteProgress, note_nothing
 from dns_node.control.large_work import LargeWork
 from dns_node.control.preparation import Circumstances, is_quick, prepare
@@ -110,6 +111,8 @@ class ReplicatedStore:
         """Finds out which domains exist for the clients of this node's resolver."""
         self.awaits_keys: Callable[[], bool] = lambda: False
         """Returns whether this node will have the keys that it lacks in a moment."""
+        self.host = Host()
+        """The machine of this node."""
         self._has_begun = False
 
     def open_machine(self) -> StoreMachine:
@@ -238,7 +241,9 @@ class ReplicatedStore:
             has_secrets = isinstance(request, Edits) and has_passwords(request.operations)
             await self.begin(with_keys=has_secrets)
             operation_id = new_operation_id(self._replica.progress.own_applied, self._draw())
-            given = Circumstances(self._settings(), self.now_ms(), operation_id, self.keys())
+            given = Circumstances(
+                self._settings(), self.now_ms(), operation_id, self.keys(), self.host
+            )
             await self.large_signing.let_pass(request)
             prepared = await self._prepare(actor, request, options, given)
             hidden = await self._find_hidden(actor, request, prepared, options)
@@ -334,13 +339,12 @@ class ReplicatedStore:
         if wait != "node":
             visible = await self._replica.wait_visible(outcome.revision, wait, deadline_s)
             visibility = Visibility(*visible)
-        found = self._find_consequences(command, outcome)
-        if options.is_name_only:
-            # Such zones are for the clients of the resolver: nobody else looks for their servers.
-            found = tuple(each for each in found if not isinstance(each, LocalNameServer))
+        found = self._find_consequences(command, outcome, options)
         return answer_to(outcome, found, visibility)
 
-    def _find_consequences(self, command: Command, done: log.Applied) -> tuple[Consequence, ...]:
+    def _find_consequences(
+        self, command: Command, done: log.Applied, options: Options
+    ) -> tuple[Consequence, ...]:
         has_settings = bool(changed_settings(command.operations))
         has_zones = command.candidates or any(serial < 0 for _, serial in done.zones)
         settings = self._settings()
@@ -354,7 +358,11 @@ class ReplicatedStore:
                 gone = find_items_gone(row.settings if row else ())
                 return (*gone, *find_missing_upstreams(command, recursion))
             is_resolving = bool(settings.access.recursion)
-            found = find_consequences(view, command, done, is_resolving=is_resolving)
+            found = list(find_heirs(view, done, is_resolving=is_resolving))
+            # Zones of single names are for the clients of the resolver: nobody else looks for their
+            # servers.
+            if not options.is_name_only:
+                found += find_unnamed_servers(view, command, done, settings)
             suffixes = frozenset(parse_name(route.suffix) for route in routes)
             return (*found, *find_routed(view, command, suffixes))
         return ()

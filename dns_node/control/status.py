@@ -65,7 +65,7 @@ class NodeStatus:
     those of all workers together; *pauses* are delays of the node process; *backends* are those
     that it feeds, and *secondaries* the servers that it notifies.  *exchanged* counts what other
     servers and update clients have asked for, by kind, and *refused* the refused logins and
-    rights, by door.
+    rights, by door.  *server_reminder* names zones whose name server no other machine can use.
     """
 
     node: str
@@ -85,6 +85,7 @@ class NodeStatus:
     secondaries: tuple[SecondaryState, ...] = ()
     exchanged: Mapping[str, int] = field(default_factory=dict)
     refused: Mapping[str, int] = field(default_factory=dict)
+    server_reminder: str = ""
 
     @property
     def role(self) -> str:

@@ -54,6 +54,7 @@ class ChaosCluster(Cluster):
             folder,
             nodes,
             settings={
+                "auto_zones": {"name_servers": ["ns.chaos.example"]},
                 "cluster": {"log_size_max_mib": LOG_SIZE_MAX_MIB},
                 "access": {"kv": [f"{network.client_address}/32"]},
             },

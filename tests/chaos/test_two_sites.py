@@ -32,7 +32,10 @@ class Sites(Cluster):
         """The names whose addresses were acknowledged."""
         super().__init__(
             folder,
-            settings={"members": {"preferred_leaders": ["0"], "sites": {"paris": ["0", "2"]}}},
+            settings={
+                "auto_zones": {"name_servers": ["ns.example.net"]},
+                "members": {"preferred_leaders": ["0"], "sites": {"paris": ["0", "2"]}},
+            },
             node_settings={
                 n: {"raft_loc": f"{network.address(n)}:{RAFT_PORT}"}
                 | ({"query_loc": f"{network.address(n)}:53"} if n != WITNESS else {})

@@ -28,6 +28,7 @@ IMAGE = {
     "PYTHONUNBUFFERED": "1",
     "DNS_NODE_CONFIG": "/etc/dns-node/dns-config.json",
     "DNS_NODE_ID": "0",
+    "container": "oci",
 }
 """What the environment has in every container."""
 HOME = "/var/lib/dns-node"

@@ -4,10 +4,9 @@ from dataclasses import replace
 
 import pytest
 
-from dns_node.cluster.operations.command import Applied, Command
-from dns_node.cluster.operations.zones import DropZone
+from dns_node.cluster.operations.command import Applied
 from dns_node.control.answer import answer_to
-from dns_node.control.consequences import NamesInherited, find_consequences
+from dns_node.control.consequences import NamesInherited, find_heirs
 from dns_node.doors.console.read_verbs import TEXT_MAX
 from dns_node.doors.console.replies import reply_to
 from dns_node.doors.console.session import Session
@@ -88,8 +87,7 @@ def test_names_of_a_zone_that_goes_belong_to_the_zone_above_it(console: Session)
     apex = b"\x07example\x03com\0"
     done = Applied(9, True, ((b"\x04shop" + apex, -1), (apex, 7)))
     with console.talk.api.store.view() as view:
-        dropped = Command(b"", 0, "", "", (DropZone(b"\x04shop" + apex),))
-        found = list(find_consequences(view, dropped, done, is_resolving=True))
+        found = list(find_heirs(view, done, is_resolving=True))
     assert found == [NamesInherited(((b"\x04shop" + apex, apex),))]
     said = reply_to(answer_to(done, tuple(found)), "DROP").lines
     assert said[0] == "names in shop.example.com. now belong to zone example.com."

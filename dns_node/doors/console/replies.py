@@ -11,6 +11,7 @@ from dns_node.control.consequences import (
     Consequence,
     ItemsGone,
     LocalNameServer,
+    NameServersFound,
     NamesHidden,
     NamesInherited,
     NamesReleased,
@@ -19,6 +20,7 @@ from dns_node.control.consequences import (
     RecordsHidden,
 )
 from dns_node.control.extent import Extent
+from dns_node.control.name_servers import SETTING, suggest_server
 from dns_node.control.request import NO_OPTIONS, Options
 from dns_node.control.slices import Slices
 from dns_node.diagnostics.errors import DnsNodeError
@@ -102,7 +104,8 @@ def _describe_way(way: Way) -> Iterator[str]:
 
 def remarks_on(done: Done) -> list[str]:
     """Return what else the user should know of a change that was made, in lines."""
-    return [*done.notes, *(line for each in done.consequences for line in _describe(each))]
+    lines = (line for each in done.consequences for line in describe_consequence(each))
+    return [*done.notes, *lines]
 
 
 def warnings_on(done: Done) -> Iterator[str]:
@@ -110,7 +113,7 @@ def warnings_on(done: Done) -> Iterator[str]:
     has hidden."""
     for each in done.consequences:
         if isinstance(each, NamesHidden | RecordsHidden):
-            yield from (line.removeprefix("warning: ") for line in _describe(each))
+            yield from (line.removeprefix("warning: ") for line in describe_consequence(each))
 
 
 def describe_extent(extent: Extent | None) -> Iterator[str]:
@@ -160,7 +163,8 @@ def _visibility(found: Visibility | None) -> str:
     return f" visible on {len(found.on)} of {len(found.on) + len(found.unreachable)}{more}"
 
 
-def _describe(consequence: Consequence) -> Iterator[str]:
+def describe_consequence(consequence: Consequence) -> Iterator[str]:
+    """Yield the lines that tell the user of *consequence*."""
     match consequence:
         case NamesReleased(apexes, are_resolved):
             how = "resolved" if are_resolved else "refused"
@@ -168,11 +172,16 @@ def _describe(consequence: Consequence) -> Iterator[str]:
         case NamesInherited(zones):
             for apex, heir in zones[:ZONES_NAMED]:
                 yield f"names in {name_text(apex)} now belong to zone {name_text(heir)}"
-        case LocalNameServer(apexes):
+        case LocalNameServer(apexes, server):
             yield (
-                f"warning: the name server of {_listed(apexes)} is localhost., which no other "
-                "machine can use. Set auto_zones.name_servers in the configuration; for this zone, "
-                f"write REPLACE: {name_text(apexes[0])[:-1]} NS ns1.example.com"
+                f"warning: the name server of {_listed(apexes)} is {name_text(server)}, which no "
+                f"other machine can use. For new zones, change the setting {SETTING}; for this "
+                f"one, write REPLACE: {name_text(apexes[0])[:-1]} NS {suggest_server(apexes[0])}"
+            )
+        case NameServersFound(apexes, servers):
+            yield (
+                f"{_listed(apexes)} got NS records for {', '.join(map(name_text, servers))} "
+                f"To choose others for new zones, change the setting {SETTING}."
             )
         case NamesHidden(apexes):
             yield (

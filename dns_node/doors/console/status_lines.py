@@ -16,7 +16,7 @@ from dns_node.transports.stage_times import recursion_row, stage_rows
 
 BRIEF = (
     "node", "version", "role", "leader", "term", "uptime seconds", "store", "revision", "digest",
-    "zones", "records", "reminder", "members", "advice", "backends",
+    "zones", "records", "reminder", "name servers", "members", "advice", "backends",
     "secondary zones", "secondaries",
     "data path",
 )  # fmt: skip
@@ -74,6 +74,8 @@ def _describe(state: NodeStatus, settings: Settings) -> dict[str, Any]:
     if replica.why:
         found["problem"] = replica.why
     found |= _store_rows(state.store, state.store_problem)
+    if state.server_reminder:
+        found["name servers"] = state.server_reminder
     found["members"] = {
         member.node: {"role": member.role, **_member_row(member)} for member in state.members
     }

@@ -15,6 +15,7 @@ from dns_node.config.cluster_settings import parse_setting, shown_value
 from dns_node.config.shared_settings import find_setting, is_in_file
 from dns_node.control.access.rules import Need
 from dns_node.control.compose import serial_floor
+from dns_node.control.name_servers import choose_name_servers
 from dns_node.control.request import Edits
 from dns_node.control.zone_templates import compose_zone_file
 from dns_node.diagnostics.printable import counted
@@ -53,10 +54,12 @@ async def put_block_list(call: Call) -> Changed:
 
 
 async def _put(call: Call, apex: WireName, conditions: tuple[Precondition, ...]) -> Changed:
+    settings = call.api.settings
     with call.api.store.view() as view:
         _plan(view, apex)  # Refuse it before a large file is read.
+        chosen = choose_name_servers(view, apex, settings, call.api.store.host, may_ask=False)
     serial = serial_floor(call.api.store.now_ms()) or 1
-    start = compose_zone_file(apex, (), call.api.settings, serial=serial)
+    start = compose_zone_file(apex, (), settings, chosen, serial=serial)
     left_out = SkippedRules()
     rules = await deferToThread(_read_rules, call.body, apex, left_out)
     if not rules:

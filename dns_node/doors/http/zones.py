@@ -10,15 +10,18 @@ from msgspec import Meta
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.needs import plain
 from dns_node.control.access.rules import Need
-from dns_node.control.compose import serial_floor
+from dns_node.control.compose import serial_floor, zone_template
+from dns_node.control.consequences import judge_servers
+from dns_node.control.name_servers import choose_name_servers, is_local
 from dns_node.control.request import Edits
 from dns_node.control.slices import Slices, find_smallest
-from dns_node.control.zone_templates import DEFAULT, compose_zone_file
+from dns_node.control.zone_templates import DEFAULT, compose_zone_file, find_own_servers
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.zone.owner import describe_origin
 from dns_node.dns.zone.panel import parse_origin
 from dns_node.dns.zone.view import ZoneHeader
+from dns_node.doors.console.replies import describe_consequence
 from dns_node.doors.http.changes import changed, options_of
 from dns_node.doors.http.creation import only_new
 from dns_node.doors.http.edits import EditReader
@@ -186,16 +189,12 @@ async def create_zone(call: Call) -> Changed:
         if (zone := view.zone(apex)) is not None:
             owner = f"It belongs to {describe_origin(zone.origin)}."
             raise HttpError.of(409, f"The zone {name_text(apex)} exists already. {owner}")
-    text = _fill_template(call, apex) if body.file is None else body.file
+    text, notes = _fill_template(call, apex) if body.file is None else (body.file, [])
     pointer = "/template" if body.file is None else "/file"
     # Somebody else may make it meanwhile.
     beside = Edits((), (ZoneIs(apex, None),))
     made = await load_zone(call, apex, text, pointer, beside=beside)
-    if body.file is None and "localhost." in call.api.settings.auto_zones.name_servers:
-        made.notes.append(
-            "warning: the name server of the zone is localhost., which no other machine can use. "
-            "Change the setting auto_zones.name_servers, and the NS records of the zone."
-        )
+    made.notes += notes
     return made
 
 
@@ -223,8 +222,8 @@ async def load_zone(
     return reply
 
 
-def _fill_template(call: Call, apex: WireName) -> str:
-    """Return the zone file that the template of the request makes."""
+def _fill_template(call: Call, apex: WireName) -> tuple[str, list[str]]:
+    """Return the zone file that the template of the request makes, and notes for the reply."""
     settings, name = call.api.settings, call.body.template
     templates = {DEFAULT: ()} | settings.zone_templates
     name = DEFAULT if name is None else name
@@ -232,8 +231,16 @@ def _fill_template(call: Call, apex: WireName) -> str:
         what = f"There is no template {name[:80]}."
         item = ProblemItem(what, "/template", f"Known are: {', '.join(templates)}.")
         raise HttpError(422, item)
-    serial = serial_floor(call.api.store.now_ms()) or 1
-    return compose_zone_file(apex, templates[name], settings, serial=serial)
+    store, may_ask = call.api.store, not is_local(apex, settings)
+    own = find_own_servers(apex, templates[name], settings)
+    with store.view() as view:
+        chosen = choose_name_servers(view, apex, settings, store.host, own, may_ask=may_ask)
+    serial = serial_floor(store.now_ms()) or 1
+    text = compose_zone_file(apex, templates[name], settings, chosen, serial=serial)
+    if own or not may_ask:
+        return text, []
+    found = judge_servers((apex,), zone_template(apex, chosen).ns.rdatas, settings)
+    return text, [line for each in found for line in describe_consequence(each)]
 
 
 ENDPOINTS = (

@@ -22,11 +22,11 @@ from dns_node.config.schema import Settings
 from dns_node.control.access.rights import find_forbidden_import
 from dns_node.control.alarms import Alarms
 from dns_node.control.answer import Answer, Refused
-from dns_node.control.compose import zone_template
 from dns_node.control.jobs import NoteProgress, note_nothing
 from dns_node.control.mass_removal import CURE, NO_LOSS
 from dns_node.control.replicated_store import ReplicatedStore
 from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options
+from dns_node.control.zone_templates import file_template
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.printable import counted
 from dns_node.dns.wire.names import name_text
@@ -232,9 +232,9 @@ class ManagedFiles:
             self._loaded_from = machine
             readings = FileReadings(Path(settings.node(self._node_id).data_dir) / FILE_NAME)
             self._loader = Loader(self._node_id, machine.writer.reader, self._discard, readings)
-        limits = settings.limits
+        limits, host = settings.limits, self._store.host
         for reader in self._loader.readers:
-            reader.make_template = lambda apex: zone_template(apex, settings.auto_zones)
+            reader.make_template = lambda view, apex: file_template(view, apex, settings, host)
             reader.limits = FileLimits(
                 limits.zone_file_records, limits.zone_file_mib << 20, limits.zone_file_s
             )

@@ -102,7 +102,9 @@ class ZoneFileReader:
         self._reader = reader
         # It is renewed for each use; until then it would pin every page that is freed.
         reader.reset()
-        self.make_template: Callable[[WireName], ZoneTemplate] = template
+        self.make_template: Callable[[LmdbReader, WireName], ZoneTemplate] = lambda _, apex: (
+            template(apex)
+        )
         self.limits = FileLimits()
         self.held, self._is_for_slow = held, for_slow
         self.is_stopping = False
@@ -254,7 +256,7 @@ class ZoneFileReader:
             parse_name(file.origin) if file.origin else None,
             load.zone_dir,
             limits=zone_limits(self._reader),
-            make_template=self.make_template,
+            make_template=lambda apex: self.make_template(self._reader, apex),
             allowance=allowance,
             text=text,
             may_be_legacy=load.sending is None,

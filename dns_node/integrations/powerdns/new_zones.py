@@ -1,12 +1,10 @@
 """From the request for a new zone to its records.  Pure."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from typing import Any, Final
 
 from msgspec.structs import replace as with_members
 
-from dns_node.config.schema import AutoZones
 from dns_node.control.access.rights import PROBLEMS_MAX
 from dns_node.control.slices import Slices
 from dns_node.dns.wire.names import BadText, name_text
@@ -60,17 +58,15 @@ class ZoneBody:
             return False
         return str(rrset.get("name")).lower() == name_text(self.apex)
 
-    def with_servers(self, auto_zones: AutoZones, edits: Sequence[RRsetEdit]) -> AutoZones:
-        """Return the settings for new zones, with the name servers of the request, whose RRsets are
-        *edits*, if it has any."""
+    def find_servers(self, edits: Sequence[RRsetEdit]) -> tuple[str, ...]:
+        """Return the name servers of the request, whose RRsets are *edits*."""
         listed = (
             name_text(rdata)
             for edit in edits
             if (edit.owner, edit.rrtype) == (self.apex, NS)
             for rdata in edit.rdatas or ()
         )
-        servers = self._servers or tuple(listed)
-        return replace(auto_zones, name_servers=servers) if servers else auto_zones
+        return self._servers or tuple(listed)
 
 
 def _server(given: Any) -> str:

@@ -1,5 +1,6 @@
 """Requests of the PowerDNS-compatible interface about zones and their records."""
 
+import dataclasses
 from collections.abc import Iterator
 from itertools import islice
 from tempfile import SpooledTemporaryFile
@@ -17,6 +18,7 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.control.access.rules import Need
 from dns_node.control.compose import serial_floor, zone_template
+from dns_node.control.name_servers import choose_name_servers, is_local
 from dns_node.control.request import Actor, Edits, Options
 from dns_node.control.slices import Slices
 from dns_node.dns.wire.names import name_text
@@ -188,8 +190,13 @@ async def create_zone(call: Call) -> HttpReply:
         if view.zone(apex) is not None:
             raise HttpError.of(409, "Conflict")
     edits = await read_rrsets(body.rrsets, apex, call.api.store.now_ms() // 1000, is_new=True)
-    template = zone_template(apex, body.with_servers(settings.auto_zones, edits))
-    rows = await compose_contents(apex, edits, template)
+    if servers := body.find_servers(edits):
+        chosen = dataclasses.replace(settings.auto_zones, name_servers=servers)
+    else:
+        host, may_ask = call.api.store.host, not is_local(apex, settings)
+        with call.api.store.view() as view:
+            chosen = choose_name_servers(view, apex, settings, host, may_ask=may_ask)
+    rows = await compose_contents(apex, edits, zone_template(apex, chosen))
     with call.api.store.view() as view:
         notes: list[Operation] = list(write(view, zone_key(apex), note_of(body.members)))
         slices = Slices()

@@ -26,6 +26,7 @@ from dns_node.config.handover import launch_from
 from dns_node.config.launch import Launch
 from dns_node.control.answer import Refused, Unknown
 from dns_node.control.api import NodeApi
+from dns_node.control.host import read_host
 from dns_node.control.request import Actor
 from dns_node.control.workers import Workers
 from dns_node.diagnostics import logs, sd_notify
@@ -120,6 +121,7 @@ class NodeProcess:
             self._workers,
         )
         self._removal = Removal(node.data_dir, self._api.alarms)
+        self._api.store.host = read_host()
         self._api.kept_out = self._member.kept_out
         self._api.waiting = self._find_waiting
         self._files = ManagedFiles(

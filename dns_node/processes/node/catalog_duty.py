@@ -15,6 +15,7 @@ from dns_node.control.answer import Done, Refused
 from dns_node.control.api import NodeApi
 from dns_node.control.compose import zone_template
 from dns_node.control.mass_removal import NO_LOSS
+from dns_node.control.name_servers import choose_name_servers
 from dns_node.control.request import Actor, Edits
 from dns_node.control.slices import Slices
 from dns_node.diagnostics.errors import StoreError
@@ -103,7 +104,10 @@ class CatalogDuty:
 
     def _begin(self, catalog: WireName) -> Import:
         """Return the change that makes an empty catalog (sections 4.1 and 4.2)."""
-        soa = zone_template(catalog, self._api.settings.auto_zones).soa
+        store, settings = self._api.store, self._api.settings
+        with store.view() as view:
+            chosen = choose_name_servers(view, catalog, settings, store.host, may_ask=False)
+        soa = zone_template(catalog, chosen).soa
         rows = (
             (catalog, RRset(SOA, soa.ttl_s, soa.rdatas)),
             (catalog, RRset(NS, 0, (_NOBODY,))),

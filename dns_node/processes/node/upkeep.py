@@ -34,6 +34,7 @@ from dns_node.processes.node.edge_duty import EdgeDuty
 from dns_node.processes.node.exchange_duty import ExchangeDuty
 from dns_node.processes.node.leader_duty import LeaderDuty
 from dns_node.processes.node.lost_changes import LostChanges
+from dns_node.processes.node.name_server_watch import NameServerWatch
 from dns_node.processes.node.resolver_watch import ResolverWatch
 from dns_node.processes.node.shared_alarms import SharedAlarms, find_shared
 from dns_node.processes.node.signature_watch import SignatureWatch
@@ -103,6 +104,8 @@ class Upkeep:
         self._signatures = SignatureWatch(api.alarms)
         self._add("watching the disk", self.disk.check, DISK_S)
         self._add("watching signatures", self.check_signatures, SIGNATURES_S)
+        self._name_servers = NameServerWatch()
+        self._add("watching the name servers of zones", self.check_name_servers, ZONES_S)
         panels = PanelDuty(reactor, api, member.log.is_leading)
         self._add("comparing zones with DirectAdmin", panels.look, PANELS_S)
         leading = LeaderDuty(reactor.seconds, api, member)
@@ -214,6 +217,12 @@ class Upkeep:
             self._signatures.look(reader, self._api.store.now_ms() // 1000)
         finally:
             reader.reset()
+
+    def check_name_servers(self) -> None:
+        """Go on looking for zones without a name server that other machines can use."""
+        with self._api.store.view() as view:
+            self._name_servers.look(view, self._api.settings)
+        self._api.server_reminder = self._name_servers.reminder
 
     def trim(self) -> None:
         """Set what this node keeps of changes of keys.  On the leader, also propose to forget what
