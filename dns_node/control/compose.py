@@ -51,7 +51,7 @@ def _find_new_zones(
     """
     found: dict[WireName, list[WireName]] = {}
     for operation in find_additions(operations):
-        if view.enclosing_zone(operation.owner) is not None:
+        if operation.zone or view.enclosing_zone(operation.owner) is not None:
             continue
         apex = _single_name(operation) if is_name_only else candidate_apex(operation.owner)
         servers = found.setdefault(apex, [])
@@ -146,7 +146,7 @@ def compose(
         operations=(*edits.operations, *removals),
         preconditions=(*conditions, *edits.preconditions),
         candidates=candidates,
-        serial_floor=serial_floor(now_ms),
+        serial_floor=0 if edits.has_serial else serial_floor(now_ms),
         reason=options.reason or edits.reason,
         dry_run=options.is_dry_run,
         is_forced=options.is_forced,

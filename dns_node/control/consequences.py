@@ -16,6 +16,7 @@ from dns_node.control.name_servers import LOCALHOST, NOBODY, are_named, read_nam
 from dns_node.dns.answer.closest_zone import Routes, closer_route
 from dns_node.dns.wire.names import parent
 from dns_node.dns.wire.rrset import WireName
+from dns_node.dns.wire.rrtypes import NS
 from dns_node.dns.zone.view import View
 from dns_node.store.history import KeyDiff
 
@@ -151,6 +152,16 @@ def find_heirs(view: View, done: command.Applied, *, is_resolving: bool) -> Iter
         yield NamesReleased(released, is_resolving)
     if inherited := tuple((apex, heir) for apex, heir in withdrawn if heir is not None):
         yield NamesInherited(inherited)
+
+
+def find_other_delegation(view: View, apex: WireName) -> WireName | None:
+    """Return the zone that delegates the one at *apex* to other name servers than that has."""
+    above = _zone_above(view, apex)
+    if above is None:
+        return None
+    nodes = (view.node(zone.zone_id, apex) for zone in map(view.zone, (apex, above)) if zone)
+    servers = {node[NS].rdatas for node in nodes if node and NS in node}
+    return above if len(servers) > 1 else None
 
 
 def _zone_above(view: View, apex: WireName) -> WireName | None:

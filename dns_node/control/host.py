@@ -1,4 +1,4 @@
-"""What the machine of a node says about itself."""
+"""The host name of a node's machine, and whether it is a container."""
 
 import os
 import socket

@@ -1,7 +1,7 @@
 """From a request to the command that is proposed, or to the answer if there is nothing to propose.
 Pure: it also runs beside the reactor's thread."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 from typing import Final
@@ -14,7 +14,7 @@ from dns_node.cluster.operations.cost import reading_octets
 from dns_node.cluster.operations.judge import judge
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.operation import ITEM_OCTETS
-from dns_node.cluster.operations.records import Remove
+from dns_node.cluster.operations.records import ZONE_SINCE, Add, Remove, Replace
 from dns_node.cluster.operations.undo import bring_back_parts, undo_command_parts
 from dns_node.config.schema import Settings
 from dns_node.control.access.rights import judge_rights
@@ -32,6 +32,7 @@ from dns_node.control.signing.large_zones import find_exchanged, find_large
 from dns_node.control.signing.zone_signing import sign_command
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import name_text
+from dns_node.dns.wire.rrset import WireName
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rewind import revision_at
 
@@ -62,7 +63,8 @@ def is_quick(view: LmdbReader, request: Request, options: Options) -> bool:
     if not isinstance(request, Edits):
         return False  # Finding out takes as long.
     is_forced = options.is_forced
-    is_judged = options.is_dry_run or (not is_forced and may_remove_much(request.operations))
+    is_guarded = not is_forced and request.loss is None and may_remove_much(request.operations)
+    is_judged = options.is_dry_run or is_guarded
     octets = ITEM_OCTETS * len(request.preconditions)
     if is_judged:
         octets += reading_octets(view, request.preconditions, is_forced=False)
@@ -84,6 +86,8 @@ def prepare(
     """
     actor, own_rights = _as_it_is_now(view, actor)
     edits = _find_edits(view, request)
+    if view.meta().schema < ZONE_SINCE:
+        edits = replace(edits, operations=tuple(_without_zones(view, edits.operations)))
     if isinstance(request, BringBack) and not edits.operations:
         return Done(view.revision(), has_changed=False)
     rights = judge_rights(
@@ -149,6 +153,19 @@ def prepare(
         # The first command of all fixes the cluster and its members.
         return Refused.because(NO_CLUSTER, is_temporary=True)
     return command
+
+
+def _without_zones(view: LmdbReader, operations: Sequence[Operation]) -> Iterator[Operation]:
+    """Yield *operations* for a cluster that can't name their zones yet.  One that would go to
+    another zone then stays as it is, and is refused as too new."""
+    dropped: set[WireName] = set()
+    for each in operations:
+        if isinstance(each, Add | Remove | Replace) and each.zone is not None:
+            found = (unnamed := each.in_zone(None)).find_edited_zone(view, dropped)
+            yield unnamed if found and found[0] == each.zone else each
+        else:
+            each.find_edited_zone(view, dropped)
+            yield each
 
 
 def _unforced(problem: Problem) -> Refused:

@@ -8,6 +8,7 @@ from collections.abc import Callable, Collection, Mapping
 from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
 from typing import Any, Final, Protocol, TypeVar
+from weakref import WeakValueDictionary
 
 from msgspec import structs
 from twisted.internet import reactor as _reactor
@@ -103,6 +104,7 @@ class ReplicatedStore:
         self._large_work = LargeWork()
         self._retrying = DeferredLock()
         """Held by the one change of a signed zone that is tried again."""
+        self._turns: WeakValueDictionary[WireName, DeferredLock] = WeakValueDictionary()
         self.large_signing = LargeSigning(self)
         self._chance = b""
         self.keys: Callable[[], Mapping[str, bytes]] = dict
@@ -221,6 +223,18 @@ class ReplicatedStore:
                 turn.release()
         return await self.large_signing.change(actor, large, options, note_progress)
 
+    def find_turn(self, apex: WireName) -> DeferredLock:
+        """Return the lock for doors that try changes of the zone at *apex* again by themselves."""
+        return self._turns.setdefault(apex, DeferredLock())
+
+    async def wait_visible(self, revision: int, wait: str) -> Visibility | None:
+        """Wait for *revision* as `Options.wait` says; return where it is served, None for
+        ``node``."""
+        if wait == "node":
+            return None
+        deadline_s = float(self._settings().cluster.command_timeout_s)
+        return Visibility(*await self._replica.wait_visible(revision, wait, deadline_s))
+
     async def change_once(self, actor: Actor, edits: Edits, options: Options) -> Answer:
         """Make a change, and don't try it again if others were quicker.  One that has other large
         zones signed than those that are ready is refused."""
@@ -330,15 +344,12 @@ class ReplicatedStore:
         return await self._large_work.run(actor.name, work)
 
     async def _propose(self, command: Command, options: Options) -> Answer:
-        deadline_s, wait = float(self._settings().cluster.command_timeout_s), options.wait
+        deadline_s = float(self._settings().cluster.command_timeout_s)
         is_new = options.operation is None
         outcome = await self._replica.propose(command, deadline_s, is_new=is_new)
         if not isinstance(outcome, log.Applied):
             return answer_to(outcome)
-        visibility = None
-        if wait != "node":
-            visible = await self._replica.wait_visible(outcome.revision, wait, deadline_s)
-            visibility = Visibility(*visible)
+        visibility = await self.wait_visible(outcome.revision, options.wait)
         found = self._find_consequences(command, outcome, options)
         return answer_to(outcome, found, visibility)
 

@@ -115,6 +115,7 @@ class Edits:
     *reason* is for the history, unless the options give one.  *loss* is what the change takes away,
     if the caller has counted it (zone files); None: it is counted before the change is proposed.
     For each of the *large* zones, an empty `PutSigned` among the operations keeps the place.
+    *has_serial*: they give the zone its serial, which the date does not raise then.
     """
 
     operations: tuple[Operation, ...]
@@ -122,6 +123,7 @@ class Edits:
     reason: str = ""
     loss: Loss | None = None
     large: tuple[LargeZone, ...] = ()
+    has_serial: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -27,6 +27,7 @@ from dns_node.diagnostics.metrics import NAMES
 from dns_node.doors.console.conversation import Conversation
 from dns_node.doors.console.session import Session
 from dns_node.doors.zone_files.report import LoadReport
+from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.rows import Member
 from tests.cluster.operations.keyrings import first_keyring, first_keys
 
@@ -39,8 +40,8 @@ class FakeReplica:
 
     failure = ""
 
-    def __init__(self, machine: StoreMachine):
-        self.machine = machine
+    def __init__(self, machine: StoreMachine, schema: int = STORE_SCHEMA):
+        self.machine, self.schema = machine, schema
         self.progress = SimpleNamespace(own_applied=0, now_ms=lambda: NOW_MS)
         self.visible: tuple[tuple[str, ...], ...] = (("0", "1", "2"), (), ())
         self.is_lost = False
@@ -54,7 +55,7 @@ class FakeReplica:
         if self.is_lost:
             return Unknown(command.operation_id, "no leader for 5 s")
         index, _ = self.machine.applied()
-        return self.machine.apply([(index + 1, 1, compose_entry((command,)))])[0][1]
+        return self.machine.apply([(index + 1, 1, compose_entry((command,), self.schema))])[0][1]
 
     async def wait_visible(
         self, revision: int, mode: str, deadline_s: float
@@ -137,11 +138,11 @@ class FakeWorkers:
 class FakeNode(NodeApi):
     """A node whose cluster, members and workers are faked; the tests may change its *settings*."""
 
-    def __init__(self, folder: Path, **settings: Any):
+    def __init__(self, folder: Path, schema: int = STORE_SCHEMA, **settings: Any):
         node = {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}
         found = parse_settings({"nodes": {"0": node}, **settings}, base_dir=str(folder))
         self.machine = StoreMachine(folder)
-        self.replica, self.workers = FakeReplica(self.machine), FakeWorkers()
+        self.replica, self.workers = FakeReplica(self.machine, schema), FakeWorkers()
         super().__init__(
             Launch(found, found.node("0"), None, Arguments()),
             self.replica,

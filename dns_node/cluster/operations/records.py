@@ -3,7 +3,9 @@
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from typing import ClassVar, Final, Self
+from typing import TYPE_CHECKING, ClassVar, Final, Self
+
+from msgspec.structs import replace
 
 from dns_node.cluster.operations.draft import Draft, DraftZone
 from dns_node.cluster.operations.economical_view import TooMuchWorkError
@@ -36,31 +38,51 @@ from dns_node.dns.zone import apex as zone_apex
 from dns_node.dns.zone.check import RRSET_RECORDS_MAX
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
 from dns_node.dns.zone.signed import is_signed
-from dns_node.dns.zone.view import ZoneHeader
+from dns_node.dns.zone.view import AUTO, ZoneHeader
 from dns_node.store.rows import StateView
 
 SIGNING_OCTETS: Final = 4 * ITEM_OCTETS
 """What it costs to sign the RRsets that a change of one name concerns."""
 QUICK_NAMES_MAX: Final = 500
 """To look through a larger zone takes longer than all other work should wait."""
+ZONE_SINCE: Final = 2
+"""The schema from which an operation on records can name its zone."""
 
 
 class _RecordOperation(LogOperation, frozen=True):
-    """An operation on the records of one type at *owner*."""
+    """An operation on the records of one type at *owner*, in the closest zone that encloses it.
+
+    With *zone* it changes exactly that zone, also at and below the apex of another one.  Whoever
+    names a zone relies on it, so from then on it stays without its last record.
+    """
 
     owner: WireName
     rrtype: int
+    if TYPE_CHECKING:  # Each class appends the field to those that it had before.
+
+        @property
+        def zone(self) -> WireName | None: ...
 
     is_for_voters = False
     is_small = is_repeatable = True
     may_add: ClassVar[bool] = True
     """It may need a new zone."""
 
+    def in_zone(self, zone: WireName | None) -> Self:
+        """Return the same operation for the zone at *zone*."""
+        return replace(self, zone=zone)
+
+    def needed_schema(self) -> int:
+        return self.since if self.zone is None else ZONE_SINCE
+
     def find_read(self) -> tuple[WireName, bool]:
         return self.owner, False
 
     def find_edited_zone(self, view: StateView, dropped: set[WireName]) -> ZoneFound:
-        return find_holder(view.enclosing_zone, self.owner, self.rrtype, dropped)
+        if self.zone is None:
+            return find_holder(view.enclosing_zone, self.owner, self.rrtype, dropped)
+        header = None if self.zone in dropped else view.zone(self.zone)
+        return None if header is None else (self.zone, header)
 
     def preparation_octets(self, view: StateView, *, is_judged: bool, is_forced: bool) -> int:
         found = self.find_edited_zone(view, set())
@@ -78,7 +100,7 @@ class _RecordOperation(LogOperation, frozen=True):
 
     def find_apex(self, grounds: Grounds) -> WireName | None:
         """Return the apex of the zone that the operation changes."""
-        return grounds.find_zone(self.owner, self.rrtype)
+        return self.zone or grounds.find_zone(self.owner, self.rrtype)
 
     def needs(self, grounds: Grounds) -> Iterator[Need]:
         apex = self.find_apex(grounds)
@@ -126,6 +148,7 @@ class Add(_RecordOperation, frozen=True, tag="add"):
     default_ttl_s: int = 3600
     spelled_owner: bytes = b""
     spelled_rdatas: tuple[bytes, ...] = ()
+    zone: WireName | None = None
 
     @classmethod
     def of(
@@ -148,9 +171,9 @@ class Add(_RecordOperation, frozen=True, tag="add"):
         if rrtype == SOA:
             # A zone has one SOA, so adding another one replaces it (RFC 2136 section 3.4.2.2).
             written = self.spelled_owner or owner, rrtype, self.ttl_s, _records(self).written_rdatas
-            Replace.of(*written, self.default_ttl_s).carry_out(draft)
+            Replace.of(*written, self.default_ttl_s).in_zone(self.zone).carry_out(draft)
             return
-        zone = _zone_to_write(draft, owner, rrtype, self.rdatas)
+        zone = _zone_to_write(draft, self)
         if zone is None:
             return
         node = draft.edit(zone, owner)
@@ -170,11 +193,12 @@ class Remove(_RecordOperation, frozen=True, tag="remove"):
     """Remove *rdatas* (None: all) from the RRset; *rrtype* 255 stands for every type."""
 
     rdatas: tuple[bytes, ...] | None = None
+    zone: WireName | None = None
 
     may_add = False
 
     def find_fault(self) -> str:
-        is_right = is_name(self.owner) and is_record(self.rrtype, 0, ())
+        is_right = _has_names(self) and is_record(self.rrtype, 0, ())
         return "" if is_right else "owner or type is malformed"
 
     def count_removed(self) -> int:
@@ -182,7 +206,7 @@ class Remove(_RecordOperation, frozen=True, tag="remove"):
 
     def carry_out(self, draft: Draft) -> None:
         owner, rrtype = self.owner, self.rrtype
-        zone = _zone_of(draft, owner, rrtype)
+        zone = _zone_of(draft, self)
         here = draft.node(zone, owner) if zone is not None else None
         if zone is None or not here:
             draft.note(f"not there: {name_text(owner)}")
@@ -226,6 +250,7 @@ class Replace(_RecordOperation, frozen=True, tag="replace"):
     apex: WireName | None = None
     spelled_owner: bytes = b""
     spelled_rdatas: tuple[bytes, ...] = ()
+    zone: WireName | None = None
 
     @classmethod
     def of(
@@ -267,12 +292,13 @@ class Replace(_RecordOperation, frozen=True, tag="replace"):
 
     def carry_out(self, draft: Draft) -> None:
         if self.apex is not None:
-            zone = _exact_zone(draft, self.owner, self.apex)
+            zone = _named_zone(draft, self.owner, self.apex)
+            zone = zone if zone and may_change(draft, zone) else None
         elif not self.rdatas:
-            Remove(self.owner, self.rrtype).carry_out(draft)
+            Remove(self.owner, self.rrtype, zone=self.zone).carry_out(draft)
             return
         else:
-            zone = _zone_to_write(draft, self.owner, self.rrtype, self.rdatas)
+            zone = _zone_to_write(draft, self)
         if zone is None:
             return
         if not self.rdatas:
@@ -303,8 +329,12 @@ def find_additions(operations: Iterable[LogOperation]) -> Iterator[Add | Replace
 _BAD_NAME: Final = "the owner or the zone is not a canonical wire name"
 
 
+def _has_names(change: _RecordOperation) -> bool:
+    return is_name(change.owner) and (change.zone is None or is_name(change.zone))
+
+
 def _find_bad_value(change: Add | Replace) -> str:
-    if not is_name(change.owner):
+    if not _has_names(change):
         return _BAD_NAME
     ttl_s = change.default_ttl_s if change.ttl_s is None else change.ttl_s
     if not is_record(change.rrtype, ttl_s, change.rdatas):
@@ -419,7 +449,14 @@ def put_soa(draft: Draft, zone: DraftZone, owner: WireName, rrset: RRset) -> Non
         node[SOA] = with_serial(rrset, soa_serial(old.rdatas[0]))
 
 
-def _zone_of(draft: Draft, owner: WireName, rrtype: int) -> DraftZone | None:
+def _zone_of(draft: Draft, change: _RecordOperation) -> DraftZone | None:
+    """Return the zone that *change* is about, None if there is none; the command is refused then if
+    it names one."""
+    owner, rrtype = change.owner, change.rrtype
+    if change.zone is not None:
+        if named := _named_zone(draft, owner, change.zone):
+            named.flags &= ~AUTO
+        return named
     zone = draft.enclosing(owner)
     if rrtype == DS and zone is not None and zone.apex == owner and owner != ROOT:
         # The DS is on the parent's side of the zone cut (RFC 4034 section 5).
@@ -427,24 +464,27 @@ def _zone_of(draft: Draft, owner: WireName, rrtype: int) -> DraftZone | None:
     return zone
 
 
-def _exact_zone(draft: Draft, owner: WireName, apex: WireName) -> DraftZone | None:
+def _named_zone(draft: Draft, owner: WireName, apex: WireName) -> DraftZone | None:
     zone = draft.zone_at(apex)
     if zone.is_there and is_subdomain(owner, apex):
-        return zone if may_change(draft, zone) else None
+        return zone
     draft.refuse(f"{name_text(owner)} is in no zone {name_text(apex)}")
     return None
 
 
-def _zone_to_write(
-    draft: Draft, owner: WireName, rrtype: int, rdatas: tuple[bytes, ...]
-) -> DraftZone | None:
+def _zone_to_write(draft: Draft, change: Add | Replace) -> DraftZone | None:
+    owner, rrtype, rdatas = change.owner, change.rrtype, change.rdatas
     if is_meta_type(rrtype) or not rdatas:
         what = type_text(rrtype) if rdatas else "nothing"
         draft.refuse(f"{name_text(owner)}: {what} can't be stored in a zone")
         return None
-    zone = _zone_of(draft, owner, rrtype)
-    if zone is not None:
-        return zone if may_change(draft, zone) else None
+    if rrtype == DS and owner == change.zone:
+        why = "a DS record belongs in the parent zone (RFC 4034 section 5)."
+        draft.refuse(f"{name_text(owner)} DS: {why}")
+        return None
+    zone = _zone_of(draft, change)
+    if zone is not None or change.zone is not None:
+        return zone if zone and may_change(draft, zone) else None
     if rrtype == DS and draft.enclosing(owner) is not None:
         draft.refuse(
             f"{name_text(owner)} DS: a DS record belongs in the parent zone (RFC 4034 section 5), "

@@ -14,6 +14,7 @@ from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import ANY
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
 from dns_node.dns.zone.view import View
+from dns_node.store.rows import StateView
 
 PROBLEMS_MAX = 100
 """How many refusals one request gets."""
@@ -30,7 +31,7 @@ class Judgement:
 
 
 def judge_rights(
-    view: View,
+    view: StateView,
     actor: Actor,
     operations: tuple[Operation, ...],
     now_ms: int,
@@ -74,17 +75,17 @@ def judge_rights(
     return Judgement(tuple(problems), tuple(made), tuple(grounds.conditions.values()))
 
 
-def _name_types(view: View, removal: Remove, before: Sequence[Operation]) -> Sequence[Remove]:
+def _name_types(view: StateView, removal: Remove, before: Sequence[Operation]) -> Sequence[Remove]:
     """Return the removal of a whole name as one for each type that is there after the operations
     *before* it.  That of an apex stays whole: it has rights of its own."""
     owner = removal.owner
-    found = view.enclosing_zone(owner)
+    found = removal.find_edited_zone(view, set())
     if found is None or found[0] == owner:
         return (removal,)
     types = set(view.node(found[1].zone_id, owner) or ()) - OF_SIGNER
     added = (each for each in before if isinstance(each, Add | Replace))
     types |= {each.rrtype for each in added if each.owner == owner}
-    return [Remove(owner, rrtype) for rrtype in sorted(types)]
+    return [Remove(owner, rrtype, zone=removal.zone) for rrtype in sorted(types)]
 
 
 def find_forbidden_import(

@@ -97,8 +97,9 @@ class Message(msgspec.Struct, frozen=True, gc=False):
 def parse(octets: bytes, limits: MessageLimits = RESPONSE_LIMITS) -> Message:
     """Return the message that *octets* hold; raises WireError when they hold none.
 
-    A TTL with the highest bit set is 0 (RFC 2181 section 8).  In a response, whatever points to the
-    question is in lower case: its capitals are the asker's, and perhaps random.
+    A TTL with the highest bit set is 0 (RFC 2181 section 8), except in an UPDATE, where 0 has a
+    meaning of its own.  In a response, whatever points to the question is in lower case: its
+    capitals are the asker's, and perhaps random.
     """
     try:
         message_id, word, questions, answers, authorities, additionals = _HEADER.unpack_from(octets)
@@ -190,7 +191,7 @@ class _Reader(NameReader):
             else:
                 rdata = octets[offset:end]
             offset = end
-            if ttl_s > _TTL_S_MAX:
+            if ttl_s > _TTL_S_MAX and not self.is_update:
                 ttl_s = 0
             written = b"" if written == owner else written
             found.append(Record(owner, rrtype, rrclass, ttl_s, rdata, written, spelled))

@@ -45,7 +45,7 @@ ITERATIONS_VALIDATED = 50
 """Resolvers may treat a zone with more iterations as unsigned (RFC 9276 section 3.2), and many
 do."""
 
-_BESIDE_CNAME = frozenset((CNAME, SIG, KEY, NXT, NSEC))
+BESIDE_CNAME = frozenset((CNAME, SIG, KEY, NXT, NSEC))
 _PLAIN = frozenset((A, AAAA, TXT))
 """Types without rules of their own."""
 _USUAL_TYPES_MAX = NODE_OCTETS_MAX // RRSET_OCTETS_MAX
@@ -113,8 +113,8 @@ def check_node(
         text = f"{shown}: the records of all types take {octets} octets; at most {NODE_OCTETS_MAX}"
         text += " are allowed at one name. Spread them over several names."
         found.append(ZoneFinding(owner, max(node), text, is_oversized=True))
-    if CNAME in node and not _BESIDE_CNAME.issuperset(node):
-        other = min(rrtype for rrtype in node if rrtype not in _BESIDE_CNAME)
+    if CNAME in node and not BESIDE_CNAME.issuperset(node):
+        other = min(rrtype for rrtype in node if rrtype not in BESIDE_CNAME)
         text = (
             f"{shown} has a CNAME and {_with_article(other)} record; a CNAME must stand alone"
             " (RFC 1034 section 3.6.2). Remove one of them."

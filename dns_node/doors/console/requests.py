@@ -21,7 +21,7 @@ from dns_node.dns.wire.names import BadText, name_text, parse_name, reverse_name
 from dns_node.dns.wire.rdata import parse_type
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import ANY
-from dns_node.dns.zone.record_line import ParsedRecord
+from dns_node.dns.zone.record_line import ParsedRecord, split_field
 from dns_node.doors.console.options import bad_line
 from dns_node.doors.console.typed_record import read_record, read_whole_record, refuse_address
 from dns_node.doors.console.zone_requests import ExportZone, Retransfer
@@ -203,29 +203,32 @@ class Request(msgspec.Struct, frozen=True):
 
 
 def read_add(text: str, default_ttl_s: int) -> Change:
-    """Read ``name [ttl] TYPE rdata`` of ADD."""
+    """Read ``[zone=name] name [ttl] TYPE rdata`` of ADD."""
+    zone, text = _split_zone(text)
     record, rdata = read_whole_record(text, "ADD")
     edit = Add.of(record.written_owner, record.rrtype, record.ttl_s, (rdata,), default_ttl_s)
     name = name_text(record.written_owner)
-    return Change(edit, name, _legacy(name, record))
+    return Change(edit.in_zone(zone), name, _legacy(name, record))
 
 
 def read_replace(text: str, default_ttl_s: int) -> Change:
-    """Read ``name [ttl] TYPE rdata`` of REPLACE."""
+    """Read ``[zone=name] name [ttl] TYPE rdata`` of REPLACE."""
+    zone, text = _split_zone(text)
     record, rdata = read_whole_record(text, "REPLACE")
     edit = Replace.of(record.written_owner, record.rrtype, record.ttl_s, (rdata,), default_ttl_s)
     name = name_text(record.written_owner)
-    return Change(edit, name, _legacy(name, record))
+    return Change(edit.in_zone(zone), name, _legacy(name, record))
 
 
 def read_remove(text: str, default_ttl_s: int) -> Change:
-    """Read ``name TYPE [rdata]`` of REMOVE; a TTL is read over."""
+    """Read ``[zone=name] name TYPE [rdata]`` of REMOVE; a TTL is read over."""
+    zone, text = _split_zone(text)
     record = read_record(text, "REMOVE: {name} A (or ANY, for all types)")
     rdatas = None if record.rdata is None else (record.rdata,)
     if record.rrtype == ANY and rdatas is not None:
         raise bad_line("ANY stands for every type and takes no data.")
     name = name_text(record.owner)
-    return Change(Remove(record.owner, record.rrtype, rdatas), name, _legacy(name, record))
+    return Change(Remove(record.owner, record.rrtype, rdatas, zone), name, _legacy(name, record))
 
 
 def read_drop(text: str, default_ttl_s: int) -> Change:
@@ -368,6 +371,14 @@ def read_nothing(text: str, default_ttl_s: int) -> Bare:
 
 
 # ---- parts
+
+
+def _split_zone(text: str) -> tuple[WireName | None, str]:
+    """Return the zone that *text* names at its head, and the rest.  At the tail, the word could be
+    the data of a TXT record."""
+    word, rest = split_field(text)
+    key, equals, name = word.partition("=")
+    return (_name(name), rest) if equals and name and key.lower() == "zone" else (None, text)
 
 
 def _legacy(name: str, record: ParsedRecord) -> str:

@@ -43,6 +43,8 @@ _ADDING = (*NAMES, FORCE, NAME_ONLY)
 _RECORD_HELP = """The data is written as in a master file, or as in zfX.txt files:
   MX 10 mail.example.com.     MX ["mail.example.com.", 10]     TXT "any text"
 Names are absolute, with or without the final dot."""
+_ZONE_HELP = """With zone=NAME before the name, exactly that zone changes: use it for a delegation
+or its glue if the zone below is here too."""
 
 
 _ALIASES = {"?": "HELP", "EXIT": "QUIT"}
@@ -173,16 +175,16 @@ _ALL = (
          "If no zone encloses the name, one is made at the registrable domain (for reverse names\n"
          "at the /24 or /64), with SOA and NS from the configuration. If that domain resolves\n"
          "already, the zone would hide its other names: add name-only to hold this one, or force.\n"
-         f"{_RECORD_HELP}",
+         f"{_RECORD_HELP}\n{_ZONE_HELP}",
          requests.read_add, write_verbs.change, True, _ADDING, places="name type"),
     Verb("REMOVE", "REMOVE: name TYPE [data]", "remove one record, or a whole RRset",
          "Without data all records of that type go; TYPE ANY means every type.\n"
          "Removing a record that does not exist changes nothing. A zone that ADD made vanishes\n"
-         "with its last record.",
+         f"with its last record, unless an update or zone= has named it.\n{_ZONE_HELP}",
          requests.read_remove, write_verbs.change, True, (*NAMES, FORCE), places="name type-there"),
     Verb("REPLACE", "REPLACE: name [ttl] TYPE data", "replace an RRset with this record",
          "For several records: REPLACE the first and ADD the others in one transaction.\n"
-         f"{_RECORD_HELP}",
+         f"{_RECORD_HELP}\n{_ZONE_HELP}",
          requests.read_replace, write_verbs.change, True, _ADDING, places="name type"),
     Verb("BEGIN", "BEGIN", "begin a transaction",
          "The ADD, REMOVE, REPLACE, DROP, KV SET, KV DEL and SETTINGS lines that follow are\n"

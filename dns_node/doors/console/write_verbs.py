@@ -1,14 +1,18 @@
 """The verbs that change something: from the request to the write path, and the answer as text."""
 
+from contextlib import suppress
 from dataclasses import replace
 
 from dns_node.cluster.members.edge_names import is_made_up
 from dns_node.cluster.operations.command import Operation
-from dns_node.cluster.operations.records import Add, Replace
+from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.control.answer import Done, Refused
+from dns_node.control.consequences import find_other_delegation
 from dns_node.control.reading import list_members
 from dns_node.control.request import BringBack, Edits, Undo
+from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.wire.names import name_text
+from dns_node.dns.wire.rrtypes import NS
 from dns_node.doors.console.conversation import Conversation, Transaction
 from dns_node.doors.console.options import bad_line
 from dns_node.doors.console.replies import (
@@ -42,12 +46,32 @@ async def change(talk: Conversation, request: Request) -> VerbReply:
         talk.actor, Edits((value.edit,)), request.options, talk.progress.note
     )
     reply = reply_to(answer, value.subject, request.options)
+    if isinstance(answer, Done) and not request.options.is_dry_run:
+        reply = VerbReply((*_remind_of_parent(talk, request), *reply.lines), reply.exit_status)
     if not value.legacy or talk.is_silent:
         return reply
     lines = [legacy_before(value.legacy)]
     if isinstance(answer, Done) and answer.has_changed and not request.options.is_dry_run:
         lines.append(_legacy_after(value.edit))
     return VerbReply((*lines, *reply.lines), reply.exit_status)
+
+
+def _remind_of_parent(talk: Conversation, request: Request) -> tuple[str, ...]:
+    """Return a warning if *request* has left a zone with other name servers than its delegation."""
+    value = request.value
+    assert isinstance(value, Change)
+    edit = value.edit
+    if not isinstance(edit, Add | Remove | Replace) or edit.rrtype != NS or edit.zone:
+        return ()
+    above = None
+    with suppress(StoreError), talk.api.store.view() as view:  # It is done, whatever happens now.
+        above = find_other_delegation(view, edit.owner)
+    if above is None or not talk.actor.zone_reader(talk.api.store.now_ms())(above):
+        return ()
+    return (
+        f"warning: the delegation in {name_text(above)} has other name servers. To change it too, "
+        f"write {request.verb}: zone={name_text(above)} {value.legacy}",
+    )
 
 
 def _legacy_after(edit: Operation) -> str:

@@ -54,7 +54,11 @@ class EditReader:
         found, slices = [], Slices()
         for n, edit in enumerate(edits):
             await slices.rest()
-            found.append(self._operation(edit, f"{pointer}/{n}"))
+            made = self._operation(edit, f"{pointer}/{n}")
+            zone = getattr(edit, "zone", None)
+            if isinstance(made, Add | Remove | Replace) and zone is not None:
+                made = made.in_zone(self.name(zone, f"{pointer}/{n}/zone"))
+            found.append(made)
             if len(self.problems) >= PROBLEMS_MAX:
                 break
         if self.problems:
@@ -157,14 +161,15 @@ class EditReader:
                     unmet.append(ProblemItem(what, at))
                 continue
             asked = self._rrset(condition.name, condition.type, condition.records, at)
+            named = None if condition.zone is None else self.name(condition.zone, f"{at}/zone")
             if asked is None:
                 continue
-            apex, rrset = _current(view, *asked[:2])
+            apex, rrset = _current(view, *asked[:2], named)
             check(apex, *asked[:2])
             if set(rrset.rdatas if rrset else ()) != set(asked[2]):
                 there = records_of(rrset) or "nothing"
                 unmet.append(ProblemItem(f"{condition.name} {condition.type} is {there}.", at))
-            elif apex is None or rrset is None:
+            elif apex is None or (rrset is None and named is None):
                 found += absence_of(view, *asked[:2])
             else:
                 found.append(RRsetIs(apex, asked[0], asked[1], rrset))
@@ -191,12 +196,16 @@ def _setting(name: str, value: msgspec.Raw) -> PutSetting:
     return PutSetting(setting.name, text)
 
 
-def _current(view: View, owner: WireName, rrtype: int) -> tuple[WireName | None, RRset | None]:
-    found = find_holder(view, owner, rrtype)
-    if found is None:
-        return None, None
-    node = view.node(found[1].zone_id, owner) or {}
-    return found[0], node.get(rrtype)
+def _current(
+    view: View, owner: WireName, rrtype: int, apex: WireName | None
+) -> tuple[WireName | None, RRset | None]:
+    """Return the zone at *apex*, or else the one that holds the records, and these."""
+    if apex is None:
+        apex, header = find_holder(view, owner, rrtype) or (None, None)
+    else:
+        header = view.zone(apex)
+    node = None if header is None else view.node(header.zone_id, owner)
+    return apex, (node or {}).get(rrtype)
 
 
 def absence_of(view: View, owner: WireName, rrtype: int) -> tuple[Precondition, ...]:

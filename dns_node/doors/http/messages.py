@@ -81,12 +81,14 @@ class NewZone(Struct, forbid_unknown_fields=True):
 
 
 class Add(Struct, forbid_unknown_fields=True, tag_field="do", tag="add"):
-    """Add records to those of their type at *name*."""
+    """Add records to those of their type at *name*.  With *zone*, here as in `remove` and
+    `replace`, exactly that zone changes, even if a closer one holds the name."""
 
     name: str
     type: str
     records: Annotated[list[str], Meta(min_length=1)]
     ttl: Ttl | None = None
+    zone: str | None = None
 
 
 class Remove(Struct, forbid_unknown_fields=True, tag_field="do", tag="remove"):
@@ -95,6 +97,7 @@ class Remove(Struct, forbid_unknown_fields=True, tag_field="do", tag="remove"):
     name: str
     type: str
     records: list[str] | None = None
+    zone: str | None = None
 
 
 class Replace(Struct, forbid_unknown_fields=True, tag_field="do", tag="replace"):
@@ -104,6 +107,7 @@ class Replace(Struct, forbid_unknown_fields=True, tag_field="do", tag="replace")
     type: str
     records: Annotated[list[str], Meta(min_length=1)]
     ttl: Ttl | None = None
+    zone: str | None = None
 
 
 class Drop(Struct, forbid_unknown_fields=True, tag_field="do", tag="drop"):
@@ -144,11 +148,12 @@ class SerialIs(Struct, forbid_unknown_fields=True, tag_field="if", tag="serial")
 
 class RecordsAre(Struct, forbid_unknown_fields=True, tag_field="if", tag="records"):
     """Make the change only if the records of *type* at *name* are exactly these (none: an empty
-    list)."""
+    list), in *zone* or else in the zone that holds the name."""
 
     name: str
     type: str
     records: list[str]
+    zone: str | None = None
 
 
 class SettingIs(Struct, forbid_unknown_fields=True, tag_field="if", tag="setting"):

@@ -43,12 +43,16 @@ def operations_for(
             written = {(each.owner, each.rrtype) for each in edits if each.rdatas}
             for rrtype in (A, AAAA):
                 if (edit.owner, rrtype) not in written:
-                    yield Remove(edit.owner, rrtype)
+                    yield Remove(edit.owner, rrtype, zone=apex)
         subject = edit.owner, edit.rrtype
         before = notes.get(subject) or read_record_note(view, apex, *subject)
         notes[subject] = note_after(edit, before)
         if edit.rdatas is not None or edit.change == "DELETE":
-            yield _operation(edit, _is_below_other_zone(view, apex, edit) and apex or None)
+            if _is_below_other_zone(view, apex, edit):
+                yield _operation(edit, apex)
+            else:
+                is_of_parent = (edit.rrtype, edit.owner) == (DS, apex)
+                yield _operation(edit, None).in_zone(None if is_of_parent else apex)
     for subject, note in notes.items():
         yield from write_note(view, record_key(apex, *subject), note, subject)
 
@@ -90,7 +94,7 @@ def _is_below_other_zone(view: LmdbReader, apex: WireName, edit: RRsetEdit) -> b
     return found is not None and found[0] != apex and (edit.rrtype, edit.owner) != (DS, found[0])
 
 
-def _operation(edit: RRsetEdit, apex: WireName | None) -> Operation:
+def _operation(edit: RRsetEdit, apex: WireName | None) -> Add | Remove | Replace:
     owner, rrtype, rdatas = edit.owner, edit.rrtype, edit.rdatas or ()
     written = edit.written_owner or owner, rrtype, edit.ttl_s, edit.written_rdatas or rdatas
     if apex is not None:

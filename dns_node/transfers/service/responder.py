@@ -15,6 +15,7 @@ from dns_node.diagnostics.logs import LineLimit
 from dns_node.dns.answer import query
 from dns_node.dns.answer.signatures import BadSignature, ReplySigner, check_signature
 from dns_node.dns.wire.codes import (
+    FORMERR,
     HEADER_SIZE_OCTETS,
     IN,
     NOERROR,
@@ -33,7 +34,7 @@ from dns_node.dns.wire.key_names import key_text
 from dns_node.dns.wire.messages import BULK_LIMITS, Message, Question, compose, parse
 from dns_node.dns.wire.names import end_of_name, name_text
 from dns_node.dns.wire.rrset import WireName
-from dns_node.dns.wire.rrtypes import AXFR, IXFR
+from dns_node.dns.wire.rrtypes import AXFR, IXFR, SOA
 from dns_node.dns.wire.transport import UDP
 from dns_node.dns.wire.tsig import TsigKey, find_tsig
 from dns_node.store.shared_store import SharedStore
@@ -170,6 +171,9 @@ class Responder:
     def _judge_update(self, asked: Asked) -> ExchangeOutcome | None:
         """Return why *asked* is refused, None if some update of the zone may be allowed.  The node
         has no work with the others, and nobody else learns from prerequisites what a zone holds."""
+        assert asked.message.question is not None
+        if asked.message.question.qtype != SOA:
+            return ExchangeOutcome(FORMERR, "the zone section holds no SOA")
         with self._store.view() as view:
             if view.zone(asked.apex) is None:
                 return ExchangeOutcome(NOTAUTH, "there is no such zone here")
