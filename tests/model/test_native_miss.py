@@ -221,6 +221,10 @@ def define(qtype, way, message, others=()):
     is not all of it.  *others* are suffixes that have a route of their own."""
     routes = WAYS[way].routes + tuple(Route(suffix, (OTHER_SERVER,)) for suffix in others)
     resolver = Resolver(msgspec.structs.replace(WAYS[way], routes=routes), lambda bits: 0)
+    for delegation in resolver.delegations:
+        for known in delegation.servers:
+            # The core asks only servers that have shown that they understand its queries.
+            known.manner.settle(delegation.scope, NOW_S)
     question = Question(QNAME, qtype)
     resolution = resolver.resolve(question, NOW_S)
     [ask] = resolution.begin(NOW_S)
