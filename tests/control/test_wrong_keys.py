@@ -16,7 +16,7 @@ from dns_node.control.signing.key_wish import KeyWish, make_keys
 from dns_node.control.signing.signing_orders import change_signing
 from dns_node.control.signing.zone_keys import active_keys, compose_keys
 from dns_node.dns.dnssec.keys import ED25519
-from dns_node.dns.dnssec.signing import CSK, Signer, SigningKey, make_key
+from dns_node.dns.dnssec.signing import CSK, Lifetime, Signer, SigningKey, make_key
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrset import RRset
 from dns_node.dns.wire.rrtypes import A
@@ -85,9 +85,9 @@ def test_a_signer_with_the_wrong_key_publishes_nothing_and_raises_an_alarm(node,
 
 def test_signatures_are_told_apart_by_the_key_and_not_by_its_tag(twins):
     old, new = twins
-    now_s = 10**9
-    known = Signer(APEX, [old], now_s, 86_400).sign(WWW, RRSET, ())
-    both = Signer(APEX, [new, old], now_s, 86_400).sign(WWW, RRSET, known)
+    now_s, lifetime = 10**9, Lifetime(86_400, 43_200)
+    known = Signer(APEX, [old], now_s, lifetime).sign(WWW, RRSET, ())
+    both = Signer(APEX, [new, old], now_s, lifetime).sign(WWW, RRSET, known)
     assert len(both) == 2 and known[0] in both
-    after = Signer(APEX, [new], now_s, 86_400, is_wary=True).sign(WWW, RRSET, known)
+    after = Signer(APEX, [new], now_s, lifetime, is_wary=True).sign(WWW, RRSET, known)
     assert after != known and after[0] in both

@@ -10,9 +10,9 @@ from dns_node.control.answer import Done, Refused
 from dns_node.control.preparation import is_quick
 from dns_node.control.request import Edits, Options, Undo
 from dns_node.control.signing.key_wish import ANY_KEYS
+from dns_node.control.signing.signature_life import USED_S
 from dns_node.control.signing.signed_by_us import plan_renewal
 from dns_node.control.signing.signing_orders import change_signing
-from dns_node.control.signing.zone_signing import VALID_S
 from dns_node.dns.dnssec.records import has_type, name_end
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrtypes import NS, NSEC, TXT, ZONEMD, A
@@ -91,7 +91,7 @@ def test_the_digest_is_right_after_undo_and_when_the_zone_comes_back(node):
 
 
 def test_the_digest_is_right_after_signatures_were_renewed(node):
-    now_s = node.store.now_ms() // 1000 + VALID_S // 2 + 86_400
+    now_s = node.store.now_ms() // 1000 + USED_S + 86_400
     with node.store.view() as view:
         edits, _ = plan_renewal(view, APEX, node.store.keys(), now_s)
     take(node, edits)

@@ -20,7 +20,6 @@ from dns_node.control.signing import signing_orders
 from dns_node.control.signing.key_wish import ANY_KEYS, KeyWish
 from dns_node.control.signing.large_signing import CLOSING
 from dns_node.control.signing.signing_orders import change_signing
-from dns_node.control.signing.zone_signing import VALID_S
 from dns_node.dns.dnssec.keys import P256
 from dns_node.dns.dnssec.signing import make_key
 from dns_node.dns.wire.names import parse_name
@@ -207,7 +206,7 @@ def test_undo_never_brings_back_half_of_the_signatures(node):
 
 def test_a_zone_that_comes_back_late_gets_new_signatures(node, monkeypatch):
     revision = done(node, DropZone(APEX))
-    later_ms = node.store.now_ms() + (VALID_S + 86_400) * 1000
+    later_ms = node.store.now_ms() + 100 * 86_400_000
     monkeypatch.setattr(node.replica.progress, "now_ms", lambda: later_ms)
     assert isinstance(undo(node, revision), Done)
     with node.store.view() as view:

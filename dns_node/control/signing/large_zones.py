@@ -111,7 +111,7 @@ def _find_restored(
     is_same = all(each.rdatas == node[each.rrtype].rdatas for each in own if each.rrtype in node)
     if not is_same or (NSEC3PARAM in node) != zone_keys.is_hashed:
         raise _is_order(apex, "it changed how the zone is signed.", "nsec, nsec3 and roll")
-    due = find_due(view, dead.header.zone_id, now_s, SIGNED_AT_ONCE)
+    due = find_due(view, apex, dead.header.zone_id, now_s)
     if len(due) < SIGNED_AT_ONCE and not zone_keys.is_rolling:
         return None  # `sign_command` does it.
     secret = view.secret(secret_name(apex))

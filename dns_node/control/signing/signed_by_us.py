@@ -24,6 +24,7 @@ from dns_node.control.signing.awaited_zones import (
     plan_awaiting,
 )
 from dns_node.control.signing.key_wish import ANY_KEYS, KeyWish, make_keys
+from dns_node.control.signing.signature_life import lifetime_for
 from dns_node.control.signing.zone_keys import (
     ParentSet,
     ZoneKeys,
@@ -389,9 +390,10 @@ def plan_renewal(
         return None, None
     due: dict[WireName, Node] = {}
     last, concerned = None, 0
-    is_hashed = NSEC3PARAM in (view.node(header.zone_id, apex) or {})
+    apex_node = dict(view.node(header.zone_id, apex) or {})
+    is_hashed, lifetime = NSEC3PARAM in apex_node, lifetime_for(apex_node[SOA])
     for looked_at, (owner, node) in enumerate(view.walk(header.zone_id, after), 1):
-        if is_due(node, now_s):
+        if is_due(node, lifetime, now_s):
             due[owner] = dict(node)
             above = len(labels(owner)) - len(labels(apex)) if is_hashed else 1
             concerned += max(1, above)
@@ -401,8 +403,7 @@ def plan_renewal(
     retired = view.retired_serial(apex)  # In a restored store, it is later than that of the zone.
     if not due and (retired is None or not is_later(retired, header.serial)):
         return None, last
-    apex_node = due[apex] = dict(view.node(header.zone_id, apex) or {})
-    apex_node[SOA] = next_soa(apex_node[SOA], retired)
+    due[apex] = {**apex_node, SOA: next_soa(apex_node[SOA], retired)}
     signed = sign_nodes(view, apex, header.zone_id, open_keys(view, apex, keys), due, now_s)
     is_same = ZoneIs(apex, header.zone_id, header.serial)
     return Edits((signed,), (is_same,), "signatures renewed"), last

@@ -17,6 +17,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import IO, Final
 
+from dns_node.control.signing.signature_life import lifetime_for
 from dns_node.control.signing.signing_messages import (
     Begun,
     Order,
@@ -28,9 +29,9 @@ from dns_node.control.signing.signing_messages import (
     write_message,
 )
 from dns_node.control.signing.zone_keys import own_rrsets, parse_keys
-from dns_node.control.signing.zone_signing import VALID_S
-from dns_node.dns.dnssec.signing import Signer
+from dns_node.dns.dnssec.signing import Signer, idle_signer
 from dns_node.dns.wire.rrset import Node, WireName
+from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.zone.node_row import FLAG_NSEC3, compose_node, parse_node, parse_owner_key
 from dns_node.dns.zone.nsec_chain import SignedZone, without_signing
 from dns_node.dns.zone.zone_parts import (
@@ -63,7 +64,7 @@ class PartSigner:
         self._apex, self._apex_node = order.apex, parse_node(order.apex_row)
         self._keys = parse_keys(order.keys) if order.keys else None
         keys = self._keys.signing if self._keys else ()
-        self._signer = Signer(order.apex, keys, order.now_s, VALID_S)
+        self._signer = Signer(order.apex, keys, order.now_s, lifetime_for(self._apex_node[SOA]))
 
     def sign(self, part: Part) -> Signed:
         """Return the rows of *part*, signed."""
@@ -102,8 +103,7 @@ class ZoneReader:
         self._changed: dict[WireName, Node] = {
             owner: parse_node(row) if row else {} for owner, row in order.changed.items()
         }
-        signer = Signer(order.apex, (), 0, VALID_S)
-        self._zone = SignedZone(view, order.zone_id, signer, self._changed, ())
+        self._zone = SignedZone(view, order.zone_id, idle_signer(order.apex), self._changed, ())
 
     def parts(self) -> Iterator[Part]:
         """Yield the names; not the NSEC3 records, which are made again."""

@@ -22,10 +22,11 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import PutSigned, RestoreZone
 from dns_node.control.mass_removal import Loss, find_loss
 from dns_node.control.request import Edits, LargeZone
+from dns_node.control.signing.signature_life import lifetime_for
 from dns_node.control.signing.zone_digests import NO_DIGEST, add_digest
 from dns_node.control.signing.zone_keys import ZoneKeys, own_rrsets, parse_keys
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
-from dns_node.dns.dnssec.signing import Signer
+from dns_node.dns.dnssec.signing import Lifetime, Signer, idle_signer
 from dns_node.dns.wire.names import name_text, parse_name
 from dns_node.dns.wire.rdata import type_text
 from dns_node.dns.wire.rrset import Node, RRset, WireName
@@ -38,8 +39,6 @@ from dns_node.dns.zone.view import AUTO, ZoneHeader
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import StateView
 
-VALID_S: Final = 14 * 86_400
-RENEW_S: Final = VALID_S // 2
 SIGNED_AT_ONCE: Final = 5000
 """Names that one command signs again: all other changes wait while the nodes write them.  A zone
 with more is signed beside them (`large_signing`)."""
@@ -109,10 +108,12 @@ def sign_nodes(
     """Return the operation that puts the nodes in *changed*, as people edit them, into the zone at
     *apex*, signed with *keys*.  *has_digest*: the zone gets a ZONEMD record; None: if it had one.
     """
-    signer = Signer(apex, keys.signing, now_s, VALID_S, is_wary=keys.is_adopted)
+    stored = view.node(zone_id, apex) or {}
+    lifetime = lifetime_for((changed.get(apex) or stored)[SOA])
+    signer = Signer(apex, keys.signing, now_s, lifetime, is_wary=keys.is_adopted)
     kind, own = _kind_of(keys), own_rrsets(apex, keys)
     if has_digest is None:
-        has_digest = ZONEMD in (view.node(zone_id, apex) or {})
+        has_digest = ZONEMD in stored
     if not has_digest:
         return PutSigned.of(apex, kind(view, zone_id, signer, changed, own).sign())
     nodes = kind(view, zone_id, signer, changed, (*own, NO_DIGEST)).sign()
@@ -130,7 +131,7 @@ def concerns_many(
 ) -> bool:
     """Return whether `sign_nodes` would have more to do than one command may, which all nodes have
     to write while other changes wait."""
-    zone = _kind_of(keys)(view, zone_id, Signer(apex, (), 0, VALID_S), changed, ())
+    zone = _kind_of(keys)(view, zone_id, idle_signer(apex), changed, ())
     concerned: set[WireName] = set()
     for name in zone.find_concerned():
         concerned.add(name)
@@ -157,7 +158,7 @@ def _check_labels(
         if len(added) * LABELS_MOST <= FREE_NAMES:
             continue  # As most changes are.
         apex = signed[zone_id]
-        zone = HashedZone(view, zone_id, Signer(apex, (), 0, VALID_S), {}, ())
+        zone = HashedZone(view, zone_id, idle_signer(apex), {}, ())
         if open_keys(view, apex, keys).is_hashed and zone.has_too_many_labels(added):
             what = (
                 f"the new names have more than {LABELS_MAX} labels on average, and "
@@ -373,7 +374,7 @@ def _renew_restored(
         dead = view.dead_zone(operation.zone_id) if isinstance(operation, RestoreZone) else None
         if dead is None or dead.header is None or not is_ours(view, dead.apex, dead.header, keys):
             continue
-        due, header = find_due(view, dead.header.zone_id, now_s), view.zone(dead.apex)
+        due, header = find_due(view, dead.apex, dead.header.zone_id, now_s), view.zone(dead.apex)
         if due or header is not None:
             zone_keys, zone_id = open_keys(view, dead.apex, keys), dead.header.zone_id
             node = view.node(zone_id, dead.apex) or {}
@@ -384,18 +385,16 @@ def _renew_restored(
     return msgspec.structs.replace(command, operations=tuple(operations))
 
 
-def find_due(
-    view: LmdbReader, zone_id: int, now_s: int, names_max: int = SIGNED_AT_ONCE
-) -> dict[WireName, Node]:
-    """Return the first nodes whose signatures have to be renewed."""
-    rows = ((owner, dict(node)) for owner, node in view.walk(zone_id) if is_due(node, now_s))
-    return dict(islice(rows, names_max))
+def find_due(view: LmdbReader, apex: WireName, zone_id: int, now_s: int) -> dict[WireName, Node]:
+    """Return the first nodes whose signatures have to be renewed: as many as one command signs."""
+    lifetime = lifetime_for((view.node(zone_id, apex) or {})[SOA])
+    rows = ((o, dict(node)) for o, node in view.walk(zone_id) if is_due(node, lifetime, now_s))
+    return dict(islice(rows, SIGNED_AT_ONCE))
 
 
-def is_due(node: Node, now_s: int) -> bool:
+def is_due(node: Node, lifetime: Lifetime, now_s: int) -> bool:
     """Return whether signatures of *node* have to be renewed."""
-    ends = (int.from_bytes(s[8:12], "big") for each in node.values() for s in each.signatures)
-    return any(end_s - now_s <= RENEW_S for end_s in ends)
+    return any(lifetime.is_due(s, now_s) for each in node.values() for s in each.signatures)
 
 
 def next_soa(soa: RRset, retired: int | None = None) -> RRset:

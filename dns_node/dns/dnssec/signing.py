@@ -120,13 +120,24 @@ def _octets(number: int) -> bytes:
     return number.to_bytes((number.bit_length() + 7) // 8, "big")
 
 
+class Lifetime(msgspec.Struct, frozen=True):
+    """A signature is valid for *valid_s*, and is replaced when only *renew_s* are left."""
+
+    valid_s: int
+    renew_s: int
+
+    def is_due(self, signature: bytes, now_s: int) -> bool:
+        """Return whether the RRSIG record with the rdata *signature* has to be replaced."""
+        return int.from_bytes(signature[8:12], "big") - now_s <= self.renew_s
+
+
 class Signer:
     """Signs RRsets of the zone at *apex* with those of *keys* that sign their type, from an hour
-    before *now_s* on for *valid_s*.
+    before *now_s* on for *lifetime*.
 
-    The ends are spread over a tenth of that by the owner's name, so that the signatures of a large
-    zone are not all renewed at once.  With *is_wary*, signatures that were there before are checked
-    too: somebody else may have made them.
+    The ends are spread a little by the owner's name, so that the signatures of a large zone are not
+    all renewed at once.  With *is_wary*, signatures that were there before are checked too:
+    somebody else may have made them.
     """
 
     def __init__(
@@ -134,24 +145,20 @@ class Signer:
         apex: WireName,
         keys: Iterable[SigningKey],
         now_s: int,
-        valid_s: int,
+        lifetime: Lifetime,
         *,
         is_wary: bool = False,
     ):
-        self.apex, self._now_s, self._valid_s = apex, now_s, valid_s
+        self.apex, self._now_s, self._lifetime = apex, now_s, lifetime
         self._keys = [_LoadedKey(key) for key in keys]
         names = {key.name for key in self._keys}
         self._is_wary = is_wary or len(names) < len(self._keys)
 
     def sign(self, owner: WireName, rrset: RRset, known: tuple[bytes, ...]) -> tuple[bytes, ...]:
         """Return the rdatas of the RRSIG records for *rrset* at *owner*, one of each key.  Those in
-        *known*, which it has already, stay while they are valid for half of their time.  Raises
-        BadSignatureError when a new one does not verify."""
-        kept = [
-            rdata
-            for rdata in known
-            if int.from_bytes(rdata[8:12], "big") - self._now_s > self._valid_s // 2
-        ]
+        *known*, which it has already, stay until they are due.  Raises BadSignatureError when a new
+        one does not verify."""
+        kept = [rdata for rdata in known if not self._lifetime.is_due(rdata, self._now_s)]
         made = (
             self._find(key, owner, rrset, kept) or self._make(key, owner, rrset)
             for key in self._keys
@@ -173,7 +180,8 @@ class Signer:
 
     def _make(self, key: "_LoadedKey", owner: WireName, rrset: RRset) -> bytes:
         spread = int.from_bytes(hashlib.sha256(owner).digest()[:4], "big")
-        until_s = self._now_s + self._valid_s - spread % (self._valid_s // 10)
+        valid_s, renew_s = self._lifetime.valid_s, self._lifetime.renew_s
+        until_s = self._now_s + valid_s - spread % ((valid_s - renew_s) // 5)
         head = b"".join(
             (
                 rrset.rrtype.to_bytes(2, "big"),
@@ -186,6 +194,11 @@ class Signer:
             )
         )
         return head + key.sign(_signed(head, owner, rrset), self.apex)
+
+
+def idle_signer(apex: WireName) -> Signer:
+    """Return a signer without keys, to find out what would be signed in the zone at *apex*."""
+    return Signer(apex, (), 0, Lifetime(0, 0))
 
 
 _HEAD_OCTETS: Final = 18

@@ -28,7 +28,8 @@ ROLLOVER_S: Final = 60.0
 PATIENCE_S: Final = 86_400
 """How long a rollover waits for a person without an alarm: many parents look at CDS each day."""
 ROUND_S: Final = 6 * 3600.0
-"""How often a zone is looked through: its signatures have a week left when they are renewed."""
+"""How often a zone is looked through: its signatures have at least a week left when they are
+renewed."""
 
 _Zone = tuple[WireName, str, bool]
 """The apex, the sealed keys, and whether the zone was awaited and is there now."""

@@ -9,8 +9,9 @@ from dns_node.cluster.operations.records import Add
 from dns_node.control.answer import Done
 from dns_node.control.request import NO_OPTIONS, Edits
 from dns_node.control.signing.key_wish import ANY_KEYS
+from dns_node.control.signing.signature_life import USED_S
 from dns_node.control.signing.signing_orders import change_signing
-from dns_node.control.signing.zone_signing import VALID_S, find_due
+from dns_node.control.signing.zone_signing import find_due
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.wire.names import name_text, parse_name
 from dns_node.dns.wire.rrtypes import DNSKEY, TXT, A
@@ -130,7 +131,7 @@ def test_signatures_are_renewed_however_often_the_zone_changes(tmp_path, monkeyp
     names = [Add(parse_name(f"n{at}.a.example"), A, 60, (bytes(4),)) for at in range(9)]
     asyncio.run(node.store.change(ME, Edits(tuple(names))))
     assert isinstance(asyncio.run(change_signing(node, ME, apex, "on", ANY_KEYS, NO_OPTIONS)), Done)
-    later_ms = node.store.now_ms() + VALID_S * 1000
+    later_ms = node.store.now_ms() + USED_S * 1000
     monkeypatch.setattr(node.replica.progress, "now_ms", lambda: later_ms)
     monkeypatch.setattr(signing_duty, "RENEWED_MAX", 4)
     plan = signing_duty.plan_renewal
@@ -146,5 +147,5 @@ def test_signatures_are_renewed_however_often_the_zone_changes(tmp_path, monkeyp
     SigningDuty(lambda: 1000.0, node, lambda: True).look()
     with node.store.view() as view:
         zone_id = view.zone(apex).zone_id
-        assert not find_due(view, zone_id, later_ms // 1000)
+        assert not find_due(view, apex, zone_id, later_ms // 1000)
     node.close()

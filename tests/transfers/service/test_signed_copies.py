@@ -16,9 +16,9 @@ from dns_node.control.answer import Done, Refused
 from dns_node.control.request import Actor, Edits, Options
 from dns_node.control.signing import signed_by_us
 from dns_node.control.signing.key_wish import ANY_KEYS, KeyWish
+from dns_node.control.signing.signature_life import USED_S
 from dns_node.control.signing.signed_by_us import plan_renewal
 from dns_node.control.signing.signing_orders import change_signing
-from dns_node.control.signing.zone_signing import VALID_S
 from dns_node.dns.dnssec.keys import P256
 from dns_node.dns.dnssec.signing import read_key
 from dns_node.dns.wire.names import parse_name
@@ -161,7 +161,7 @@ def test_a_large_zone_is_signed_on_its_way_too(site, tmp_path, monkeypatch):
 
 def test_renewed_signatures_don_t_hide_what_is_new_at_the_primary(site, monkeypatch):
     site.order("on")
-    later_ms = NOW_MS + VALID_S * 1000
+    later_ms = NOW_MS + USED_S * 1000
     monkeypatch.setattr(site.node.replica.progress, "now_ms", lambda: later_ms)
     with site.node.store.view() as view:
         edits, _ = plan_renewal(view, APEX, site.node.store.keys(), later_ms // 1000)
