@@ -92,6 +92,8 @@ def look(node):
 def test_in_manual_mode_each_step_waits_for_a_word(node, clock):
     ordered(node, "on")
     old = state(node).ds
+    clock.now_ms += DAY_MS
+    look(node)
     ordered(node, "manual")
     ordered(node, "roll")
     refused = order(node, "step")

@@ -4,6 +4,7 @@ were not made with the one that was published."""
 import asyncio
 
 import pytest
+from msgspec.structs import replace
 
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.records import Add
@@ -15,6 +16,7 @@ from dns_node.control.signing import key_wish
 from dns_node.control.signing.key_wish import KeyWish, make_keys
 from dns_node.control.signing.signing_orders import change_signing
 from dns_node.control.signing.zone_keys import active_keys, compose_keys
+from dns_node.control.signing.zone_signing import open_keys
 from dns_node.dns.dnssec.keys import ED25519
 from dns_node.dns.dnssec.signing import CSK, Lifetime, Signer, SigningKey, make_key
 from dns_node.dns.wire.names import parse_name
@@ -71,7 +73,8 @@ def test_a_signer_with_the_wrong_key_publishes_nothing_and_raises_an_alarm(node,
     wrong = SigningKey(twins[0].dnskey, twins[1].private)
     name = secret_name(APEX)
     with node.store.view() as view:
-        plain = compose_keys(active_keys([wrong]))
+        before = open_keys(view, APEX, node.store.keys())
+        plain = compose_keys(replace(before, keys=active_keys([wrong]).keys))
         sealed = seal_for_voters(view, "", name, plain, node.store.keys())
     assert isinstance(asyncio.run(node.store.change(ME, Edits((PutSecret(name, sealed),)))), Done)
     before = records(node)

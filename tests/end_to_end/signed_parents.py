@@ -12,6 +12,7 @@ from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
 from tests.integrations.backends.servers import Server
+from tests.needs import missing
 
 
 class SignedDomain(Server):
@@ -20,6 +21,7 @@ class SignedDomain(Server):
     def __init__(self, folder: Path, apex: str, address: str):
         super().__init__(folder)
         self.apex, self.address = apex, address
+        self.address_record = f"{'AAAA' if ':' in address else 'A'} {address}"
         self._serial = 0
         self.records = ""
         self._key = self._run("ldns-keygen", "-a", "ECDSAP256SHA256", "-k", apex)
@@ -54,7 +56,7 @@ class SignedDomain(Server):
         self._serial += 1
         (self.folder / "zone").write_text(
             f"$ORIGIN {self.apex}\n$TTL 3600\n@ SOA ns h {self._serial} 3600 600 86400 60\n"
-            f"@ NS ns\nns A {self.address}\n{records}\n"
+            f"@ NS ns\nns {self.address_record}\n{records}\n"
         )
         self._run("ldns-signzone", "-o", self.apex, "-f", "signed.new", "zone", self._key)
         (self.folder / "signed.new").rename(self.folder / "signed")
@@ -66,16 +68,19 @@ class SignedDomain(Server):
 
 class Parents:
     """The root and the domain example, which delegates z.example to the nodes of *cluster*.  These
-    answer at port 53 too, and resolve from the same root."""
+    answer at port 53 too, and resolve from the same root.  With *is_ipv6*, the domain answers only
+    at ::1, which only one test module can use."""
 
-    def __init__(self, folder: Path, cluster: Cluster):
+    def __init__(self, folder: Path, cluster: Cluster, *, is_ipv6: bool = False):
         [number] = free_ports(1)  # No other test has the loopback addresses that it stands for.
         network = f"127.{number >> 8}.{number & 255}"
         addresses = {n: f"{network}.{10 + n}" for n in cluster.ports}
         self.root = SignedDomain(folder / "root", ".", f"{network}.1")
-        self.domain = SignedDomain(folder / "domain", "example.", f"{network}.2")
+        self.domain = SignedDomain(
+            folder / "domain", "example.", "::1" if is_ipv6 else f"{network}.2"
+        )
         self.root.write(
-            f"example. NS ns.example.\nns.example. A {self.domain.address}\n{self.domain.ds}"
+            f"example. NS ns.example.\nns.example. {self.domain.address_record}\n{self.domain.ds}"
         )
         self.name_servers = "".join(
             f"z.example. 3600 NS ns{n}.z.example.\nns{n}.z.example. 3600 A {address}\n"
@@ -91,7 +96,7 @@ class Parents:
         cluster.config["recursion"] = {
             "root_hints": str(folder / "hints"),
             "trust_anchors": str(folder / "anchor"),
-            "local_name_servers": ["127.0.0.0/8"],
+            "local_name_servers": ["127.0.0.0/8", "::1/128"],
         }
         cluster.write_config()
 
@@ -125,7 +130,8 @@ class Unbound(Server):
         (folder / "unbound.conf").write_text(
             f'server:\n  interface: 127.0.0.1@{self.port}\n  directory: "{folder}"\n  chroot: ""\n'
             '  username: ""\n  pidfile: ""\n  use-syslog: no\n  do-not-query-localhost: no\n'
-            f'  do-ip6: no\n  num-threads: 1\n  root-hints: hints\n  trust-anchor: "{root.ds}"\n'
+            f"  do-ip6: {'no' if missing('ipv6') else 'yes'}\n"
+            f'  num-threads: 1\n  root-hints: hints\n  trust-anchor: "{root.ds}"\n'
             '  module-config: "validator iterator"\n  val-log-level: 2\n'
             f'remote-control:\n  control-enable: yes\n  control-interface: "{folder}/control"\n'
             "  control-use-cert: no\n"

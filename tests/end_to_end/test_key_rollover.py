@@ -1,7 +1,8 @@
 """No validating resolver notices that the key of a zone is replaced.
 
 The TTLs and waiting times are the real ones, hours.  The clocks of the nodes and the resolvers are
-set forward together, minutes at a time.
+set forward together, minutes at a time.  The parent zone publishes DS records with SHA-384 only,
+and answers over IPv6 only if this machine has it.
 """
 
 import calendar
@@ -15,6 +16,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import dns.dnssec
 import dns.exception
 import dns.flags
 import dns.message
@@ -26,6 +28,7 @@ from tests.end_to_end.clocks import clock_variables, set_clock
 from tests.end_to_end.cluster import ROOT, Cluster
 from tests.end_to_end.signed_parents import Parents, Unbound
 from tests.end_to_end.waiting import eventually
+from tests.needs import missing
 from tests.rpl.resolvers import Clock
 
 ZONE = """$TTL 60
@@ -107,7 +110,7 @@ class Scene:
         self._clock, self._node_clock = Clock(folder / "clock"), folder / "node-clock"
         set_clock(self._node_clock, 0)
         self.cluster = Cluster(folder / "cluster")
-        self.parents = Parents(folder, self.cluster)
+        self.parents = Parents(folder, self.cluster, is_ipv6=not missing("ipv6"))
         variables = clock_variables(self._node_clock, str(ROOT))
         for n in self.cluster.ports:
             self.cluster.variables[n] = {**variables, "TEST_PAUSES": json.dumps(PAUSES)}
@@ -125,7 +128,7 @@ class Scene:
         zone.write_text(ZONE + self.parents.name_servers)
         self.cluster.done(0, "LOAD", str(zone))
         self.cluster.done_with_keys(0, "DNSSEC", "z.example", "on", algorithm)
-        self.parents.start(self.signing()[0])
+        self.parents.start(self.with_sha384(self.signing()[0]))
         for client in self.clients:
             client.resolver.start()
 
@@ -134,6 +137,21 @@ class Scene:
         over)."""
         _, ds, *step = self.cluster.done(self.leader(), "DNSSEC", "z.example").lines
         return ds, "".join(step)
+
+    def with_sha384(self, ds: str) -> str:
+        """Return the DS record with SHA-384 for the same key as *ds*."""
+        query = dns.message.make_query("z.example", "DNSKEY")
+
+        def find() -> list[str]:
+            reply = dns.query.tcp(query, "127.0.0.1", 3, self.cluster.ports[self.leader()])
+            return [
+                f"z.example. IN DS {dns.dnssec.make_ds('z.example.', key, 'SHA384')}"
+                for rrset in reply.answer
+                for key in rrset
+                if ds.endswith(str(dns.dnssec.make_ds("z.example.", key, "SHA256")))
+            ]
+
+        return eventually(find, 60, "the key", ignore=(OSError, dns.exception.Timeout))[0]
 
     def leader(self) -> int:
         """Wait for a leader, and return it."""
@@ -228,13 +246,14 @@ def test_no_resolver_notices_a_rollover(scene: Scene, before: str, after: str) -
         for each in running:
             each.result()
     assert last_ds != first_ds
+    print(*(dict(client.found) for client in scene.clients))
     for client in scene.clients:
         assert client.found.keys() == {"NOERROR", "NXDOMAIN"}, client.found
 
 
 def roll(scene: Scene) -> str:
     """Let the rollover go on to its end; return the new DS record."""
-    phase, phase_s = "", 0
+    phase, phase_s, given_ds = "", 0, ""
     while (found := scene.signing())[1]:
         ds, step = found
         minutes = re.search(r"(\d+) min", step)
@@ -245,6 +264,7 @@ def roll(scene: Scene) -> str:
         is_far = phase_s >= 2 * STEP_S and left_s > NEAR_S + STEP_S
         scene.pass_time(seconds := left_s - NEAR_S if is_far else STEP_S)
         phase_s += seconds
-        if not minutes and phase_s >= LATE_S and ds not in scene.parents.domain.records:
-            scene.parents.replace_ds(ds)
+        if not minutes and phase_s >= LATE_S and ds != given_ds:
+            given_ds = ds
+            scene.parents.replace_ds(scene.with_sha384(ds))
     return found[0]

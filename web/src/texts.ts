@@ -89,10 +89,12 @@ export const t = {
   signing: {
     no: "This zone is not signed.", elsewhere: "This zone was signed elsewhere, and is served as it is.",
     here: "This zone is signed. Give this DS record to your registrar, or add it to the parent zone:",
+    early: (time: string) => `This zone is signed, but resolvers may have cached unsigned answers. Wait${time && ` until ${time}`} before you give this DS record to your registrar:`,
+    ending: "The signatures end when the parent zone and all caches have no DS record for this zone.", keep: "Keep the signatures",
     digest: "Add a ZONEMD record", noDigest: "Remove the ZONEMD record", digestWhy: "A digest of the whole zone: other servers check their copies with it.",
     on: "Sign this zone", roll: "Replace the key", step: "Take the next step", off: "Remove the signatures",
     offSure: (zone: string) => `Remove the signatures of ${zone}?`,
-    offMeans: "If the parent zone still has a DS record for it, resolvers that validate will no longer resolve its names.",
+    offMeans: "If the parent zone has a DS record for it, the zone asks for its removal, and stays signed until no cache has it.",
   },
   past: {
     at: "Compare with an earlier time", show: "Compare", compare: "Compare with now", back: "All changes", download: "Download this version", bringBack: "Restore these records",

@@ -11,10 +11,9 @@ from dns_node.cluster.operations.conditions import SecretIs, ZoneIs
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.note_keys import AWAITED, signing_key
-from dns_node.cluster.operations.secrets import PutSecret
 from dns_node.control.request import Edits
-from dns_node.control.sealed_settings import seal_for_voters
-from dns_node.control.signing.zone_keys import ZoneKeys, compose_keys
+from dns_node.control.signing.zone_keys import ZoneKeys
+from dns_node.control.signing.zone_signing import put_keys
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
 from dns_node.store.reader import LmdbReader
@@ -41,7 +40,6 @@ def plan_awaiting(
 ) -> Edits:
     """Return what has the zone at *apex*, which is not there yet, signed with *zone_keys* later."""
     name, secret = name_text(apex), secret_name(apex)
-    sealed = seal_for_voters(view, name, secret, compose_keys(zone_keys), keys)
     conditions = ZoneIs(apex, None), SecretIs(secret, view.secret(secret))
-    operations = PutKey(signing_key(apex), AWAITED), PutSecret(secret, sealed)
+    operations = PutKey(signing_key(apex), AWAITED), put_keys(view, apex, zone_keys, keys)
     return Edits(operations, conditions, f"{name} is signed as soon as it is there")

@@ -11,13 +11,11 @@ import msgspec
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import Precondition, SecretIs, ZoneIs
 from dns_node.cluster.operations.needs import secret_name
-from dns_node.cluster.operations.secrets import PutSecret
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zones import PutSigned, RestoreZone
 from dns_node.control.mass_removal import Loss
 from dns_node.control.request import Edits, LargeZone
-from dns_node.control.sealed_settings import seal_for_voters
-from dns_node.control.signing.zone_keys import ZoneKeys, compose_keys, own_rrsets
+from dns_node.control.signing.zone_keys import EARLY, ZoneKeys, own_rrsets
 from dns_node.control.signing.zone_signing import (
     SIGNED_AT_ONCE,
     find_due,
@@ -27,6 +25,7 @@ from dns_node.control.signing.zone_signing import (
     is_signed_with,
     later_soa,
     open_keys,
+    put_keys,
     sign_nodes,
 )
 from dns_node.diagnostics.errors import InputError, Problem
@@ -215,9 +214,8 @@ def find_remainder(
     operations: tuple[Operation, ...] = (publish, nodes)
     name = secret_name(apex)
     if zone.keys is not None and zone.planned_at_ms is not None:
-        plain = compose_keys(_postpone(zone.keys, now_ms - zone.planned_at_ms))
-        sealed = seal_for_voters(view, name_text(apex), name, plain, keys)
-        operations = (PutSecret(name, sealed), *operations)
+        postponed = _postpone(zone.keys, now_ms - zone.planned_at_ms)
+        operations = (put_keys(view, apex, postponed, keys), *operations)
     is_now = ZoneIs(apex, None) if header is None else ZoneIs(apex, header.zone_id, header.serial)
     conditions = is_now, SecretIs(name, zone.secret)
     return Remainder(view.revision(), nodes, conditions, operations)
@@ -226,6 +224,8 @@ def find_remainder(
 def _postpone(keys: ZoneKeys, by_ms: int) -> ZoneKeys:
     """Return *keys* with a step that began later: caches have the old records until the new ones
     are published."""
+    if keys.delegation == EARLY:
+        keys = msgspec.structs.replace(keys, delegation_ms=keys.delegation_ms + by_ms)
     if not keys.until_ms:
         return keys
     return msgspec.structs.replace(keys, until_ms=keys.until_ms + by_ms)

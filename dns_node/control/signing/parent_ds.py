@@ -36,6 +36,12 @@ class ParentDs:
     ttl_s: int = 0
     problem: str = ""
 
+    @property
+    def agreed(self) -> tuple[frozenset[bytes], int] | None:
+        """The records and their TTL; None if the servers differ, or don't say."""
+        is_clear = not self.problem and self.records == self.common
+        return (self.records, self.ttl_s) if is_clear else None
+
 
 def ask_parent(
     zone: str, host: str, port: int, address_types: Collection[int] = (A, AAAA)

@@ -11,11 +11,9 @@ from dns_node.cluster.operations.conditions import SecretIs, ZoneIs
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.note_keys import REPLACING, signing_key
-from dns_node.cluster.operations.secrets import PutSecret
 from dns_node.cluster.operations.zone_files import Import, hand_over
 from dns_node.cluster.operations.zones import PutSigned
 from dns_node.control.request import Edits, LargeZone
-from dns_node.control.sealed_settings import seal_for_voters
 from dns_node.control.signing import zone_digests
 from dns_node.control.signing.awaited_zones import (
     forget_note,
@@ -23,14 +21,17 @@ from dns_node.control.signing.awaited_zones import (
     is_awaited,
     plan_awaiting,
 )
+from dns_node.control.signing.delegation import begin_early, describe_ending, with_delegation
 from dns_node.control.signing.key_wish import ANY_KEYS, KeyWish, make_keys
 from dns_node.control.signing.signature_life import lifetime_for
 from dns_node.control.signing.zone_keys import (
+    ENDING,
+    OFFERED,
+    UNKNOWN,
     ParentSet,
     ZoneKeys,
     active_keys,
     begin_rollover,
-    compose_keys,
     describe_step,
     is_changing,
     next_step,
@@ -40,11 +41,14 @@ from dns_node.control.signing.zone_signing import (
     NAME_CHARACTERS_MAX,
     SIGNED_AT_ONCE,
     concerns_many,
+    find_keys,
     is_due,
     is_ours,
     is_signed_with,
+    knows_delegations,
     next_soa,
     open_keys,
+    put_keys,
     sign_nodes,
 )
 from dns_node.diagnostics.errors import InputError, Problem
@@ -83,7 +87,8 @@ def plan_signing(
     is_forced: bool = False,
 ) -> Edits:
     """Return what signs the zone at *apex*: with the keys in *wish*, with those that it had before,
-    or else with new ones.  One that is not there yet is signed when it arrives.
+    or else with new ones.  One that is not there yet is signed when it arrives, and one whose
+    signatures are about to end keeps them.
 
     One that was signed elsewhere with a given key is taken over (`zone_keys.take_over`).  With
     other keys it is only signed if that *is_forced*, and then again whenever it arrives.  Raises
@@ -91,22 +96,29 @@ def plan_signing(
     header = view.zone(apex)
     if header is None:
         return plan_awaiting(view, apex, _choose_keys(view, apex, wish, keys), keys)
+    had = find_keys(view, apex, keys)
+    if had is not None and had.delegation == ENDING and not wish.given and wish.fits(had):
+        reason = f"{name_text(apex)} stays signed"
+        kept = with_delegation(had, OFFERED)
+        return plan_keys(view, apex, kept, keys, now_s, reason, is_whole=False)
     wish = _find_known(view, apex, header, keys) if wish == ANY_KEYS else wish
     _check_signable(view, apex, header, keys, is_known=bool(wish.given) or is_forced)
     published = _published(view, apex, header)
     is_known = not {key.dnskey[2:] for key in wish.given}.isdisjoint(key[2:] for key in published)
     note: tuple[Operation, ...] = forget_note(view, apex)
+    ttl_s = _longest_ttl_s(view, header)
     if published and wish.given and (is_known or not is_forced):
-        ttl_s = _longest_ttl_s(view, header)
         zone_keys = take_over(apex, wish.given, published, ttl_s, now_s * 1000, is_forced=is_forced)
         is_hashed = NSEC3PARAM in (view.node(header.zone_id, apex) or {})
         zone_keys = msgspec.structs.replace(zone_keys, is_hashed=is_hashed)
     else:
         zone_keys = _choose_keys(view, apex, wish, keys, published)
+        if knows_delegations(view):
+            zone_keys = begin_early(zone_keys, ttl_s, now_s * 1000)
         if is_signed(view.node(header.zone_id, apex)):
             note = (PutKey(signing_key(apex), REPLACING),)
     reason = f"{name_text(apex)} is signed from now on"
-    edits = _plan_all(view, apex, zone_keys, keys, now_s, reason)
+    edits = plan_keys(view, apex, zone_keys, keys, now_s, reason)
     return replace(edits, operations=(*edits.operations, *note))
 
 
@@ -137,7 +149,7 @@ def _choose_keys(
     if view.secret(secret_name(apex)) is not None:
         had = open_keys(view, apex, keys)
         if wish.fits(had):
-            return had
+            return with_delegation(had, UNKNOWN)
     algorithm = wish.algorithm or next(iter(ALGORITHMS.values()))
     return active_keys(make_keys(algorithm, wish.roles(is_separate=False), published))
 
@@ -161,7 +173,7 @@ def _published(view: LmdbReader, apex: WireName, header: ZoneHeader) -> tuple[by
     return () if rrset is None else rrset.rdatas
 
 
-def _plan_all(
+def plan_keys(
     view: LmdbReader,
     apex: WireName,
     zone_keys: ZoneKeys,
@@ -178,7 +190,7 @@ def _plan_all(
     name = secret_name(apex)
     if header.names > SIGNED_AT_ONCE and is_whole:
         return _plan_ahead(view, apex, zone_keys, now_s, reason)
-    sealed = seal_for_voters(view, name_text(apex), name, compose_keys(zone_keys), keys)
+    kept = put_keys(view, apex, zone_keys, keys)
     if is_whole:
         nodes = {owner: dict(node) for owner, node in view.walk(header.zone_id)}
         if concerns_many(view, apex, header.zone_id, zone_keys, nodes):
@@ -187,9 +199,7 @@ def _plan_all(
         nodes = {apex: dict(view.node(header.zone_id, apex) or {})}
     nodes[apex][SOA] = next_soa(nodes[apex][SOA])
     signed = sign_nodes(view, apex, header.zone_id, zone_keys, nodes, now_s, has_digest=has_digest)
-    operations: tuple[Operation, ...] = (
-        PutSecret(name, sealed), signed, *_keep_primary_serial(apex, header)
-    )  # fmt: skip
+    operations: tuple[Operation, ...] = (kept, signed, *keep_primary_serial(apex, header))
     conditions = (ZoneIs(apex, header.zone_id, header.serial), SecretIs(name, view.secret(name)))
     return Edits(operations, conditions, reason)
 
@@ -203,11 +213,11 @@ def _plan_ahead(
     large = LargeZone(
         apex, header.zone_id, header.names, zone_keys, secret, header.origin, planned_at_ms
     )
-    operations: tuple[Operation, ...] = (PutSigned(apex, ()), *_keep_primary_serial(apex, header))
+    operations: tuple[Operation, ...] = (PutSigned(apex, ()), *keep_primary_serial(apex, header))
     return Edits(operations, reason=reason, large=(large,))
 
 
-def _open_ours(view: LmdbReader, apex: WireName, keys: Mapping[str, bytes]) -> ZoneKeys:
+def open_ours(view: LmdbReader, apex: WireName, keys: Mapping[str, bytes]) -> ZoneKeys:
     """Return the keys of the zone at *apex*; InputError when it is not signed here."""
     header, name = find_zone(view, apex), name_text(apex)
     if not is_ours(view, apex, header, keys):
@@ -220,7 +230,8 @@ def plan_rollover(
 ) -> Edits:
     """Return what begins to replace the keys of the zone at *apex* as *wish* says.  Raises
     InputError when a rollover is going on already, or the zone is not signed here."""
-    zone_keys, name = _open_ours(view, apex, keys), name_text(apex)
+    zone_keys, name = open_ours(view, apex, keys), name_text(apex)
+    _check_not_ending(apex, zone_keys, now_s)
     if zone_keys.is_rolling:
         what = f"its key is being replaced already: {describe_step(zone_keys, now_s * 1000)}."
         raise InputError([Problem(name, what)])
@@ -236,7 +247,14 @@ def plan_rollover(
     others = (*_published(view, apex, header), *(key.dnskey for key in zone_keys.signing))
     fresh = make_keys(algorithm, wish.roles(is_separate=zone_keys.is_separate), others)
     rolling = begin_rollover(zone_keys, fresh, _longest_ttl_s(view, header), now_s * 1000)
-    return _plan_all(view, apex, rolling, keys, now_s, f"a new key for {name}")
+    return plan_keys(view, apex, rolling, keys, now_s, f"a new key for {name}")
+
+
+def _check_not_ending(apex: WireName, zone_keys: ZoneKeys, now_s: int) -> None:
+    if zone_keys.delegation == ENDING:
+        name = name_text(apex)
+        what = f"its signatures are about to end: {describe_ending(zone_keys, now_s * 1000)}."
+        raise InputError([Problem(name, what, f"DNSSEC {name} on keeps them.")])
 
 
 def plan_denial(
@@ -245,11 +263,11 @@ def plan_denial(
     """Return what has the zone at *apex* deny names as *how* says: ``nsec``, ``nsec3``, or
     ``opt-out``, which is NSEC3 with that.  Raises InputError when the zone is not signed here."""
     changed = msgspec.structs.replace(
-        _open_ours(view, apex, keys), is_hashed=how != "nsec", has_opt_out=how == "opt-out"
+        open_ours(view, apex, keys), is_hashed=how != "nsec", has_opt_out=how == "opt-out"
     )
     text = {"nsec": "NSEC", "nsec3": "NSEC3", "opt-out": "NSEC3 and opt-out"}[how]
     reason = f"{name_text(apex)} denies names with {text} from now on"
-    return _plan_all(view, apex, changed, keys, now_s, reason)
+    return plan_keys(view, apex, changed, keys, now_s, reason)
 
 
 def plan_digest(
@@ -257,13 +275,13 @@ def plan_digest(
 ) -> Edits:
     """Return what gives the zone at *apex* a ZONEMD record, or takes it away.  Raises InputError
     when the zone is not signed here."""
-    zone_keys, header, name = _open_ours(view, apex, keys), find_zone(view, apex), name_text(apex)
+    zone_keys, header, name = open_ours(view, apex, keys), find_zone(view, apex), name_text(apex)
     if has_digest and header.names > zone_digests.NAMES_MAX:
         what = f"has {header.names:,} names, all of which each change would have to read again; "
         what += f"zones with up to {zone_digests.NAMES_MAX:,} can have a ZONEMD record here."
         raise InputError([Problem(name, what)])
     reason = f"{name} has {'a' if has_digest else 'no'} ZONEMD record from now on"
-    return _plan_all(
+    return plan_keys(
         view, apex, zone_keys, keys, now_s, reason, is_whole=False, has_digest=has_digest
     )
 
@@ -272,10 +290,10 @@ def plan_mode(
     view: LmdbReader, apex: WireName, is_manual: bool, keys: Mapping[str, bytes], now_s: int
 ) -> Edits:
     """Return what has each step of a rollover wait for a person's word if it *is_manual*."""
-    changed = msgspec.structs.replace(_open_ours(view, apex, keys), is_manual=is_manual)
+    changed = msgspec.structs.replace(open_ours(view, apex, keys), is_manual=is_manual)
     how = "when they are told to" if is_manual else "by themselves"
     reason = f"rollovers of {name_text(apex)} go on {how}"
-    return _plan_all(view, apex, changed, keys, now_s, reason, is_whole=False)
+    return plan_keys(view, apex, changed, keys, now_s, reason, is_whole=False)
 
 
 def plan_step(
@@ -299,7 +317,7 @@ def plan_step(
     why = describe_step(stepped, now_s * 1000) or "the rollover of its key is over"
     is_whole = stepped.signing != before.signing
     reason = f"{name_text(apex)}: {why}"
-    return _plan_all(view, apex, stepped, keys, now_s, reason, is_whole=is_whole)
+    return plan_keys(view, apex, stepped, keys, now_s, reason, is_whole=is_whole)
 
 
 def plan_ordered_step(
@@ -310,7 +328,8 @@ def plan_ordered_step(
     parent: ParentSet | None,
 ) -> Edits:
     """Return the next step, which a person has ordered.  Raises InputError while it is not time."""
-    zone_keys, name = _open_ours(view, apex, keys), name_text(apex)
+    zone_keys, name = open_ours(view, apex, keys), name_text(apex)
+    _check_not_ending(apex, zone_keys, now_s)
     edits = plan_step(view, apex, keys, now_s, parent, is_ordered=True)
     if edits is None:
         why = describe_step(zone_keys, now_s * 1000)
@@ -363,11 +382,11 @@ def plan_end(view: LmdbReader, apex: WireName, keys: Mapping[str, bytes]) -> Edi
     nodes = {owner: without_signing(node) for owner, node in view.walk(header.zone_id)}
     nodes[apex][SOA] = next_soa(nodes[apex][SOA])
     conditions = (ZoneIs(apex, header.zone_id, header.serial),)
-    kept = _keep_primary_serial(apex, header)
+    kept = keep_primary_serial(apex, header)
     return Edits((PutSigned.of(apex, nodes), *kept, *note), conditions, reason)
 
 
-def _keep_primary_serial(apex: WireName, header: ZoneHeader) -> tuple[Import, ...]:
+def keep_primary_serial(apex: WireName, header: ZoneHeader) -> tuple[Import, ...]:
     """Return what notes the serial of the primary, if the zone is copied: it gets its own now."""
     if not is_copied(header.origin):
         return ()

@@ -8,12 +8,12 @@ from typing import Final
 from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.operations.conditions import find_unmet
-from dns_node.cluster.operations.needs import secret_name
 from dns_node.control.answer import Answer, Refused
 from dns_node.control.api import NodeApi
 from dns_node.control.jobs import NoteProgress, note_nothing
 from dns_node.control.replicated_store import TRIES_MAX, ReplicatedStore
 from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options
+from dns_node.control.signing.delegation_steps import plan_off
 from dns_node.control.signing.key_wish import KeyWish
 from dns_node.control.signing.large_signing import QUICKER_MAX
 from dns_node.control.signing.parent_ds import ParentDs, ask_parent
@@ -27,7 +27,7 @@ from dns_node.control.signing.signed_by_us import (
     plan_signing,
 )
 from dns_node.control.signing.zone_keys import WANTED, ParentSet, ds_rdata
-from dns_node.control.signing.zone_signing import is_ours, open_keys
+from dns_node.control.signing.zone_signing import find_keys, is_ours
 from dns_node.control.status import find_outdated
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.dnssec.signing import BadSignatureError
@@ -56,17 +56,18 @@ async def change_signing(
 ) -> Answer:
     """Carry out *order*, one of `ORDERS`, for the zone at *apex*; *wish* is for its keys.
 
-    A zone for which the parent has a DS record stays signed, unless it is forced.  A large zone
-    takes minutes; *note_progress* hears how many of its names are done.
+    After ``off``, a zone stays signed until its parent has no DS record, unless that is forced.  A
+    large zone takes minutes; *note_progress* hears how many of its names are done.
     """
     store = api.store
     await store.begin()
     now_s, keys = store.now_ms() // 1000, store.keys()
     plan: Plan
-    if order == "off":
-        if not options.is_forced and (why := await _find_hindrance(api, apex)):
-            return Refused.because(why)
+    if order == "off" and (options.is_forced or _is_without_our_signatures(api, apex)):
         plan = partial(plan_end, apex=apex, keys=keys)
+    elif order == "off":
+        found = await ask_about_ds(api, apex)
+        plan = partial(plan_off, apex=apex, keys=keys, now_s=now_s, parent=found)
     elif order in ("nsec", "nsec3", "opt-out"):
         plan = partial(plan_denial, apex=apex, how=order, keys=keys, now_s=now_s)
     elif order in ("zonemd", "no-zonemd"):
@@ -80,7 +81,7 @@ async def change_signing(
                 f"these members must come back or be removed first: {', '.join(outdated)}; they "
                 "answer with the keys of a step before"
             )
-        parent = await find_parent_set(api, apex, is_forced=options.is_forced)
+        parent = await _find_parent_set(api, apex, is_forced=options.is_forced)
         plan = partial(plan_ordered_step, apex=apex, keys=keys, now_s=now_s, parent=parent)
     else:
         make_plan: Callable[..., Edits] = plan_rollover
@@ -136,22 +137,18 @@ async def change_as_planned(
             await store.large_signing.let_go()
 
 
-async def find_parent_set(
+async def _find_parent_set(
     api: NodeApi, apex: WireName, *, is_forced: bool = False
 ) -> ParentSet | None:
     """Return the DS records that all servers of the parent zone have, if a rollover waits for them;
     None when they differ, or don't say.  With *is_forced*, a person has seen the new one there."""
     with api.store.view() as view:
-        if view.secret(secret_name(apex)) is None:
-            return None
-        zone_keys = open_keys(view, apex, api.store.keys())
-    if not zone_keys.find(WANTED):
+        zone_keys = find_keys(view, apex, api.store.keys())
+    if zone_keys is None or not zone_keys.find(WANTED):
         return None
     if is_forced:
         return frozenset(ds_rdata(apex, key) for key in zone_keys.for_parent), DS_TTL_S
-    found = await ask_about_ds(api, apex)
-    is_clear = not found.problem and found.records == found.common
-    return (found.records, found.ttl_s) if is_clear else None
+    return (await ask_about_ds(api, apex)).agreed
 
 
 async def ask_about_ds(api: NodeApi, apex: WireName) -> ParentDs:
@@ -165,20 +162,8 @@ async def ask_about_ds(api: NodeApi, apex: WireName) -> ParentDs:
     return await deferToThread(ask_parent, name_text(apex), host, place.port, types)
 
 
-async def _find_hindrance(api: NodeApi, apex: WireName) -> str:
-    """Return why the signatures of the zone at *apex* can't go yet, '' when they can, or when there
-    are none of ours."""
+def _is_without_our_signatures(api: NodeApi, apex: WireName) -> bool:
+    """Return whether the zone at *apex* is there, and this cluster does not sign it."""
     with api.store.view() as view:
         header = view.zone(apex)
-        if header is not None and not is_ours(view, apex, header, api.store.keys()):
-            return ""
-    found = await ask_about_ds(api, apex)
-    if found.problem:
-        cure = "add force if you are sure that the parent zone has no DS record for it"
-        return f"{found.problem}; {cure}"
-    if not found.records:
-        return ""
-    return (
-        "the parent zone has a DS record for it. Remove that first, and wait as long as its TTL: "
-        "until then, validating resolvers need the signatures"
-    )
+        return header is not None and not is_ours(view, apex, header, api.store.keys())

@@ -1,17 +1,25 @@
 """How a zone is signed, for those who ask."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from dns_node.control.signing.awaited_zones import is_awaited
+from dns_node.control.signing.delegation import describe_ending
+from dns_node.control.signing.signature_life import find_expiry_warning
 from dns_node.control.signing.signed_by_us import find_zone
-from dns_node.control.signing.zone_keys import ZoneKeys, describe_step, ds_rdata, needs_operator
-from dns_node.control.signing.zone_signing import is_ours, open_keys
-from dns_node.diagnostics.errors import InputError
+from dns_node.control.signing.zone_keys import (
+    DELETE_CDS,
+    ZoneKeys,
+    describe_step,
+    ds_rdata,
+    needs_operator,
+)
+from dns_node.control.signing.zone_signing import find_keys, is_ours, open_keys
+from dns_node.dns.dnssec.signing import SigningKey
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rdata import rdata_text
-from dns_node.dns.wire.rrset import WireName
-from dns_node.dns.wire.rrtypes import CDS, DS, NSEC3PARAM, ZONEMD
+from dns_node.dns.wire.rrset import Node, WireName
+from dns_node.dns.wire.rrtypes import CDS, DNSKEY, DS, NSEC3PARAM, SOA, ZONEMD
 from dns_node.dns.zone.signed import is_signed
 from dns_node.store.reader import LmdbReader
 
@@ -22,7 +30,12 @@ class SigningState:
     by this cluster; *is_elsewhere*: it was signed by somebody else.  *step* says what a rollover
     waits for, '' when there is none; *since_ms* when that began (Unix time), and *is_waiting*
     whether a person has to act.  *is_manual*: each step has to be ordered.  *has_digest*: we keep a
-    ZONEMD record for it.  *is_hashed*: it has NSEC3 records."""
+    ZONEMD record for it.  *is_hashed*: it has NSEC3 records.
+
+    *is_early*: the parent must not get the DS record yet, not before *ds_from_ms* (0: the time is
+    not known here).  *is_ending*: the parent is to remove it, and *step* is about that.  *warning*
+    says what the owner of the zone should change.
+    """
 
     ds: str = ""
     is_elsewhere: bool = False
@@ -32,6 +45,10 @@ class SigningState:
     is_manual: bool = False
     has_digest: bool = False
     is_hashed: bool = False
+    is_early: bool = False
+    ds_from_ms: int = 0
+    is_ending: bool = False
+    warning: str = ""
 
 
 def describe_signing(
@@ -49,32 +66,49 @@ def describe_signing(
     node = view.node(header.zone_id, apex) or {}
     if not is_signed(node):
         return SigningState()
-    if not is_ours(view, apex, header, keys) or CDS not in node:
+    if not is_ours(view, apex, header, keys) or DNSKEY not in node:
         return SigningState(is_elsewhere=True)
-    ds, has_digest = _ds_text(apex, node[CDS].rdatas[0]), ZONEMD in node
-    is_hashed = NSEC3PARAM in node
-    try:
-        zone_keys = open_keys(view, apex, keys)
-    except InputError:
-        return SigningState(ds, has_digest=has_digest, is_hashed=is_hashed)
-    now_ms = now_s * 1000
-    step = describe_step(zone_keys, now_ms)
-    if step and outdated:
-        step += f"; first, these members must come back or be removed: {', '.join(outdated)}"
-    return SigningState(
-        ds,
+    shown = SigningState(
+        _ds_text(apex, _find_ds(apex, node)),
+        has_digest=ZONEMD in node,
+        is_hashed=NSEC3PARAM in node,
+        is_early=CDS not in node,
+        is_ending=_is_ending(node),
+        warning=find_expiry_warning(node[SOA]),
+    )
+    zone_keys, now_ms = find_keys(view, apex, keys), now_s * 1000
+    if zone_keys is None:
+        return shown
+    step = (describe_ending if shown.is_ending else describe_step)(zone_keys, now_ms)
+    if outdated and (step or shown.is_early):
+        away = f"first, these members must come back or be removed: {', '.join(outdated)}"
+        step = f"{step}; {away}" if step else away
+    return replace(
+        shown,
         step=step,
         since_ms=zone_keys.since_ms,
         is_waiting=needs_operator(zone_keys, now_ms),
         is_manual=zone_keys.is_manual,
-        has_digest=has_digest,
-        is_hashed=is_hashed,
+        ds_from_ms=zone_keys.delegation_ms if shown.is_early else 0,
     )
+
+
+def _is_ending(apex_node: Node) -> bool:
+    return CDS in apex_node and apex_node[CDS].rdatas == DELETE_CDS.rdatas
+
+
+def _find_ds(apex: WireName, apex_node: Node) -> bytes:
+    """Return the rdata of the DS record, from what the zone publishes: edges have no keys."""
+    if CDS in apex_node and not _is_ending(apex_node):
+        return apex_node[CDS].rdatas[0]
+    dnskey = max(apex_node[DNSKEY].rdatas)  # The flags 257 sort last.
+    return ds_rdata(apex, SigningKey(dnskey, b""))
 
 
 def _describe_awaited(apex: WireName, zone_keys: ZoneKeys) -> SigningState:
     ds = _ds_text(apex, ds_rdata(apex, zone_keys.for_parent[0]))
-    return SigningState(ds, step="the zone is not there yet; it is signed as soon as it arrives")
+    step = "the zone is not there yet; it is signed as soon as it arrives"
+    return SigningState(ds, step=step, is_early=True)
 
 
 def _ds_text(apex: WireName, rdata: bytes) -> str:

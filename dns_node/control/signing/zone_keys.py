@@ -39,6 +39,12 @@ CACHED_S_MAX: Final = 7 * 86_400
 somebody adds can't hold up a rollover for years."""
 
 SIGNING, PUBLISHED, WANTED, ACTIVE, LEAVING = "signing", "published", "wanted", "active", "leaving"
+UNKNOWN, EARLY, OFFERED, SECURE, ENDING = "unknown", "early", "offered", "secure", "ending"
+"""The states of the `delegation`."""
+
+DELETE_CDS: Final = RRset(CDS, KEY_TTL_S, (bytes(5),))
+DELETE_CDNSKEY: Final = RRset(CDNSKEY, KEY_TTL_S, (b"\0\0\3\0\0",))
+"""These ask the parent to remove all DS records (RFC 8078 section 4, with erratum 5049)."""
 
 ParentSet = tuple[frozenset[bytes], int]
 """The DS records of the parent's servers, and their TTL."""
@@ -53,21 +59,29 @@ class ZoneSigningKey(msgspec.Struct, frozen=True):
 
 class ZoneKeys(msgspec.Struct, frozen=True):
     """The keys of a zone.  During a rollover, *until_ms* is when caches allow the next step (Unix
-    time), and *longest_ttl_s* the longest TTL in the zone when it began.  *is_hashed*: denials are
+    time), and *ds_ttl_s* the longest TTL seen on the old DS records.  *is_hashed*: denials are
     NSEC3 records; *has_opt_out*: delegations without DS have none.  *guests* are DNSKEY records of
     whoever signed the zone before: they stay until no cache has signatures that were made with
     them.  *since_ms* is when the step began, and *is_manual*: each one waits for a person's word.
-    *is_adopted*: others have signed with these keys, perhaps badly."""
+    *is_adopted*: others have signed with these keys, perhaps badly.
+
+    *delegation* says how far the parent is with the DS record, and *delegation_ms* when caches
+    allow its next step.  Below *signal_domains*, the zone has or had signals for other zones
+    (`bootstrap_signals`).  These three need schema 2.
+    """
 
     keys: tuple[ZoneSigningKey, ...]
     until_ms: int = 0
-    longest_ttl_s: int = 0
+    ds_ttl_s: int = 0
     is_hashed: bool = False
     guests: tuple[bytes, ...] = ()
     since_ms: int = 0
     is_manual: bool = False
     is_adopted: bool = False
     has_opt_out: bool = False
+    delegation: str = UNKNOWN
+    delegation_ms: int = 0
+    signal_domains: tuple[WireName, ...] = ()
 
     @property
     def signing(self) -> list[SigningKey]:
@@ -106,9 +120,12 @@ def compose_keys(keys: ZoneKeys) -> bytes:
         for key in keys.keys
     ]
     guests = [_text(guest) for guest in keys.guests]
-    state = (keys.until_ms, keys.longest_ttl_s, keys.is_hashed, guests)
+    state = (keys.until_ms, keys.ds_ttl_s, keys.is_hashed, guests)
     later = (keys.since_ms, keys.is_manual, keys.is_adopted, keys.has_opt_out)
-    return json.dumps([rows, *state, *later]).encode()
+    newest = (keys.delegation, keys.delegation_ms, [_text(each) for each in keys.signal_domains])
+    # The release for schema 1 can't read more fields than it knows.
+    is_plain = newest == (UNKNOWN, 0, [])
+    return json.dumps([rows, *state, *later, *(() if is_plain else newest)]).encode()
 
 
 def _text(octets: bytes) -> str:
@@ -117,14 +134,15 @@ def _text(octets: bytes) -> str:
 
 def parse_keys(plain: bytes) -> ZoneKeys:
     """Return what `compose_keys` wrote, perhaps one of an earlier version."""
-    rows, until_ms, longest_ttl_s, is_hashed, guests, *later = json.loads(plain)
+    rows, until_ms, ds_ttl_s, is_hashed, guests, *later = json.loads(plain)
     read = base64.b64decode
     keys = tuple(
         ZoneSigningKey(SigningKey(read(dnskey), read(private), *role), state)
         for state, dnskey, private, *role in rows
     )
     others = tuple(map(read, guests))
-    return ZoneKeys(keys, until_ms, longest_ttl_s, is_hashed, others, *later)
+    found = ZoneKeys(keys, until_ms, ds_ttl_s, is_hashed, others, *later)
+    return msgspec.structs.replace(found, signal_domains=tuple(map(read, found.signal_domains)))
 
 
 def ds_rdata(apex: WireName, key: SigningKey) -> bytes:
@@ -151,14 +169,23 @@ def own_rrsets(apex: WireName, keys: ZoneKeys) -> tuple[RRset, ...]:
     """Return what the apex has because the zone is signed: the keys, and the records with which a
     parent can follow them (RFC 7344)."""
     shown = [key.pair.dnskey for key in keys.keys if key.state not in (SIGNING, LEAVING)]
+    dnskeys = RRset(DNSKEY, KEY_TTL_S, tuple(sorted({*shown, *keys.guests})))
+    found = (dnskeys, *parent_rrsets(apex, keys))
+    return (*found, PARAMETERS_RRSET) if keys.is_hashed else found
+
+
+def parent_rrsets(apex: WireName, keys: ZoneKeys) -> tuple[RRset, ...]:
+    """Return the CDNSKEY and CDS records of the zone; none while a DS record would be too early."""
+    if keys.delegation == EARLY:
+        return ()
+    if keys.delegation == ENDING:
+        return DELETE_CDNSKEY, DELETE_CDS
     wanted = keys.for_parent
     assert wanted, "a signed zone has an active key"
-    found = (
-        RRset(DNSKEY, KEY_TTL_S, tuple(sorted({*shown, *keys.guests}))),
+    return (
         RRset(CDNSKEY, KEY_TTL_S, tuple(sorted(key.dnskey for key in wanted))),
         RRset(CDS, KEY_TTL_S, tuple(sorted(ds_rdata(apex, key) for key in wanted))),
     )
-    return (*found, PARAMETERS_RRSET) if keys.is_hashed else found
 
 
 def active_keys(pairs: Iterable[SigningKey]) -> ZoneKeys:
@@ -211,7 +238,7 @@ def take_over(
         what = "has several keys with the flags 257."
         cure = "First end their rollover on the other server. If the DS record in the parent zone"
         raise InputError([Problem(name, what, f"{cure} is for the one that you gave, add force.")])
-    until_ms = _after(now_ms, max(ttl_s, KEY_TTL_S)) if guests else 0
+    until_ms = after_caches_ms(now_ms, max(ttl_s, KEY_TTL_S)) if guests else 0
     return msgspec.structs.replace(
         active_keys(found), until_ms=until_ms, guests=guests, since_ms=now_ms, is_adopted=True
     )
@@ -223,13 +250,12 @@ def begin_rollover(
     """Return *keys* with those in *fresh*, which are to replace the ones that sign the same."""
     assert not keys.is_rolling
     added = (*keys.keys, *(ZoneSigningKey(pair, SIGNING) for pair in fresh))
-    until_ms = _after(now_ms, longest_ttl_s)
-    return msgspec.structs.replace(
-        keys, keys=added, until_ms=until_ms, longest_ttl_s=longest_ttl_s, since_ms=now_ms
-    )
+    until_ms = after_caches_ms(now_ms, longest_ttl_s)
+    return msgspec.structs.replace(keys, keys=added, until_ms=until_ms, ds_ttl_s=0, since_ms=now_ms)
 
 
-def _after(now_ms: int, ttl_s: int) -> int:
+def after_caches_ms(now_ms: int, ttl_s: int) -> int:
+    """Return when no cache has records with *ttl_s* any more that were served until *now_ms*."""
     return now_ms + (min(ttl_s, CACHED_S_MAX) + MARGIN_S) * 1000
 
 
@@ -238,10 +264,10 @@ def next_step(
 ) -> ZoneKeys | None:
     """Return *keys* after the next step of a rollover, None while it is not time.  *parent* is None
     while its DS records are not known."""
-    if not keys.is_rolling or now_ms < keys.until_ms:
+    if not keys.is_rolling or keys.delegation == ENDING or now_ms < keys.until_ms:
         return None
     if keys.find(SIGNING):
-        return _moved(keys, {SIGNING: PUBLISHED}, _after(now_ms, KEY_TTL_S), now_ms)
+        return _moved(keys, {SIGNING: PUBLISHED}, after_caches_ms(now_ms, KEY_TTL_S), now_ms)
     if fresh := keys.select(PUBLISHED):
         if any(key.role != ZSK for key in fresh):
             return _moved(keys, {PUBLISHED: WANTED}, 0, now_ms)
@@ -252,10 +278,11 @@ def next_step(
         if parent is None or not refers_only_to(apex, parent[0], keys.for_parent):
             # Whoever has the old DS record in a cache still needs the old key.
             return None
-        return _moved(keys, {}, _after(now_ms, max(parent[1], KEY_TTL_S)), now_ms)
+        ttl_s = max(parent[1], keys.ds_ttl_s, KEY_TTL_S)
+        return _moved(keys, {}, after_caches_ms(now_ms, ttl_s), now_ms)
     left = tuple(key for key in keys.keys if key.state != LEAVING)
     return msgspec.structs.replace(
-        keys, keys=left, until_ms=0, longest_ttl_s=0, guests=(), since_ms=now_ms, is_adopted=False
+        keys, keys=left, until_ms=0, ds_ttl_s=0, guests=(), since_ms=now_ms, is_adopted=False
     )
 
 
@@ -269,7 +296,7 @@ def _switched(keys: ZoneKeys, now_ms: int) -> ZoneKeys:
         if key.state == ACTIVE and (is_whole or key.pair.role in roles):
             state = LEAVING
         moved_keys.append(ZoneSigningKey(key.pair, state))
-    until_ms = _after(now_ms, KEY_TTL_S)
+    until_ms = after_caches_ms(now_ms, KEY_TTL_S)
     return msgspec.structs.replace(keys, keys=tuple(moved_keys), until_ms=until_ms, since_ms=now_ms)
 
 
@@ -293,7 +320,9 @@ def is_changing(keys: ZoneKeys, stepped: ZoneKeys) -> bool:
 
 
 def needs_operator(keys: ZoneKeys, now_ms: int) -> bool:
-    """Return whether a rollover waits for a person."""
+    """Return whether a rollover, or the end of the signatures, waits for a person."""
+    if keys.delegation == ENDING:
+        return not keys.delegation_ms
     if not keys.is_rolling:
         return False
     is_at_parent = keys.find(WANTED) is not None and not keys.until_ms
@@ -304,7 +333,7 @@ def describe_step(keys: ZoneKeys, now_ms: int) -> str:
     """Return what the rollover waits for, since when, and who has to act; '' when there is none."""
     if not keys.is_rolling:
         return ""
-    since = time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(keys.since_ms / 1000))
+    since = time_text(keys.since_ms)
     if not needs_operator(keys, now_ms):
         minutes = max(0, keys.until_ms - now_ms) // 60_000 + 1
         who = "nobody has to act yet" if keys.is_manual else "nobody has to act"
@@ -313,6 +342,11 @@ def describe_step(keys: ZoneKeys, now_ms: int) -> str:
         todo = "replace the DS record in the parent zone by the one above"
         return f"YOUR TURN: {todo} (since {since})"
     return f"YOUR TURN: the next step can be taken, to {_describe_next(keys)} (since {since})"
+
+
+def time_text(time_ms: int) -> str:
+    """Return a Unix time for people, to the minute."""
+    return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(time_ms / 1000))
 
 
 def _describe_wait(keys: ZoneKeys, minutes: int) -> str:

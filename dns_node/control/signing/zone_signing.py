@@ -18,13 +18,15 @@ from dns_node.cluster.operations.judge import judge
 from dns_node.cluster.operations.needs import SIGNING, ZoneFound, secret_name
 from dns_node.cluster.operations.note_keys import REPLACING, signing_key
 from dns_node.cluster.operations.sealing import unseal
+from dns_node.cluster.operations.secrets import PutSecret
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import PutSigned, RestoreZone
 from dns_node.control.mass_removal import Loss, find_loss
 from dns_node.control.request import Edits, LargeZone
+from dns_node.control.sealed_settings import seal_for_voters
 from dns_node.control.signing.signature_life import lifetime_for
 from dns_node.control.signing.zone_digests import NO_DIGEST, add_digest
-from dns_node.control.signing.zone_keys import ZoneKeys, own_rrsets, parse_keys
+from dns_node.control.signing.zone_keys import EARLY, ZoneKeys, compose_keys, own_rrsets, parse_keys
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.dns.dnssec.signing import Lifetime, Signer, idle_signer
 from dns_node.dns.wire.names import name_text, parse_name
@@ -71,10 +73,41 @@ def is_ours(view: StateView, apex: WireName, header: ZoneHeader, keys: Mapping[s
     plain = unseal(sealed, name, keys)
     if plain is None:
         return True
+    return _is_signed_by(apex, node, parse_keys(plain))
+
+
+def _is_signed_by(apex: WireName, node: Node, zone_keys: ZoneKeys) -> bool:
     # The keys outlive the zone, which may have been signed elsewhere since, even with one of them.
     # Without the others, a change made here would leave signatures that nobody can check.
-    shown = next(each for each in own_rrsets(apex, parse_keys(plain)) if each.rrtype == DNSKEY)
-    return CDS in node and DNSKEY in node and set(node[DNSKEY].rdatas) == set(shown.rdatas)
+    shown = next(each for each in own_rrsets(apex, zone_keys) if each.rrtype == DNSKEY)
+    is_marked = CDS in node or zone_keys.delegation == EARLY
+    return is_marked and DNSKEY in node and set(node[DNSKEY].rdatas) == set(shown.rdatas)
+
+
+def find_keys(view: StateView, apex: WireName, keys: Mapping[str, bytes]) -> ZoneKeys | None:
+    """Return the keys of the zone at *apex*; None unless this cluster signs it, and this node can
+    read them."""
+    name, header = secret_name(apex), view.zone(apex)
+    sealed = view.secret(name)
+    node = None if header is None or sealed is None else view.node(header.zone_id, apex)
+    if sealed is None or node is None or not is_signed(node):
+        return None
+    plain = unseal(sealed, name, keys)
+    found = None if plain is None else parse_keys(plain)
+    return found if found is not None and _is_signed_by(apex, node, found) else None
+
+
+def knows_delegations(view: StateView) -> bool:
+    """Return whether all members can read the state of a `delegation` among the keys."""
+    return view.meta().schema >= 2
+
+
+def put_keys(
+    view: LmdbReader, apex: WireName, zone_keys: ZoneKeys, keys: Mapping[str, bytes]
+) -> PutSecret:
+    """Return the operation that keeps *zone_keys* for the zone at *apex*, sealed."""
+    name, plain = secret_name(apex), compose_keys(zone_keys)
+    return PutSecret(name, seal_for_voters(view, name_text(apex), name, plain, keys))
 
 
 def is_signed_with(apex_node: Node, keys: ZoneKeys) -> bool:
@@ -104,20 +137,20 @@ def sign_nodes(
     now_s: int,
     *,
     has_digest: bool | None = None,
+    signals: Nodes | None = None,
 ) -> PutSigned:
     """Return the operation that puts the nodes in *changed*, as people edit them, into the zone at
     *apex*, signed with *keys*.  *has_digest*: the zone gets a ZONEMD record; None: if it had one.
+    *signals* is as in `SignedZone`.
     """
     stored = view.node(zone_id, apex) or {}
     lifetime = lifetime_for((changed.get(apex) or stored)[SOA])
     signer = Signer(apex, keys.signing, now_s, lifetime, is_wary=keys.is_adopted)
-    kind, own = _kind_of(keys), own_rrsets(apex, keys)
     if has_digest is None:
         has_digest = ZONEMD in stored
-    if not has_digest:
-        return PutSigned.of(apex, kind(view, zone_id, signer, changed, own).sign())
-    nodes = kind(view, zone_id, signer, changed, (*own, NO_DIGEST)).sign()
-    return PutSigned.of(apex, add_digest(view, zone_id, signer, nodes))
+    own = (*own_rrsets(apex, keys), *([NO_DIGEST] if has_digest else []))
+    nodes = _kind_of(keys)(view, zone_id, signer, changed, own, keys.signal_domains, signals).sign()
+    return PutSigned.of(apex, add_digest(view, zone_id, signer, nodes) if has_digest else nodes)
 
 
 def _kind_of(keys: ZoneKeys) -> type[SignedZone]:

@@ -56,9 +56,9 @@ class SigningKey(msgspec.Struct, frozen=True):
         """The algorithm."""
         return self.dnskey[3]
 
-    def signs(self, rrtype: int) -> bool:
-        """Return whether it signs records of *rrtype*."""
-        return self.role == CSK or (rrtype in OF_KEYS) == (self.role == KSK)
+    def signs(self, rrtype: int, *, is_apex: bool = True) -> bool:
+        """Return whether it signs records of *rrtype*; below the apex, all types are alike."""
+        return self.role == CSK or (is_apex and rrtype in OF_KEYS) == (self.role == KSK)
 
 
 def name_of(dnskey: bytes) -> bytes:
@@ -162,7 +162,7 @@ class Signer:
         made = (
             self._find(key, owner, rrset, kept) or self._make(key, owner, rrset)
             for key in self._keys
-            if key.pair.signs(rrset.rrtype)
+            if key.pair.signs(rrset.rrtype, is_apex=owner == self.apex)
         )
         return tuple(sorted(made))
 

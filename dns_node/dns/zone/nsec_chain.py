@@ -4,7 +4,7 @@ Only what a change touches is signed again.  Pure, except for the signatures.
 """
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from typing import Final, Protocol
 
 from dns_node.dns.dnssec.signing import compose_types
@@ -67,6 +67,12 @@ def without_signing(node: Node | None) -> dict[int, RRset]:
     }
 
 
+def signals_of(node: Node) -> dict[int, RRset]:
+    """Return the CDS and CDNSKEY records of *node*, without signatures."""
+    found = (node[rrtype] for rrtype in (CDNSKEY, CDS) if rrtype in node)
+    return {each.rrtype: RRset(each.rrtype, each.ttl_s, each.rdatas) for each in found}
+
+
 def find_nearest(
     start: bytes,
     step: Callable[[bytes], bytes | None],
@@ -92,7 +98,11 @@ def find_nearest(
 
 class SignedZone:
     """The signed zone with the rows of *zone_id*, in which *changed* nodes (as people edit them)
-    take the place of the old ones.  *own* are RRsets at the apex that belong to the signer."""
+    take the place of the old ones.  *own* are RRsets at the apex that belong to the signer.
+
+    Below *signal_domains*, the signer keeps CDS and CDNSKEY records of other zones (RFC 9615).
+    They stay as they are, unless *signals* has others for a changed name.
+    """
 
     def __init__(
         self,
@@ -101,10 +111,13 @@ class SignedZone:
         signer: SignsRRsets,
         changed: Nodes,
         own: Iterable[RRset],
+        signal_domains: Collection[WireName] = (),
+        signals: Nodes | None = None,
     ):
         self.view, self.zone_id, self._signer = view, zone_id, signer
         self._apex = signer.apex
-        self._changed = {owner: without_signing(node) for owner, node in changed.items()}
+        self._signal_domains, self._signals = signal_domains, signals or {}
+        self._changed = {owner: self._unsigned(owner, node) for owner, node in changed.items()}
         self._sorted = sorted(self._changed, key=canonical_key)
         self._keys = [canonical_key(owner) for owner in self._sorted]
         self._own = {rrset.rrtype: rrset for rrset in own}
@@ -153,7 +166,16 @@ class SignedZone:
 
     def _now(self, owner: WireName) -> dict[int, RRset]:
         changed = self._changed.get(owner)
-        return without_signing(self.before(owner)) if changed is None else changed
+        return self._unsigned(owner, self.before(owner)) if changed is None else changed
+
+    def _unsigned(self, owner: WireName, node: Node) -> dict[int, RRset]:
+        """Return what people edit of *node*, and the signals at *owner*."""
+        found = without_signing(node)
+        if owner in self._signals:
+            found.update(self._signals[owner])
+        elif owner != self._apex and any(is_subdomain(owner, d) for d in self._signal_domains):
+            found.update(signals_of(self.before(owner)))
+        return found
 
     def _is_cut(self, owner: WireName) -> bool:
         return owner != self._apex and NS in self._now(owner)

@@ -10,7 +10,9 @@ from cryptography.exceptions import UnsupportedAlgorithm
 from dns_node.control.answer import Done
 from dns_node.control.signing.key_wish import ANY_KEYS, KeyWish
 from dns_node.control.signing.signing_orders import ORDERS, change_signing
-from dns_node.control.signing.signing_state import describe_signing
+from dns_node.control.signing.signing_state import SigningState, describe_signing
+from dns_node.control.signing.zone_keys import ENDING, time_text
+from dns_node.control.signing.zone_signing import find_keys
 from dns_node.control.status import find_outdated
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.dnssec.signing import ALGORITHMS, KSK, ZSK, SigningKey, read_key
@@ -31,7 +33,8 @@ PLACES = f"zone {_ORDERS} {_KEYS} {_KEYS}"
 DETAILS = (
     "Without more words it says whether the zone is signed, and the DS record for its parent.\n"
     "on signs the zone with a new key; from then on, every change is signed as it is made. Give\n"
-    "the DS record that it prints to the registrar, or add it to the parent zone.\n"
+    "the DS record that it prints to the registrar, or add it to the parent zone, but not before\n"
+    "the time that it names: until then, resolvers may have cached answers without signatures.\n"
     f"Algorithms: {', '.join(ALGORITHMS)}; the first one is used unless you name another.\n"
     "One key signs everything; with separate, a KSK signs the keys and a ZSK the records.\n"
     "To take over a zone that was signed elsewhere, load it, then use dns-node import-keys.\n"
@@ -45,8 +48,9 @@ DETAILS = (
     "makes smaller answers. opt-out is nsec3 without records for delegations that have no DS.\n"
     "zonemd adds a digest of the whole zone (RFC 8976): other servers check their copies with it.\n"
     "zonemd off removes it.\n"
-    "off removes the signatures. First remove the DS record from the parent, and wait as long as\n"
-    "its TTL: until then, validating resolvers can't resolve the zone without signatures."
+    "off removes the signatures. If the parent zone has a DS record, CDS records ask for its\n"
+    "removal, and the signatures stay until no cache has it; on cancels that. off force removes\n"
+    "them at once: validating resolvers that have the DS record can't resolve the zone then."
 )
 
 
@@ -120,9 +124,16 @@ async def dnssec(talk: Conversation, request: Request) -> VerbReply:
         note_progress=talk.progress.note,
     )
     reply = reply_to(answer, f"DNSSEC {name}")
-    if not isinstance(answer, Done) or asked.word == "off":
+    if not isinstance(answer, Done) or (asked.word == "off" and not _is_ending(talk, asked.apex)):
         return reply
     return VerbReply((*_describe(talk, asked.apex).lines, *reply.lines))
+
+
+def _is_ending(talk: Conversation, apex: WireName) -> bool:
+    store = talk.api.store
+    with store.view() as view:
+        zone_keys = find_keys(view, apex, store.keys())
+    return zone_keys is not None and zone_keys.delegation == ENDING
 
 
 def _describe(talk: Conversation, apex: WireName) -> VerbReply:
@@ -139,12 +150,24 @@ def _describe(talk: Conversation, apex: WireName) -> VerbReply:
         return VerbReply((f"{name} is not signed; {progress or f'DNSSEC {name} on signs it'}",))
     if not is_there:
         how = "is not there yet. It is signed as soon as it arrives."
-        return VerbReply((f"{name} {how} The parent zone will need this DS record:", state.ds))
+        when = f"DNSSEC {name} then says when the parent zone may have this DS record:"
+        return VerbReply((f"{name} {how} {when}", state.ds))
     return VerbReply((
-        f"{name} is signed here. The parent zone needs this DS record:",
+        f"{name} is signed here. {_introduce_ds(state)}",
         state.ds,
-        *filter(None, (state.step, progress)),
+        *filter(None, (state.step, progress, state.warning)),
         *(["Its names are hidden (NSEC3)"] if state.is_hashed else []),
         *(["It has a ZONEMD record"] if state.has_digest else []),
         *([f"Manual mode: DNSSEC {name} step takes a step."] if state.is_manual else []),
     ))  # fmt: skip
+
+
+def _introduce_ds(state: SigningState) -> str:
+    if state.is_ending:
+        return "The signatures end when neither the parent zone nor a cache has this DS record:"
+    if not state.is_early:
+        return "The parent zone needs this DS record:"
+    # The next whole minute: the time must not be too early.
+    until = time_text(state.ds_from_ms + 59_999) if state.ds_from_ms else "a time that voters know"
+    wait = f"Wait until {until}, when no cache has unsigned answers."
+    return f"{wait} Then the parent zone needs this DS record:"

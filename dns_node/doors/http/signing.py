@@ -23,7 +23,12 @@ class Signing(Struct):
     """Whether and by whom a zone is signed.  *ds* is the record that the parent zone needs; *step*
     says what the replacement of its key waits for, or how much of a large zone is done; *since_ms*
     when that began (Unix time), and *waiting* whether a person has to act.  *manual*: each step
-    waits for the order `step`.  *zonemd*: the cluster keeps a digest of the zone."""
+    waits for the order `step`.  *zonemd*: the cluster keeps a digest of the zone.
+
+    *ds_early*: don't give *ds* to the parent yet, because caches may hold unsigned answers until
+    *ds_from_ms* (Unix time).  *ending*: the signatures end once the parent zone and all caches have
+    no DS record.  *warning* says what should be changed in the zone.
+    """
 
     signed: Literal["no", "here", "elsewhere"]
     ds: str | None = None
@@ -32,13 +37,17 @@ class Signing(Struct):
     waiting: bool = False
     manual: bool = False
     zonemd: bool = False
+    ds_early: bool = False
+    ds_from_ms: int | None = None
+    ending: bool = False
+    warning: str | None = None
 
 
 class SigningOrder(Struct, forbid_unknown_fields=True):
-    """`on` signs a zone, `roll` replaces its keys, `off` ends its signatures.  `nsec3` hides its
-    names, `opt-out` all but delegations without DS, and `nsec` shows them again.  After `manual`,
-    each step of a replacement waits for `step`, until `automatic`.  `zonemd` adds a digest of the
-    whole zone, `no-zonemd` removes it.
+    """`on` signs a zone, `roll` replaces its keys, `off` ends its signatures as soon as the parent
+    zone has no DS record.  `nsec3` hides its names, `opt-out` all but delegations without DS, and
+    `nsec` shows them again.  After `manual`, each step of a replacement waits for `step`, until
+    `automatic`.  `zonemd` adds a digest of the whole zone, `no-zonemd` removes it.
 
     *algorithm* and *keys* are for new keys: one for everything (`combined`), or a KSK and a ZSK.
     Without them, `roll` keeps what there is.  *only* is for `roll`.  *private_keys* are those of a
@@ -86,9 +95,18 @@ async def show_signing(call: Call) -> Signing:
         return Signing("elsewhere", step=step)
     if not state.ds:
         return Signing("no", step=step)
-    since_ms = state.since_ms if state.step else None
     return Signing(
-        "here", state.ds, step, since_ms, state.is_waiting, state.is_manual, state.has_digest
+        "here",
+        ds=None if state.is_ending else state.ds,
+        step=step,
+        since_ms=state.since_ms if state.step else None,
+        waiting=state.is_waiting,
+        manual=state.is_manual,
+        zonemd=state.has_digest,
+        ds_early=state.is_early,
+        ds_from_ms=state.ds_from_ms or None,
+        ending=state.is_ending,
+        warning=state.warning or None,
     )
 
 

@@ -17,7 +17,7 @@ from dns_node.dns.dnssec.records import key_tag
 from dns_node.dns.dnssec.signing import ALGORITHMS, CSK, FLAGS, KSK, ZSK
 from dns_node.dns.wire.rdata import rdata_text
 from dns_node.dns.wire.rrset import WireName
-from dns_node.dns.wire.rrtypes import DNSKEY
+from dns_node.dns.wire.rrtypes import CDNSKEY, DNSKEY
 from dns_node.dns.zone.view import ZoneHeader
 from dns_node.doors.http.endpoint import Call, Endpoint
 from dns_node.doors.http.problems import HttpError
@@ -33,7 +33,8 @@ _BITS: Final = {"ECDSAP256SHA256": 256, "ED25519": 256, "RSASHA256": 2048}
 def _search_keys(
     call: Call, view: LmdbReader, apex: WireName, header: ZoneHeader
 ) -> Iterator[dict[str, Any]]:
-    """Yield the keys of a zone that this cluster signs."""
+    """Yield the keys of a zone that this cluster signs; `cds` marks the one whose DS record the
+    parent should have now."""
     node = view.node(header.zone_id, apex) or {}
     if DNSKEY not in node or not is_ours(view, apex, header, call.api.store.keys()):
         return
@@ -43,7 +44,9 @@ def _search_keys(
         algorithm, digest = names.get(rdata[3], str(rdata[3])), digest_of(apex, rdata)
         text = f"{digest.tag} {digest.algorithm} {digest.digest_type} {digest.digest.hex()}"
         role = (KSK if rdata[1] & 1 else ZSK) if is_separate else CSK
+        is_offered = CDNSKEY in node and rdata in node[CDNSKEY].rdatas
         yield {
+            **({"cds": [text]} if is_offered else {}),
             "active": True, "algorithm": algorithm, "bits": _BITS.get(algorithm, 0),
             "dnskey": rdata_text(DNSKEY, rdata), "ds": [text],
             "flags": int.from_bytes(rdata[:2]), "id": key_tag(rdata), "keytype": role,
@@ -103,7 +106,7 @@ async def change_key(call: Call) -> HttpReply:
 
 
 async def delete_key(call: Call) -> HttpReply:
-    """End the signatures of a zone, once its parent has no DS record for it."""
+    """End the signatures of a zone, as soon as its parent has no DS record for it."""
     _find_key(call)
     await order_signing(call, "off")
     return replies.NO_CONTENT

@@ -1,6 +1,6 @@
 """Renewing the signatures of the zones that this cluster signs: a duty of the leader."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, Final
 
@@ -10,11 +10,28 @@ from twisted.python.failure import Failure
 from dns_node.control.answer import Refused
 from dns_node.control.api import NodeApi
 from dns_node.control.request import NO_OPTIONS, Actor, Edits
+from dns_node.control.signing import signing_orders
 from dns_node.control.signing.awaited_zones import has_arrived
+from dns_node.control.signing.bootstrap_signals import find_places
+from dns_node.control.signing.delegation_steps import plan_delegation
+from dns_node.control.signing.parent_ds import ParentDs
 from dns_node.control.signing.signed_by_us import RENEWED_MAX, plan_arrived, plan_renewal, plan_step
-from dns_node.control.signing.signing_orders import change_as_planned, find_parent_set
-from dns_node.control.signing.zone_keys import needs_operator
-from dns_node.control.signing.zone_signing import find_signed_zones, open_keys
+from dns_node.control.signing.signing_orders import change_as_planned
+from dns_node.control.signing.zone_keys import (
+    EARLY,
+    ENDING,
+    OFFERED,
+    UNKNOWN,
+    WANTED,
+    ZoneKeys,
+    needs_operator,
+)
+from dns_node.control.signing.zone_signing import (
+    find_keys,
+    find_signed_zones,
+    knows_delegations,
+    open_keys,
+)
 from dns_node.control.status import find_outdated
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.dnssec.signing import check_keys
@@ -66,36 +83,41 @@ class SigningDuty:
         self._is_busy = True
         ensureDeferred(self._renew(zone)).addBoth(self._end, zone[0])
 
-    async def _renew(self, zone: _Zone) -> bool:
-        """Renew the signatures of *zone*, and take the next step of its rollover.  Return whether
-        that has waited for a person for long."""
+    async def _renew(self, zone: _Zone) -> str:
+        """Renew the signatures of *zone*, and take the next step of its rollover or delegation.
+        Return the alarm if that has waited for long, '' otherwise."""
         apex = zone[0]
         # If it fails, it is the turn of the others first.
         self._next_s[zone] = self._seconds() + ROLLOVER_S
         store, actor = self._api.store, Actor.of_node("signer", self._api.node_id)
-        now_s, keys = store.now_ms() // 1000, store.keys()
+        keys = store.keys()
         with store.view() as view:
-            zone_keys = open_keys(view, apex, keys)
-        # A wrong key is found here at the latest, and not when the next change is refused.
-        check_keys(apex, zone_keys.signing)
-        parent = await find_parent_set(self._api, apex)
-
+            # A wrong key is found here at the latest, and not when the next change is refused.
+            check_keys(apex, open_keys(view, apex, keys).signing)
+            zone_keys = find_keys(view, apex, keys)
+            is_asked = zone_keys is not None and _depends_on_parent(view, apex, zone_keys, keys)
         # A member that is cut off still answers, with keys and signatures of a step before.  And
         # while the cluster is quiet, others answer: nobody would learn the new keys in time.
         may_step = not find_outdated(self._api.members()) and not self._api.find_silence()
+        found = None
+        if is_asked and may_step:
+            found = await signing_orders.ask_about_ds(self._api, apex)
+        parent = None if found is None or found.problem else found
+        agreed, now_s = None if parent is None else parent.agreed, store.now_ms() // 1000
 
         def plan(view: LmdbReader) -> Edits | None:
-            first = plan_arrived(view, apex, keys, now_s)
-            return first or (plan_step(view, apex, keys, now_s, parent) if may_step else None)
+            edits = plan_arrived(view, apex, keys, now_s)
+            if edits is None and may_step:
+                edits = plan_delegation(view, apex, keys, now_s, parent)
+                edits = edits or plan_step(view, apex, keys, now_s, agreed)
+            return edits
 
         while (answer := await change_as_planned(store, actor, apex, plan)) is not None:
             if isinstance(answer, Refused):
                 raise StoreError(" ".join(answer.reasons))
         await self._renew_signatures(apex, actor)
-        pause_s = ROLLOVER_S if zone_keys.is_rolling else ROUND_S
-        self._next_s[zone] = self._seconds() + pause_s
-        is_old = now_s * 1000 - zone_keys.since_ms > PATIENCE_S * 1000
-        return is_old and needs_operator(zone_keys, now_s * 1000)
+        self._next_s[zone] = self._seconds() + _pause_s(zone_keys, now_s * 1000)
+        return "" if zone_keys is None else _find_alarm(apex, zone_keys, now_s * 1000, found)
 
     async def _renew_signatures(self, apex: WireName, actor: Actor) -> None:
         """Renew the signatures that need it, some names at a time: fewer while others change the
@@ -126,11 +148,43 @@ class SigningDuty:
         if isinstance(result, Failure):
             self._api.alarms.note_duty(f"{DUTY} of {name_text(apex)}", result.value)
         else:
-            self._tell(apex, is_waiting=result)
+            self._tell(apex, result)
 
-    def _tell(self, apex: WireName, *, is_waiting: bool = False) -> None:
-        """End the alarm about the zone at *apex*; raise one if a rollover *is_waiting*."""
+    def _tell(self, apex: WireName, waiting: str = "") -> None:
+        """End the alarms about the zone at *apex*, except for one with the text *waiting*."""
         name = name_text(apex)
         self._api.alarms.note_duty(f"{DUTY} of {name}", None)
-        text = f"ROLLOVER WAITS: the new key of {name} needs you; DNSSEC {name} says for what."
-        self._api.alarms.note(f"rollover {name}", text if is_waiting else "")
+        self._api.alarms.note(f"rollover {name}", waiting)
+
+
+def _depends_on_parent(
+    view: LmdbReader, apex: WireName, zone_keys: ZoneKeys, keys: Mapping[str, bytes]
+) -> bool:
+    """Return whether something waits for the DS records of the zone at *apex*."""
+    if zone_keys.delegation == ENDING or zone_keys.find(WANTED):
+        return True
+    may_signal = zone_keys.delegation in (UNKNOWN, OFFERED) and knows_delegations(view)
+    return may_signal and any(find_places(view, apex, keys))
+
+
+def _pause_s(zone_keys: ZoneKeys | None, now_ms: int) -> float:
+    """Return how long it is until the zone with *zone_keys* has to be looked at again."""
+    if zone_keys is None:
+        return ROUND_S
+    if zone_keys.is_rolling or zone_keys.delegation == ENDING:
+        return ROLLOVER_S
+    if zone_keys.delegation == EARLY:
+        return min(ROUND_S, max(ROLLOVER_S, (zone_keys.delegation_ms - now_ms) / 1000))
+    return ROUND_S
+
+
+def _find_alarm(apex: WireName, zone_keys: ZoneKeys, now_ms: int, parent: ParentDs | None) -> str:
+    """Return the alarm about a step that has waited for a person or for the *parent* for long."""
+    problem = "" if parent is None else parent.problem
+    is_ending, name = zone_keys.delegation == ENDING, name_text(apex)
+    is_stuck = needs_operator(zone_keys, now_ms) or (is_ending and problem)
+    if not is_stuck or now_ms - zone_keys.since_ms <= PATIENCE_S * 1000:
+        return ""
+    what = f"the end of the signatures of {name}" if is_ending else f"the new key of {name}"
+    text = f"ROLLOVER WAITS: {what} needs you; DNSSEC {name} says for what."
+    return f"{text} The DS records can't be checked: {problem}." if problem else text

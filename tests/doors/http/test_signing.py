@@ -2,6 +2,8 @@
 
 import base64
 
+from dns_node.control.signing import signing_orders
+from dns_node.control.signing.parent_ds import ParentDs
 from dns_node.dns.dnssec.keys import ED25519
 from dns_node.dns.dnssec.signing import make_key
 from tests.cluster.operations.keyrings import first_keyring
@@ -26,6 +28,24 @@ def test_a_zone_is_signed_with_given_keys_and_these_are_replaced_step_by_step(cl
     assert shown["manual"] and not shown["waiting"] and shown["since_ms"] == node.store.now_ms()
     status, problem = client.ask("POST", PATH, {"order": "step"})
     assert status == 409 and "not safe yet" in str(problem)
+
+
+def test_the_ds_comes_with_the_time_from_which_it_is_safe_and_goes_with_off(
+    client, node, monkeypatch
+):
+    async def ask_parent(api, apex):
+        return ParentDs(frozenset({bytes(36)}))
+
+    monkeypatch.setattr(signing_orders, "ask_about_ds", ask_parent)
+    node.store.keys = lambda: first_keyring()[1]
+    client.ask("POST", "/v1/changes", {"changes": [WWW]})
+    client.ask("POST", PATH, {"order": "on"})
+    _, shown = client.ask("GET", PATH)
+    assert shown["ds"] and shown["ds_early"] and not shown["step"]
+    assert shown["ds_from_ms"] > node.store.now_ms() + 3_600_000
+    assert client.ask("POST", PATH, {"order": "off"})[0] == 200
+    _, shown = client.ask("GET", PATH)
+    assert (shown["signed"], shown["ending"], shown["ds"]) == ("here", True, None)
 
 
 def test_keys_where_none_are_wanted_are_refused(client):

@@ -3,6 +3,7 @@ import { ask, get, may, type Changed, type Signing } from "../api";
 import { t } from "../texts";
 import { Contents, Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
+import { time } from "./revision";
 
 export function ZoneSigning({ zone }: { zone: string }) {
   const path = `/v1/zones/${encodeURIComponent(zone)}/dnssec`;
@@ -20,16 +21,17 @@ export function ZoneSigning({ zone }: { zone: string }) {
     <section>
       <h2>DNSSEC</h2>
       <Contents of={loaded}>
-        {({ signed, ds, step, waiting, manual, zonemd }) => (
+        {({ signed, ds, step, waiting, manual, zonemd, ds_early, ds_from_ms, ending, warning }) => (
           <>
-            <p>{t.signing[signed]}</p>
+            <p>{ending ? t.signing.ending : ds_early ? t.signing.early(ds_from_ms ? time(ds_from_ms + 59_999) : "") : t.signing[signed]}</p>
             {ds && <pre>{ds}</pre>}
             {step && <p>{step}</p>}
+            {warning && <p>{warning}</p>}
             {may("apex", zone) && signed !== "elsewhere" && (
               <div class="tools">
-                {signed === "no" && (
+                {(signed === "no" || ending) && (
                   <button class="main" disabled={isBusy} onClick={() => order("on")}>
-                    {t.signing.on}
+                    {ending ? t.signing.keep : t.signing.on}
                   </button>
                 )}
                 {signed === "here" && !step && (
@@ -37,7 +39,7 @@ export function ZoneSigning({ zone }: { zone: string }) {
                     {t.signing.roll}
                   </button>
                 )}
-                {waiting && manual && (
+                {waiting && manual && !ending && (
                   <button class="main" disabled={isBusy} onClick={() => order("step")}>
                     {t.signing.step}
                   </button>
@@ -47,7 +49,7 @@ export function ZoneSigning({ zone }: { zone: string }) {
                     {zonemd ? t.signing.noDigest : t.signing.digest}
                   </button>
                 )}
-                {signed === "here" && (
+                {signed === "here" && !ending && (
                   <button class="danger" disabled={isBusy} onClick={() => order("off")}>
                     {t.signing.off}
                   </button>
