@@ -9,6 +9,7 @@ from typing import Final
 from dns_node.dns.dnssec.signing import Signer
 from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import SOA, ZONEMD
+from dns_node.dns.zone.nsec_chain import spell_owner_like
 from dns_node.dns.zone.zone_digest import HASHES, SHA384, compute_digest, make_digest_rrset
 from dns_node.native_module import find_module
 from dns_node.store.changed_zone import changed_rows, walk_changed
@@ -46,5 +47,5 @@ def add_digest(
     apex = signer.apex
     digest = digest_changed(view, zone_id, apex, nodes)
     plain = make_digest_rrset(nodes[apex][SOA], digest)
-    signed = RRset(ZONEMD, plain.ttl_s, plain.rdatas, signer.sign(apex, plain, ()))
+    signed = spell_owner_like(plain, nodes[apex]).with_signatures(signer.sign(apex, plain, ()))
     return {**nodes, apex: {**nodes[apex], ZONEMD: signed}}

@@ -435,7 +435,7 @@ def next_soa(soa: RRset, retired: int | None = None) -> RRset:
     serial = soa_serial(soa.rdatas[0])
     if retired is not None and is_later(retired, serial):
         serial = retired
-    return with_serial(RRset(SOA, soa.ttl_s, soa.rdatas), serial_after(serial))
+    return with_serial(soa.with_signatures(()), serial_after(serial))
 
 
 def later_soa(soa: RRset, header: ZoneHeader | None) -> RRset:
@@ -445,7 +445,7 @@ def later_soa(soa: RRset, header: ZoneHeader | None) -> RRset:
     serial = soa_serial(soa.rdatas[0])
     if not is_later(serial, header.serial):
         serial = serial_after(header.serial)
-    return with_serial(RRset(SOA, soa.ttl_s, soa.rdatas), serial)
+    return with_serial(soa.with_signatures(()), serial)
 
 
 def _version(view: StateView, apex: WireName) -> tuple[int, int]:
@@ -483,7 +483,6 @@ def _edited_conditions(conditions: Sequence[Precondition]) -> list[Precondition]
             if condition.rrtype in OF_SIGNER:
                 continue
             if (rrset := condition.rrset) is not None:
-                plain = RRset(rrset.rrtype, rrset.ttl_s, rrset.rdatas)
-                condition = msgspec.structs.replace(condition, rrset=plain)
+                condition = msgspec.structs.replace(condition, rrset=rrset.with_signatures(()))
         found.append(condition)
     return found

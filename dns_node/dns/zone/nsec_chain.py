@@ -7,6 +7,8 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from typing import Final, Protocol
 
+from msgspec.structs import replace
+
 from dns_node.dns.dnssec.signing import compose_types
 from dns_node.dns.wire.names import ancestors, canonical_key, is_subdomain, parent
 from dns_node.dns.wire.rrset import Node, RRset, WireName
@@ -61,7 +63,7 @@ class SignsRRsets(Protocol):
 def without_signing(node: Node | None) -> dict[int, RRset]:
     """Return the RRsets of *node* that people edit, without signatures."""
     return {
-        rrtype: RRset(rrtype, rrset.ttl_s, rrset.rdatas)
+        rrtype: rrset.with_signatures(())
         for rrtype, rrset in (node or {}).items()
         if rrtype not in OF_SIGNER
     }
@@ -71,6 +73,12 @@ def signals_of(node: Node) -> dict[int, RRset]:
     """Return the CDS and CDNSKEY records of *node*, without signatures."""
     found = (node[rrtype] for rrtype in (CDNSKEY, CDS) if rrtype in node)
     return {each.rrtype: RRset(each.rrtype, each.ttl_s, each.rdatas) for each in found}
+
+
+def spell_owner_like(rrset: RRset, node: Node) -> RRset:
+    """Return *rrset*, which the signer adds to *node*, with the owner spelled as it is there."""
+    owner = node[SOA if SOA in node else min(node)].spelled_owner
+    return rrset if owner == rrset.spelled_owner else replace(rrset, spelled_owner=owner)
 
 
 def find_nearest(
@@ -138,9 +146,11 @@ class SignedZone:
                 linked[self._previous_member(owner)] = None
         for owner in linked:
             types = compose_types(self.shown_types(owner) | {RRSIG, NSEC})
+            # The next name stays in lower case: validators have disagreed on how it is signed
+            # otherwise (RFC 6840 section 5.1).
             nsec = RRset(NSEC, self.negative_ttl_s, (self._next_member(owner) + types,))
             found[owner] = self.sign_records(owner)
-            found[owner][NSEC] = self.sign_rrset(owner, nsec)
+            found[owner][NSEC] = self.sign_rrset(owner, spell_owner_like(nsec, found[owner]))
         return found
 
     def find_concerned(self) -> Iterator[WireName]:
@@ -246,7 +256,7 @@ class SignedZone:
         none."""
         node, is_cut = self._now(owner), self._is_cut(owner)
         if owner == self._apex:
-            node = node | self._own
+            node = node | {rrtype: spell_owner_like(own, node) for rrtype, own in self._own.items()}
         return {
             rrtype: self.sign_rrset(owner, rrset) if not is_cut or rrtype == DS else rrset
             for rrtype, rrset in node.items()
@@ -258,5 +268,4 @@ class SignedZone:
         before = self.before(owner).get(rrset.rrtype)
         if before is not None and (before.ttl_s, before.rdatas) == (rrset.ttl_s, rrset.rdatas):
             known = before.signatures
-        signatures = self._signer.sign(owner, rrset, known)
-        return RRset(rrset.rrtype, rrset.ttl_s, rrset.rdatas, signatures)
+        return rrset.with_signatures(self._signer.sign(owner, rrset, known))
