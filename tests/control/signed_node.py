@@ -15,7 +15,6 @@ from dns_node.dns.wire.names import name_text, parse_name
 from dns_node.dns.wire.rdata import parse_type
 from dns_node.dns.zone.view import SourceKey
 from dns_node.dns.zone.zone_text import zone_file_lines
-from dns_node.processes.node.signal_duty import SignalDuty
 from dns_node.processes.node.signing_duty import SigningDuty
 from tests.cluster.operations.keyrings import first_keyring
 from tests.doors.fake_node import ME, FakeNode, ask, session_at
@@ -36,9 +35,7 @@ class SignedNode(FakeNode):
         self.store.keys = lambda: first_keyring()[1]
         self.parents: dict[str, ParentDs] = {}
         self._console = session_at(self)
-        self._duties = [
-            kind(lambda: self.now_s, self, lambda: True) for kind in (SigningDuty, SignalDuty)
-        ]
+        self._duty = SigningDuty(lambda: self.now_s, self, lambda: True)
 
         async def ask_parent(api, apex):
             return self.parents.get(name_text(apex).removesuffix("."), ParentDs())
@@ -57,11 +54,10 @@ class SignedNode(FakeNode):
         return reply.lines
 
     def wait(self, seconds=0):
-        """Let *seconds* pass, and the duties do all that is due."""
+        """Let *seconds* pass, and the leader do all that is due."""
         self.now_s += seconds
         for _ in range(12):
-            for duty in self._duties:
-                duty.look()
+            self._duty.look()
 
     def publish_ds(self, zone, ttl_s=HOUR_S):
         """Have the parent follow the CDS records of *zone*."""

@@ -37,6 +37,7 @@ from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.dnssec.signing import check_keys
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
+from dns_node.processes.node.signal_duty import SignalDuty
 from dns_node.store.reader import LmdbReader
 
 DUTY: Final = "renewing signatures"
@@ -61,9 +62,11 @@ class SigningDuty:
         """When to look at each zone; one with new keys, or one that has arrived, is looked at
         soon."""
         self._is_busy = False
+        self._signals = SignalDuty(seconds, api, is_leading)
 
     def look(self) -> None:
-        """Look through the next zone, if it is time, and renew what needs it."""
+        """Look through the next zone, if it is time, and renew what needs it; signals too."""
+        self._signals.look()
         if self._is_busy:
             return
         zones: list[_Zone] = []
