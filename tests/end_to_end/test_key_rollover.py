@@ -246,7 +246,6 @@ def test_no_resolver_notices_a_rollover(scene: Scene, before: str, after: str) -
         for each in running:
             each.result()
     assert last_ds != first_ds
-    print(*(dict(client.found) for client in scene.clients))
     for client in scene.clients:
         assert client.found.keys() == {"NOERROR", "NXDOMAIN"}, client.found
 
