@@ -61,6 +61,8 @@ class SigningDuty:
         self._next_s: dict[_Zone, float] = {}
         """When to look at each zone; one with new keys, or one that has arrived, is looked at
         soon."""
+        self._offer_ms: dict[_Zone, int] = {}
+        """When zones may offer their first DS record, in cluster time: the operator was told so."""
         self._is_busy = False
         self._signals = SignalDuty(seconds, api, is_leading)
 
@@ -80,6 +82,12 @@ class SigningDuty:
         for apex in {zone[0] for zone in self._next_s} - {zone[0] for zone in zones}:
             self._tell(apex)  # It is the concern of another node now, or of nobody.
         self._next_s = {zone: self._next_s.get(zone, 0.0) for zone in zones}
+        for early, offer_ms in list(self._offer_ms.items()):
+            if early not in self._next_s:
+                del self._offer_ms[early]
+            elif offer_ms <= self._api.store.now_ms():
+                del self._offer_ms[early]
+                self._next_s[early] = 0.0
         zone = min(self._next_s, key=self._next_s.__getitem__, default=None)
         if zone is None or self._next_s[zone] > now_s:
             return
@@ -119,8 +127,18 @@ class SigningDuty:
             if isinstance(answer, Refused):
                 raise StoreError(" ".join(answer.reasons))
         await self._renew_signatures(apex, actor)
-        self._next_s[zone] = self._seconds() + _pause_s(zone_keys, now_s * 1000)
+        self._schedule(zone, zone_keys, now_s * 1000)
         return "" if zone_keys is None else _find_alarm(apex, zone_keys, now_s * 1000, found)
+
+    def _schedule(self, zone: _Zone, zone_keys: ZoneKeys | None, now_ms: int) -> None:
+        """Set when to look at *zone* again; *zone_keys* is None unless it is signed here."""
+        is_soon = zone_keys is not None and (zone_keys.is_rolling or zone_keys.delegation == ENDING)
+        if zone_keys is not None and zone_keys.delegation == EARLY:
+            if now_ms < zone_keys.delegation_ms:
+                self._offer_ms[zone] = zone_keys.delegation_ms
+            else:
+                is_soon = True  # It waits for a member.
+        self._next_s[zone] = self._seconds() + (ROLLOVER_S if is_soon else ROUND_S)
 
     async def _renew_signatures(self, apex: WireName, actor: Actor) -> None:
         """Renew the signatures that need it, some names at a time: fewer while others change the
@@ -168,17 +186,6 @@ def _depends_on_parent(
         return True
     may_signal = zone_keys.delegation in (UNKNOWN, OFFERED) and knows_delegations(view)
     return may_signal and any(find_places(view, apex, keys))
-
-
-def _pause_s(zone_keys: ZoneKeys | None, now_ms: int) -> float:
-    """Return how long it is until the zone with *zone_keys* has to be looked at again."""
-    if zone_keys is None:
-        return ROUND_S
-    if zone_keys.is_rolling or zone_keys.delegation == ENDING:
-        return ROLLOVER_S
-    if zone_keys.delegation == EARLY:
-        return min(ROUND_S, max(ROLLOVER_S, (zone_keys.delegation_ms - now_ms) / 1000))
-    return ROUND_S
 
 
 def _find_alarm(apex: WireName, zone_keys: ZoneKeys, now_ms: int, parent: ParentDs | None) -> str:
