@@ -159,6 +159,20 @@ def test_a_large_zone_is_signed_on_its_way_too(site, tmp_path, monkeypatch):
     assert not site.is_signed() and site.shown() == site.addresses
 
 
+def test_a_copy_that_is_signed_here_keeps_the_spelling_of_the_primary(site):
+    site.order("on")
+    for has_ixfr, label in ((True, "New"), (False, "Other"), (True, "NEW"), (False, "OTHER")):
+        site.has_ixfr = has_ixfr
+        others = {
+            old: octet for old, octet in site.addresses.items() if old.lower() != label.lower()
+        }
+        site.change(others | {label: 3})
+        assert isinstance(site.copy(), Done)
+        with site.node.store.view() as view:
+            owner = bytes((len(label),)) + label.encode() + APEX
+            assert view.node(site.header().zone_id, owner.lower())[A].spelled_owner == owner
+
+
 def test_renewed_signatures_don_t_hide_what_is_new_at_the_primary(site, monkeypatch):
     site.order("on")
     later_ms = NOW_MS + USED_S * 1000
