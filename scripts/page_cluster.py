@@ -18,6 +18,7 @@ from typing import Any
 
 import dns.flags
 import dns.message
+import dns.name
 import dns.rcode
 import dns.rrset
 
@@ -42,6 +43,7 @@ TRADES = (
 PLACES = (
     "north", "south", "harbour", "old-town", "lake", "hill", "station", "market", "river", "valley",
 )  # fmt: skip
+OTHERS_DOMAIN = dns.name.from_text("example.org")
 _BLOCKED = ("ads.shop.example.org", "tracker.news.example.org")
 _OTHERS = (*_BLOCKED, "www.news.example.org", "no-such-name.example.org", "cdn.shop.example.org")
 PAUSE_S = 0.008
@@ -74,7 +76,8 @@ def records_of(zone: str, host: int) -> Iterator[dict[str, Any]]:
 
 
 class Upstream(threading.Thread):
-    """A resolver that knows an address for every name that does not begin with `no`."""
+    """A resolver that knows an address for every name of example.org that does not begin with
+    `no`."""
 
     def __init__(self) -> None:
         super().__init__(daemon=True)
@@ -89,7 +92,7 @@ class Upstream(threading.Thread):
             query = dns.message.from_wire(octets)
             reply = dns.message.make_response(query, recursion_available=True)
             name = query.question[0].name
-            if name.labels[0].lower().startswith(b"no"):
+            if name.labels[0].lower().startswith(b"no") or not name.is_subdomain(OTHERS_DOMAIN):
                 reply.set_rcode(dns.rcode.NXDOMAIN)
             elif query.question[0].rdtype == 1:
                 reply.answer = [dns.rrset.from_text(name, 60, "IN", "A", "203.0.113.80")]
