@@ -47,12 +47,20 @@ def are_named(settings: Settings) -> bool:
 
 
 def answers_beyond_loopback(view: StateView, settings: Settings) -> bool:
-    """Return whether other machines can ask some node.  Of members that the configuration does not
-    list, only the address for replication is known."""
+    """Return whether other machines can ask some node.  Members that the configuration does not
+    list, such as edges, count if the cluster reaches beyond one machine."""
     if any(_is_reachable(settings, node) for node in settings.nodes):
         return True
-    others = (each.raft_loc for each in view.members() if each.node not in settings.nodes)
-    return any(place and not parse_address(place, may_be_name=True).is_loopback for place in others)
+    members = list(view.members())
+    has_others = any(each.node not in settings.nodes for each in members)
+    return has_others and any(_is_remote(each.raft_loc) for each in members)
+
+
+def _is_remote(raft_loc: str) -> bool:
+    try:
+        return not parse_address(raft_loc, may_be_name=True).is_loopback
+    except ValueError:
+        return False  # The member has told none.
 
 
 def must_choose(view: StateView, settings: Settings) -> bool:

@@ -89,10 +89,13 @@ def test_the_first_zone_asks_and_the_cure_works_as_printed(make_node, name):
     assert servers(node, "example.org") == ["ns1.example.org."] * 2
 
 
-def test_a_member_on_another_machine_counts_although_this_node_is_on_loopback(make_node):
+@pytest.mark.parametrize(("raft_loc", "status"), [("192.0.2.2:4321", 1), ("", 0), ("?", 0)])
+def test_a_member_on_another_machine_counts_although_this_node_is_on_loopback(
+    make_node, raft_loc, status
+):
     node = make_node(nodes={"0": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:53"}})
-    asyncio.run(node.apply(PutMember(Member("far", "key", "learner", "192.0.2.2:4321"))))
-    assert say(node, "ADD: www.example.com A 192.0.2.1").exit_status == 1
+    asyncio.run(node.apply(PutMember(Member("far", "key", "learner", raft_loc))))
+    assert say(node, "ADD: www.example.com A 192.0.2.1").exit_status == status
 
 
 def test_a_zone_takes_the_name_of_the_machine(make_node):
