@@ -37,7 +37,7 @@ def parse_response(octets: bytes) -> Message:
 def _without_echo(message: Message, asked: bytes) -> Message:
     """Return *message* with those ends of names in lower case that are spelled as *asked* ends."""
     if end_of_name(asked, 0) != len(asked):
-        return message  # The question is compressed, so it is no copy of ours.
+        return message  # The question is compressed, so it was not copied from our query.
     ends = [end for end in ancestors(asked) if end != end.lower()]
 
     def mend(record: Record) -> Record:

@@ -5,7 +5,9 @@ import dns.message
 import dns.rrset
 import pytest
 
-from tests.dns.answer.dict_view import zone_from_text
+from dns_node.dns.wire.rrtypes import CNAME, MX
+from dns_node.dns.wire.spelling import spelled_rrset
+from tests.dns.answer.dict_view import DictZone, zone_from_text
 from tests.resolver.service.clients import ask
 from tests.resolver.service.conftest import OURS
 from tests.resolver.service.upstream import Upstream, forward, stub
@@ -27,6 +29,7 @@ class Spelling(Upstream):
         records = {
             "PTR": [(qname, "PTR", f"{PRINTER}.{qname}")],  # with a pointer to the question
             "SRV": [(qname, "SRV", f"0 0 631 Host.{qname.parent()}")],  # without one
+            "MX": [(qname, "CNAME", "Mail.ours.")],
             "A": [(qname, "CNAME", "Host.example."), ("host.example.", "A", "192.0.2.1")],
         }
         for owner, rrtype, text in records.get(qtype, ()):
@@ -74,3 +77,19 @@ def test_capitals_outlive_a_restart(tmp_path, data_path):
                     assert said(worker, name, "PTR") == [f"{name} {PRINTER}.{name}"]
                 assert worker.terminate() == 0
             server.delay_s = None
+
+
+def test_capitals_of_our_own_zones_are_kept_in_a_chain(tmp_path, data_path):
+    nodes = zone_from_text("ours.", OURS, 1).nodes
+    for owner, rrtype, rdata in (
+        (b"\4away\4ours\0", CNAME, b"\3Web\7example\0"),
+        (b"\4mail\4ours\0", MX, b"\0\1\3Hub\4ours\0"),
+    ):
+        nodes[owner] = {rrtype: spelled_rrset(owner, rrtype, 60, [rdata])}
+    fill(tmp_path, DictZone(b"\4ours\0", nodes, 1))
+    with Spelling() as server, WorkerProcess(tmp_path, **stub(server)) as worker:
+        assert said(worker, "away.ours.", "MX") == [
+            "away.ours. Web.example.",
+            "Web.example. Mail.ours.",
+            "Mail.ours. 1 Hub.ours.",
+        ]
