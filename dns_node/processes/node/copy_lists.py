@@ -41,7 +41,7 @@ from dns_node.transfers.service.copy_list import ListedCopy
 DNS_PORT: Final = 53
 TLS_PORT: Final = 853
 LABELS_SCHEMA: Final = 2
-"""Earlier releases would take a zone whose origin has a label for somebody else's."""
+"""Earlier releases refuse to update a zone whose origin has a label."""
 AGAIN_S: Final = 5.0
 """How often catalogs are compared with the store while zones come and go."""
 NAMES_MAX: Final = 20
@@ -208,7 +208,10 @@ class CopyLists:
             zones = [apex for apex, other in ignored if other == catalog]
             _warn(zones, f"in the catalog {name_text(catalog)} ignored, as another list has them")
         _warn(found.remove.keys() - found.listed.keys(), "in no catalog any more")
-        _warn(found.remove.keys() & found.listed.keys(), "listed anew, removed and copied again")
+        _warn(
+            found.remove.keys() & found.listed.keys(),
+            "with another label or catalog, removed to be copied again",
+        )
         await self._log.give(found.give)
         await self._log.remove(found.remove)
 
