@@ -14,7 +14,6 @@ from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rdata import rdata_text, type_text
 from dns_node.doors.http.endpoint import Call, Endpoint
 from dns_node.doors.http.problems import HttpError
-from dns_node.doors.http.records import LOOKED_AT_MAX
 from dns_node.doors.http.router import HttpReply
 from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.lookup import AnyQuery, find_zone
@@ -95,7 +94,8 @@ async def show_statistics(call: Call) -> HttpReply:
 
 
 async def search(call: Call) -> HttpReply:
-    """Return the zones and records whose name or data match."""
+    """Return the zones and records whose name or data match.  It looks at all names if it has to:
+    this interface has no way to say that there may be more."""
     query: SearchQuery = call.query
     if not query.q:
         raise HttpError.of(422, "Query q can't be blank")
@@ -125,7 +125,7 @@ def _search(
     call: Call, view: LmdbReader, pattern: re.Pattern[str]
 ) -> Iterator[dict[str, Any] | None]:
     """Yield what matches, and None for each name that was looked at."""
-    kind, looked_at = call.query.object_type, 0
+    kind = call.query.object_type
     for apex, header in view.zones():
         yield None
         if not call.may(Need("read", plain(apex))):
@@ -135,9 +135,6 @@ def _search(
             yield {**zone, "object_type": "zone"}
         for owner, node in view.walk(header.zone_id) if kind in ("all", "record") else ():
             yield None
-            looked_at += 1
-            if looked_at > LOOKED_AT_MAX:
-                return
             name = name_text(owner)
             for rrtype, rrset in node.items():
                 for text in (rdata_text(rrtype, rdata) for rdata in rrset.written_rdatas):

@@ -195,6 +195,15 @@ def test_searching_finds_zones_and_records(program):
     assert found == [{"name": A, "object_type": "zone", "zone_id": A}]
 
 
+@pytest.mark.long
+def test_searching_finds_the_last_name_of_a_large_zone(program):
+    for first in range(0, 25_000, 500):
+        names = (f"h{number:05}.a.example." for number in range(first, first + 500))
+        program.patch(A, *(rrset(name, "A", "192.0.2.1") for name in names))
+    found = program.ask("GET", "/api/v1/servers/localhost/search-data?q=h24999.a.example")[1]
+    assert [each["name"] for each in found] == ["h24999.a.example."]
+
+
 def test_a_large_zone_is_loaded_like_a_file(program, monkeypatch):
     monkeypatch.setattr("dns_node.integrations.powerdns.zones.STAGED_RRSETS_MIN", 2)
     loaded = []
