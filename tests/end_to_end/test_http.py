@@ -178,7 +178,8 @@ def test_a_body_that_is_too_large_is_cut_off(served: Http) -> None:
     connection.putrequest("POST", "/v1/changes")
     connection.putheader("Content-Length", str(1 << 30))
     connection.endheaders()
-    assert connection.getresponse().status == 413
+    response = connection.getresponse()
+    assert (response.status, b"16 MiB" in response.read()) == (413, True)
     connection.close()
 
 

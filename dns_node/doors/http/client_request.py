@@ -10,7 +10,7 @@ from twisted.internet import reactor as _reactor
 from dns_node.control.access.login_limits import network_of
 from dns_node.doors.http.openapi import UPLOADED
 from dns_node.doors.http.shares import Shared
-from dns_node.transports.http.messages import HttpResponse, Refusal
+from dns_node.transports.http.messages import HttpResponse, Refusal, refuse
 
 reactor: Any = _reactor
 
@@ -25,7 +25,11 @@ ARRIVAL_OCTETS_MIN: Final = 256 * 1024
 """A request that has not arrived after `ARRIVAL_S` is cut off, unless it has brought so much since
 the last time."""
 
-_TOO_LARGE: Final = HttpResponse(413, ())
+_TOO_LARGE: Final = refuse(
+    413,
+    b"A body has at most %d MiB, a file %d MiB, and without a valid token %d KiB."
+    % (BODY_OCTETS_MAX >> 20, FILE_OCTETS_MAX >> 20, STRANGERS_OCTETS_MAX >> 10),
+)
 _TOO_SLOW: Final = HttpResponse(408, ())
 _TOO_MANY: Final = HttpResponse(503, ())
 
