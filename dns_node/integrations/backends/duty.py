@@ -96,8 +96,8 @@ class BackendDuty:
         )
 
     def states(self) -> tuple[BackendState, ...]:
-        """Return the progress of the backends that this node feeds."""
-        return tuple(self._processes.states().values())
+        """Return the progress of the backends that this node feeds, in the order of their names."""
+        return tuple(state for _, state in sorted(self._processes.states().items()))
 
     def problems(self) -> dict[str, str]:
         """Return what is wrong with them, by the subject of the alarm."""
