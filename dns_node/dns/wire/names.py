@@ -23,6 +23,8 @@ _SPELLED = re.compile(r"(?:\\.|[^\\\s\"();])+", re.DOTALL)
 _LENGTH_OCTETS = [bytes((octets,)) for octets in range(256)]
 _LOWER = bytes(range(65)) + bytes(range(97, 123)) + bytes(range(91, 256))
 _LABEL_PLAIN = frozenset(f"{string.ascii_letters}{string.digits}-_*/".encode())
+_DOT = ord(".")
+_NAME_PLAIN = bytes((*_LABEL_PLAIN, _DOT))
 
 
 class BadText(ValueError):
@@ -114,10 +116,14 @@ def name_text(name: WireName) -> str:
     ``.``.  `parse_name` undoes it."""
     if name == ROOT:
         return "."
-    found = labels(name)
-    if _LABEL_PLAIN.issuperset(b"".join(found)):
-        return b".".join(found).decode() + "."
-    return "".join([_label_text(label) + "." for label in found])
+    text, at = bytearray(name), 0
+    while length := text[at]:
+        text[at] = _DOT
+        at += length + 1
+    text[at] = _DOT
+    if _DOT not in name and not text.translate(None, _NAME_PLAIN):
+        return text[1 : at + 1].decode()
+    return "".join([_label_text(label) + "." for label in labels(name)])
 
 
 def _label_text(label: bytes) -> str:

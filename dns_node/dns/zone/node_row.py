@@ -44,6 +44,7 @@ FLAG_SPELLED = 32
 _NODE = struct.Struct("!BxHI")
 _RRSET = struct.Struct("!HIHHI")
 _U16 = struct.Struct("!H")
+_LENGTHS = [bytes((octets,)) for octets in range(256)]
 _U32 = struct.Struct("!I")
 
 
@@ -75,7 +76,7 @@ def parse_owner_key(key: bytes) -> WireName:
     if b"\1" in key:
         found = [label.replace(b"\1\1", b"\0").replace(b"\1\2", b"\1") for label in found]
     found.reverse()
-    owner = b"".join([bytes((len(label),)) + label for label in found]) + b"\0"
+    owner = b"".join([_LENGTHS[len(label)] + label for label in found]) + b"\0"
     assert len(owner) <= NAME_OCTETS_MAX
     return owner
 

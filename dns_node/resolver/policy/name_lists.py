@@ -13,7 +13,7 @@ import struct
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from dns_node.dns.wire.names import NAME_OCTETS_MAX, ROOT, parse_name
+from dns_node.dns.wire.names import NAME_OCTETS_MAX, ROOT
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import CNAME, SOA
 from dns_node.resolver.policy.ad_filters import is_filter, read_filter
@@ -47,14 +47,14 @@ _ENCODINGS: Final = (
     (codecs.BOM_UTF16_LE, "utf-16-le"),
     (codecs.BOM_UTF16_BE, "utf-16-be"),
 )
-_N: Final = r"([a-z0-9_-]{1,63}(?:\.[a-z0-9_-]{1,63})*\.(?!rpz-)[a-z][a-z0-9-]{1,62})"
+_N: Final = r"((?:[a-z0-9_-]{1,63}+\.)+(?!rpz-)[a-z][a-z0-9-]{1,62}+)"
 _USUAL: Final = re.compile(
     rf"(?:(?:0\.0\.0\.0|127\.0\.0\.1|::1?)[ \t]+)?{_N}"
     rf"|{_N}[ \t]+CNAME[ \t]+\."
     rf"|\|\|{_N}\^"
     rf"|address=/{_N}/(?:#|0\.0\.0\.0)?"
     rf'|local-zone: "{_N}\.?" (?:static|always_nxdomain|always_refuse|always_null|refuse)',
-    re.IGNORECASE,
+    re.IGNORECASE | re.ASCII,
 )
 """What nearly all lines look like, by groups: a name alone, the same in a policy zone, and three
 times one with all below it."""
@@ -63,6 +63,7 @@ _BELOW: Final = re.compile(r"syntax:.*(wildcard|including)", re.IGNORECASE)
 """How plain lists say that they mean all names below theirs too."""
 _NOTE: Final = re.compile(r"(?:^|\s)#.*|\s;.*")
 _QNAME: Final = bytes((Trigger.QNAME,))
+_LENGTHS: Final = [bytes((octets,)) for octets in range(64)]
 
 
 def decode_list(octets: bytes) -> str:
@@ -98,7 +99,10 @@ def read_list(text: str, left_out: SkippedRules) -> dict[RuleKey, Action]:
                 else:
                     others.append(each)
             continue
-        name = parse_name(match[group]) if len(line) < NAME_OCTETS_MAX else ROOT
+        name = ROOT
+        if len(line) < NAME_OCTETS_MAX - 1:  # As `parse_name`, which would check it again.
+            parts = match[group].lower().encode().split(b".")
+            name = b"".join([_LENGTHS[len(part)] + part for part in parts]) + ROOT
         if is_too_wide(name):
             left_out.add(line, TOO_WIDE)
             continue

@@ -287,7 +287,7 @@ def read_action(spelled: WireName, node: Mapping[int, RRset], apex: WireName) ->
 
 def compose_rule(apex: WireName, key: RuleKey, action: Action) -> str:
     """Return the rule as lines of the zone file of *apex*; `read_rules` undoes it."""
-    if key[0] == Trigger.QNAME:
+    if key[:1] == _QNAME:
         owner = name_text(key[1:-1] + apex)
     elif key[0] == Trigger.PATTERN:
         text = key[1:].decode().replace("\\", "\\\\").replace('"', '\\"')

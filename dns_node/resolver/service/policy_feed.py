@@ -25,6 +25,7 @@ import zlib
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager
+from functools import lru_cache
 from http.client import HTTPException
 from pathlib import Path
 from typing import Any, Final
@@ -41,6 +42,7 @@ from dns_node.dns.wire.tsig import TsigKey
 from dns_node.dns.zone.contents import read_text
 from dns_node.dns.zone.copied import is_copied
 from dns_node.dns.zone.master_file import read_master_file
+from dns_node.dns.zone.node_row import parse_node, parse_owner_key
 from dns_node.dns.zone.nodes import PlainNodes
 from dns_node.processes.supervisor.launch import read_start
 from dns_node.processes.supervisor.process import die_with, set_title
@@ -63,6 +65,8 @@ FILE_CHECK_S: Final = 1.0
 
 STORE_CHECK_S: Final = 0.5
 """How often to check our own zones for changes."""
+
+ROWS_AT_ONCE: Final = 10_000
 
 REFRESH_MIN_S: Final = 1.0
 
@@ -267,14 +271,21 @@ class StoreFeed(Feed):
             if seen == self._seen:
                 return header is not None
             # Copy the rows first: a view must not hold a revision while the table is made.
-            nodes = [] if header is None else list(view.walk(header.zone_id))
-        # A deleted zone has no rules, and keeps its last SOA.
-        soa = next((node[SOA] for owner, node in nodes if owner == self.apex), self._soa)
+            rows = [] if header is None else list(view.stored_rows(header.zone_id, ROWS_AT_ONCE))
+        # The apex comes first.  A deleted zone has no rules, and keeps its last SOA.
+        soa = parse_node(rows[0][0][1])[SOA] if rows and rows[0] else self._soa
         if soa is not None:
             is_ours = header is None or not is_copied(header.origin)
-            self._publish(soa, iter(nodes), may_be_wide=is_ours or self._has_wide)
+            self._publish(soa, _parse_rows(rows), may_be_wide=is_ours or self._has_wide)
         self._seen, self._soa = seen, soa
         return header is not None
+
+
+def _parse_rows(rows: list[list[tuple[bytes, bytes]]]) -> OwnedNodes:
+    parse = lru_cache(parse_node)  # Nearly all rules of a long list have the same record.
+    for some in rows:
+        for key, row in some:
+            yield parse_owner_key(key[4:]), parse(row)
 
 
 class TransferFeed(Feed):
