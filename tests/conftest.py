@@ -64,6 +64,7 @@ def pytest_runtest_makereport(
     report = yield
     if report.skipped and os.environ.get("CI") == "true" and not hasattr(report, "wasxfail"):
         may_lack = {"coredns", "go", "helm", "ipv6", "kube-apiserver", "loop", "npm"}
+        may_lack |= {"external-dns", "terraform"}
         may_lack |= set() if shutil.which("cargo") else {"native"}
         if not set(_missing(report)) <= may_lack:
             report.outcome = "failed"

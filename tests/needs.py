@@ -37,6 +37,7 @@ PACKAGES = {
     "faketime": "faketime",
     "git": "git",
     "ip": "iproute2",
+    "jq": "jq",
     "kdig": "knot-dnsutils",
     "kea-dhcp-ddns": "kea-dhcp-ddns-server",
     "kea-dhcp4": "kea-dhcp4-server",
@@ -51,6 +52,7 @@ PACKAGES = {
     "ldns-keygen": "ldnsutils",
     "ldns-signzone": "ldnsutils",
     "lego": "lego",
+    "mariadb": "mariadb-client",
     "mariadb-install-db": "mariadb-server",
     "mariadbd": "mariadb-server",
     "mkfs.ext4": "e2fsprogs",
@@ -58,6 +60,7 @@ PACKAGES = {
     "named": "bind9",
     "named-checkconf": "bind9-utils",
     "named-checkzone": "bind9-utils",
+    "nc": "netcat-openbsd",
     "nft": "nftables",
     "nsd": "nsd",
     "nsd-checkconf": "nsd",
@@ -66,12 +69,15 @@ PACKAGES = {
     "nsenter": "util-linux",
     "pdns_server": "pdns-backend-sqlite3",
     "pdnsutil": "pdns-server",
+    "pebble": "pebble",
     "promtool": "prometheus",
     "redis-cli": "redis-tools",
     "redis-sentinel": "redis-sentinel",
     "redis-server": "redis-server",
     "rndc": "bind9-utils",
+    "rsync": "rsync",
     "setpriv": "util-linux",
+    "tsig-keygen": "bind9",
     "unbound": "unbound",
     "unshare": "util-linux",
 }
@@ -117,6 +123,9 @@ def _root_can(*command: str) -> bool:
 
 CONDITIONS = {
     "coredns": Condition("build CoreDNS", lambda: bool(shutil.which("coredns"))),
+    "external-dns": Condition(
+        "go install sigs.k8s.io/external-dns@v0.17.0", lambda: bool(shutil.which("external-dns"))
+    ),
     "go": Condition("install Go", lambda: bool(shutil.which("go"))),
     "helm": Condition("install Helm", lambda: bool(shutil.which("helm"))),
     "ipv6": Condition("enable IPv6", _has_ipv6),
@@ -137,6 +146,10 @@ CONDITIONS = {
     ),
     "npm": Condition("install Node.js with npm", lambda: bool(shutil.which("npm"))),
     "root": Condition("run as root", lambda: os.geteuid() == 0),
+    "terraform": Condition(
+        "put terraform and terraform-provider-dns on the PATH",
+        lambda: all(map(shutil.which, ("terraform", "terraform-provider-dns"))),
+    ),
 }
 """The other needs by name; `netns` and `mounts` go with `root`."""
 

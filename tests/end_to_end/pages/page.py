@@ -7,25 +7,25 @@ from dataclasses import dataclass
 _FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _HEREDOC = re.compile(r"<<'?(\w+)'?")
 _LEFT_OUT = "…"
-_CUT = re.compile(r"([A-Za-z0-9+/]{4})…=?")
+_SECRET = r"[A-Za-z0-9+/]{43}=|\d-\d{8}T\d{6}Z|[0-9a-f-]{16,}|[A-Za-z0-9+/]{4}…=?"
+"""Keys, the names of backups, tokens and ids, and any of them cut short."""
 _CHANGING = re.compile(
     r"(?P<time>\d{4}-\d\d-\d\d[T ][\d:.]+Z?)"
-    r"|(?P<secret>[A-Za-z0-9+/]{43}=|[0-9a-f-]{16,}|[A-Za-z0-9+/]{4}…=?)"
+    rf"|(?P<secret>{_SECRET})"
     r"|\d+(?:\.\d+)?"
 )
 
 
 @dataclass(frozen=True, slots=True)
 class Example:
-    """A block of code; its *first* line names it."""
+    """A block of code."""
 
     language: str
     text: str
 
-    @property
-    def first(self) -> str:
-        """The first line."""
-        return self.text.partition("\n")[0]
+    def has_line(self, beginning: str) -> bool:
+        """Return whether one of its lines has this *beginning*."""
+        return f"\n{beginning}" in f"\n{self.text}"
 
     @property
     def has_output(self) -> bool:
@@ -47,18 +47,28 @@ def read_examples(page: str) -> list[Example]:
     return [Example(*found) for found in _FENCE.findall(page)]
 
 
-def read_steps(example: Example) -> Iterator[Step]:
-    """Yield what to do for an example of commands."""
+def read_steps(example: Example, program: str = "") -> Iterator[Step]:
+    """Yield what to do for an example of commands, or of lines that *program* reads."""
+    if program:
+        is_dialog = example.text.startswith("> ")
+        yield (
+            _dialog(program, example.text.splitlines())
+            if is_dialog
+            else Step(program, example.text)
+        )
+        return
     if not example.has_output:
         yield Step(example.text)
         return
     for part in re.split(r"^\$ ", example.text, flags=re.MULTILINE)[1:]:
         lines = part.splitlines()
         end = _command_end(lines)
-        rest = lines[end:]
-        given = [line[2:] for line in rest if line.startswith("> ")]
-        printed = tuple(line for line in rest if not line.startswith("> "))
-        yield Step("\n".join(lines[:end]), "".join(f"{line}\n" for line in given), printed)
+        yield _dialog("\n".join(lines[:end]), lines[end:])
+
+
+def _dialog(command: str, lines: list[str]) -> Step:
+    given = "".join(f"{line[2:]}\n" for line in lines if line.startswith("> "))
+    return Step(command, given, tuple(line for line in lines if not line.startswith("> ")))
 
 
 def _command_end(lines: list[str]) -> int:
@@ -92,21 +102,25 @@ def _pattern(line: str) -> tuple[re.Pattern[str], list[str]]:
     secrets: list[str] = []
     text, at = "", 0
     for found in _CHANGING.finditer(line.rstrip()):
-        text += _literal(line[at : found.start()])
+        text += _literal(line[at : found.start()], is_counted=at > 0)
         if found["secret"]:
             secrets.append(found["secret"][:4])
-            text += r"([^\s\"';]+)"
+            text += r'([^"]+)' if text.endswith('"') else r"([^\s\"';]+?)"
         else:
-            text += r"[\d.:TZ-]+" if found["time"] else r"\d+(?:\.\d+)?"
+            text += r"[\d-]+[T ][\d:.]+Z?" if found["time"] else r"\d+(?:\.\d+)?"
         at = found.end()
-    return re.compile(text + _literal(line.rstrip()[at:])), secrets
+    return re.compile(text + _literal(line.rstrip()[at:], is_counted=at > 0)), secrets
 
 
-def _literal(text: str) -> str:
-    words = (r"\s+".join(map(re.escape, re.split(r"\s+", each))) for each in text.split(_LEFT_OUT))
+def _literal(text: str, *, is_counted: bool = False) -> str:
+    """Return the pattern for *text*.  If it *is_counted*, its first word may be a plural or not."""
+    if is_counted and (noun := re.match(r" ([a-z]+?)s?\b", text)):
+        return rf"\s+{noun[1]}s?{_literal(text[noun.end() :])}"
+    parts = re.split(rf" ?{_LEFT_OUT} ?", text)
+    words = (r"\s+".join(map(re.escape, re.split(r"\s+", each))) for each in parts)
     return ".*".join(words)
 
 
 def fill_in(text: str, known: Mapping[str, str]) -> str:
-    """Return *text* with the *known* secrets in place of those that the page cuts short."""
-    return _CUT.sub(lambda found: known.get(found[1], found[0]), text)
+    """Return *text* with the *known* secrets in place of those of the page."""
+    return re.sub(_SECRET, lambda found: known.get(found[0][:4], found[0]), text)

@@ -1,26 +1,18 @@
 """Certificates by the programs that the manual names, with its own lines."""
 
-from pathlib import Path
-
 import pytest
 
-from tests.end_to_end.pages.authority import build_authority, start_authority
+from tests.end_to_end.pages.authority import start_authority
 from tests.end_to_end.pages.machine import NEEDS
 from tests.end_to_end.pages.reader import Reader
 
-pytestmark = [pytest.mark.slow, pytest.mark.needs(*NEEDS, "go", "curl")]
-
-
-@pytest.fixture(scope="module")
-def authority(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The program."""
-    return build_authority(tmp_path_factory.mktemp("authority"))
+pytestmark = [pytest.mark.slow, pytest.mark.needs(*NEEDS, "curl", "pebble")]
 
 
 @pytest.mark.needs("certbot")
-def test_certbot_gets_a_certificate(authority: Path) -> None:
+def test_certbot_gets_a_certificate() -> None:
     with Reader("updates.md") as reader:
-        start_authority(reader, authority)
+        start_authority(reader)
         reader.follow(reader.find("$ ctl ACCOUNT certbot"))
         reader.save(reader.find("dns_rfc2136_server").text, "/etc/letsencrypt/rfc2136.ini")
         reader.follow(reader.find("certbot certonly"))
@@ -28,9 +20,9 @@ def test_certbot_gets_a_certificate(authority: Path) -> None:
 
 
 @pytest.mark.needs("lego")
-def test_lego_gets_a_certificate_for_all_names(authority: Path) -> None:
+def test_lego_gets_a_certificate_for_all_names() -> None:
     with Reader("powerdns-api.md") as reader:
-        start_authority(reader, authority)
+        start_authority(reader)
         reader.follow(reader.find("$ ctl ACCOUNT acme"))
         reader.follow(reader.find("export PDNS_API_URL"))
         names = reader.do("openssl x509 -in .lego/certificates/example.com.crt -noout -text")

@@ -1,14 +1,16 @@
 """What the manual tells people to type works, and prints what the manual shows."""
 
 import sys
-from dataclasses import dataclass, field
 
 import pytest
 
 from tests.end_to_end.pages.machine import NEEDS, ROOT
+from tests.end_to_end.pages.plan import Plan, carry_out
 from tests.end_to_end.pages.reader import Reader
+from tests.needs import need
 
 SHOWN = "this is shown, not typed"
+INTERNET = "dnssec-keygen", "dnssec-signzone", "jq", "named"
 ANCHORS = r"""
 anchor='trust-anchors { example.com static-ds \1 \2 \3 "\4"; };'
 ctl DNSSEC example.com | sed -En "s/.* IN DS (\S+) (\S+) (\S+) (\S+)/$anchor/p" >anchors
@@ -17,20 +19,6 @@ TOKEN = """
 TOKEN=$(ctl ACCOUNT reader administrator | head -1)
 alias api='curl -s -H "Authorization: Bearer $TOKEN"'
 """
-
-
-@dataclass(frozen=True)
-class Plan:
-    """What else a page takes.  Examples are named by the beginning of a line.
-
-    *before* an example, the reader has done something that the page takes for granted; *files* are
-    saved where the page says; others are *left_out* for a reason.
-    """
-
-    before: dict[str, str] = field(default_factory=dict)
-    files: dict[str, str] = field(default_factory=dict)
-    left_out: dict[str, str] = field(default_factory=dict)
-
 
 PLANS = {
     "updates.md": Plan(
@@ -69,9 +57,10 @@ PLANS = {
         left_out={
             "export PDNS_API_URL": "test_certificates.py has it",
             "pip install": "the package index can't be reached",
-            "terraform {": "Terraform's registry can't be reached",
-            "kubectl": "there is no Kubernetes",
-            "args:": "there is no Kubernetes",
+            'provider "dns"': "test_terraform.py has it",
+            "$ terraform init": "test_terraform.py has it",
+            'provider "powerdns"': "the page says that it is not tested",
+            "kubectl": "test_external_dns.py has it",
         },
     ),
     "monitoring.md": Plan(
@@ -103,33 +92,172 @@ PLANS = {
         },
     ),
     "blocking.md": Plan(
-        before={"api -X PUT": f"{TOKEN}\necho ads.example >hosts.txt"},
+        needs=(*INTERNET, "tsig-keygen"),
+        before={
+            "ctl ADD: bad.example": "resolve_for_the_office",
+            "api -X PUT": f"{TOKEN}\necho ads.example >hosts.txt",
+            "install -m640": "add_the_user",
+        },
+    ),
+    "console.md": Plan(
+        needs=("ipv6", "jq", "nc"),
+        before={
+            "BEGIN": "ctl ADD: www.example.org A 192.0.2.7",
+            "ctl - <changes.txt": r"printf 'BEGIN\nADD: example.com TXT b\nCOMMIT\n' >changes.txt",
+            "ctl SETTINGS >settings.txt": "start_another_cluster",
+        },
+        after={
+            "ctl SETTINGS >settings.txt": "ctl -c other-cluster.json SETTINGS | cmp settings.txt"
+        },
+        typed_into={"ADD: www": "ctl -", "> SETTINGS": "ctl -"},
+    ),
+    "zones.md": Plan(
+        needs=("dnssec-keygen", "dnssec-signzone", "jq", "named", "rndc"),
+        before={
+            "$ ctl LOAD /etc/bind/db": "zone_file example.org >/etc/bind/db.example.org",
+            "dig @192.0.2.53": "start_old_bind; mkdir /etc/zones",
+            "$ ctl RELOAD": "edit_a_listed_file",
+            "$ dnssec-signzone": "make_a_zone_to_sign",
+            "$ ctl LOAD /etc/zones/example.net": "make_a_wrong_digest",
+        },
+        configured=('"zone_files"',),
+    ),
+    "backup.md": Plan(
+        before={
+            "$ dns-node key export": "type_passphrases",
+            "$ api -X POST": TOKEN,
+            "$ ctl HISTORY": "make_a_mistake",
+            "$ ctl UNDO example.com": "make_more_mistakes",
+            "$ dns-node restore": "lose_the_node",
+            "ctl SETTINGS quiet": "systemctl start dns-node",
+            "dns-node restore monday.backup --key cluster-key.json --as-of": "lose_the_node",
+            "dns-node recover": "systemctl start dns-node; systemctl stop dns-node",
+            "dns-node key import": """
+                systemctl start dns-node
+                dns-node key export newer.json && mv newer.json cluster-key.json
+                systemctl stop dns-node
+                rm /var/lib/dns-node/node-0/cluster.keys
+            """,
+        },
+        after={
+            "$ dns-node backup": "BACKED_UP=$(date -u +%FT%TZ)",
+            "dns-node key import": "systemctl start dns-node; ctl DNSSEC example.com on",
+        },
+        files={'{"nodes"': "rehearsal.json"},
+        own_words={
+            "UNDO 27": "UNDO $MISTAKE",
+            "2026-12-22 18:00:00": "$(date -ud @$GOOD '+%F %T')",
+            "2026-12-22T18:00:00Z": "$(date -ud @$GOOD +%FT%TZ)",
+            "2026-12-20T18:00:00Z": "$BACKED_UP",
+            "# says what will be lost": "|| [ \\$? = 1 ]",
+            "dns-node -c rehearsal.json": "echo exit | dns-node -c rehearsal.json",
+        },
         left_out={
-            "$ dig @192.0.2.1 www.bad.example": "the node of the test resolves for nobody",
-            "$ ctl WHY": "the node of the test resolves for nobody",
-            "install -m640": "the package makes the group dns-node",
+            "0 4 * * *": "this is for cron",
+            "the disk of node 2": SHOWN,
+            "CHANGES LOST": SHOWN,
+        },
+    ),
+    "cluster.md": Plan(
+        before={
+            "mkdir -p /etc/dns-node": "go_to_the_second_machine",
+            "$ ctl MOVE-LEADER": "add_the_node_again",
+            "sed -i 's/192": "go_to_the_second_machine",
+            "systemctl stop dns-node": "NEW=$(ctl JOIN-TOKEN | head -1); go_to_the_second_machine",
+        },
+        after={
+            "mkdir -p /etc/dns-node": "come_back",
+            "sed -i 's/192": "come_back; soon has_member 192.0.2.22:4321",
+            "systemctl stop dns-node": "come_back; soon has_member '^paris *voter'",
+        },
+        own_words={"the new token": "$NEW"},
+        left_out={
+            "        changes: web page": SHOWN,
+            "Waiting for a majority": SHOWN,
+            "ssh ns2": "there is no SSH server",
+        },
+    ),
+    "moving.md": Plan(
+        needs=("knotd", "named", "nsd", "pdns_server", "pdnsutil", "rndc", "rsync"),
+        before={
+            "dns-node import /etc/bind/named.conf --dry": "ctl DROP example.com; start_old_bind",
+            "dns-node import /etc/nsd": "start_old_nsd",
+            "dns-node import /etc/knot": "start_old_knot",
+            "dns-node import http": "start_old_powerdns",
+            "dns-node import @192.0.2.53": "add_a_catalog_to_bind",
+            "rsync": "let_rsync_stay_here",
+        },
+    ),
+    "resolving.md": Plan(
+        needs=(*INTERNET, "kdig"),
+        before={
+            '"access"': "start_internet",
+            "$ kdig +tls-ca": "get_certificates; systemctl restart dns-node",
+        },
+        configured=('"access"', '"encrypted_dns"'),
+    ),
+    "shared-cache.md": Plan(
+        needs=(*INTERNET, "redis-cli", "redis-server"),
+        before={"install -m600": "add_the_user", "$ ctl WHY": "fill_the_shared_cache"},
+        after={"bind 192.0.2.10": "systemctl restart redis-server"},
+        typed_into={"bind 192.0.2.10": "cat >>/etc/redis/redis.conf"},
+        configured=('  "shared_cache": {"servers"',),
+    ),
+    "configuration.md": Plan(
+        before={
+            "DNS_NODE_QUERY_LOC": "systemctl stop dns-node; ln -s /opt/dns-node/bin/dns-node .",
+        },
+        after={"DNS_NODE_QUERY_LOC": "systemctl start dns-node"},
+        files={'    "2": {"raft_loc"': "dns-config.json"},
+        own_words={
+            "DNS_NODE_QUERY_LOC=": "echo exit | DNS_NODE_QUERY_LOC=",
+            # These two are for other shells.
+            "source <(dns-node completion zsh)": "dns-node completion zsh",
+            "fish | source": "fish",
+        },
+    ),
+    "directadmin.md": Plan(
+        needs=("jq",),
+        before={
+            "$ ctl ACCOUNT da1": "systemctl restart dns-node",
+            "$ ctl ZONES": "ip address add 203.0.113.5/32 dev lo; save_a_zone da1_e3e7…",
+            "$ dns-node import": "install_directdnsonly",
+        },
+        files={"SETTINGS directadmin.servers": "servers.txt"},
+        configured=('"nodes"',),
+        left_out={'echo "action=rewrite': "there is no DirectAdmin"},
+    ),
+    "backends.md": Plan(
+        needs=("jq", "mariadb", "mariadb-install-db", "mariadbd", "named", "rndc"),
+        before={
+            "install -d -o dns-node /var/lib/bind": """
+                add_the_user
+                start_bind 'listen-on port 5300 { 127.0.0.1; }; recursion no;'
+            """,
+            "CREATE DATABASE": "start_mariadb",
+            "$ ctl STATUS": f"{TOKEN}\nset_both_backends",
+        },
+        after={'"backends"': "systemctl restart dns-node"},
+        configured=('"backends"',),
+        typed_into={"CREATE DATABASE": "mariadb"},
+        left_out={
+            ".:5301": "tests/integrations/backends has CoreDNS",
+            """ctl SETTINGS backends.servers '[{"name": "ns3\"""": "there is no CoreDNS",
+            '{"name": "db1"': SHOWN,
+            "2026-12-21T13:45:10.218Z info": SHOWN,
+            "$ docker compose": "there is no container engine",
         },
     ),
 }
 
 WITHOUT = {
-    "backends.md": "tests/integrations/backends has the servers",
-    "backup.md": "passphrases are typed at a terminal",
     "chaos.md": "tests/chaos runs it",
-    "cluster.md": "there is one machine",
-    "configuration.md": "the shells and the file of the checkout are others",
-    "console.md": "most lines are for the console; tests/doors/test_dialogs.py types them",
     "containers.md": "there is no container engine",
-    "directadmin.md": "there is no DirectAdmin",
     "install.md": "there is no systemd; scripts/try-release installs the package",
     "kubernetes.md": "there is no Kubernetes",
-    "moving.md": "tests/end_to_end/test_moving_in.py has the old servers",
     "releasing.md": "it takes minutes; people run it before each release",
-    "resolving.md": "the names are those of the Internet",
     "security.md": "it has no commands",
-    "shared-cache.md": "tests/end_to_end/test_shared_cache.py has the server",
     "simulation.md": "tests/simulation runs it",
-    "zones.md": "the files are those of the reader",
 }
 """The pages whose commands are not run here, and why."""
 
@@ -143,24 +271,6 @@ def test_every_page_with_examples_is_run_or_says_why_not() -> None:
 @pytest.mark.needs(*NEEDS, "curl", "delv", "dig", "dnssec-verify", "ldns-verify-zone", "nsupdate")
 @pytest.mark.parametrize("page", PLANS)
 def test_what_a_page_says_works(page: str) -> None:
-    plan = PLANS[page]
-    used = set()
-
-    def find(table: dict[str, str], text: str) -> str:
-        for line, found in table.items():
-            if f"\n{line}" in f"\n{text}":
-                used.add(line)
-                return found
-        return ""
-
+    need(*PLANS[page].needs)
     with Reader(page) as reader:
-        for example in reader.examples:
-            if find(plan.left_out, example.text):
-                continue
-            if before := find(plan.before, example.text):
-                reader.do(before)
-            if path := find(plan.files, example.text):
-                reader.save(example.text, path)
-            elif not example.language:
-                reader.follow(example)
-    assert used == {*plan.before, *plan.files, *plan.left_out}, "the page has changed"
+        carry_out(PLANS[page], reader)
