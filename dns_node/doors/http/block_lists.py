@@ -19,7 +19,7 @@ from dns_node.control.name_servers import choose_name_servers
 from dns_node.control.request import Edits
 from dns_node.control.zone_templates import compose_zone_file
 from dns_node.diagnostics.printable import counted
-from dns_node.dns.wire.names import NAME_OCTETS_MAX, name_text
+from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.zone.owner import BLOCK_LIST, belonging
 from dns_node.dns.zone.panel import Sending
@@ -31,7 +31,7 @@ from dns_node.doors.http.problems import HttpError
 from dns_node.doors.http.zones import load_zone
 from dns_node.doors.zone_files.managed_files import is_upload
 from dns_node.resolver.policy.name_lists import decode_list, is_web_page, read_list
-from dns_node.resolver.policy.rpz_rules import SkippedRules, Trigger, compose_rule
+from dns_node.resolver.policy.rpz_rules import SkippedRules, compose_rules
 from dns_node.store.reader import LmdbReader
 
 SETTING: Final = "recursion.policy.block_lists"
@@ -140,11 +140,7 @@ def _read_rules(file: BinaryIO, apex: WireName, left_out: SkippedRules) -> str:
     text = decode_list(octets)
     if is_web_page(text):
         raise HttpError.of(422, "This is a web page, not a list.")
-    return "".join(
-        compose_rule(apex, key, action)
-        for key, action in read_list(text, left_out).items()
-        if len(key) + len(apex) - 2 <= NAME_OCTETS_MAX or key[0] == Trigger.PATTERN
-    )
+    return "".join(compose_rules(apex, read_list(text, left_out).items()))
 
 
 ENDPOINTS = (

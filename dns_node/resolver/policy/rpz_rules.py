@@ -14,6 +14,7 @@ from typing import Final
 import msgspec
 
 from dns_node.dns.wire.names import (
+    NAME_OCTETS_MAX,
     ROOT,
     BadText,
     from_labels,
@@ -146,6 +147,8 @@ def read_rules(
     apex: WireName, nodes: Iterable[tuple[WireName, Mapping[int, RRset]]], left_out: SkippedRules
 ) -> Iterator[tuple[RuleKey, Action]]:
     """Yield the rules of a policy zone; invalid ones are added to *left_out*."""
+    blocking: Mapping[int, RRset] | None = None
+    block = None
     for owner, node in nodes:
         if owner == apex:
             continue
@@ -157,6 +160,9 @@ def read_rules(
                     f"it without the final dot ({name[:-1]})"
                 )
             spelled = owner[: -len(apex)] + ROOT
+            if block and node is blocking and b"rpz-" not in spelled:  # as in long lists
+                yield _QNAME + spelled, block
+                continue
             if is_about_pattern(spelled):
                 yield read_pattern(node)
                 continue
@@ -166,6 +172,8 @@ def read_rules(
             left_out.add(name_text(owner), str(error))
             continue
         if action is not None:
+            if action.kind is ActionKind.NXDOMAIN:
+                blocking, block = node, action
             yield key, action
 
 
@@ -285,9 +293,26 @@ def read_action(spelled: WireName, node: Mapping[int, RRset], apex: WireName) ->
     return Action(ActionKind.DATA, ttl_s, tuple(rrsets))
 
 
-def compose_rule(apex: WireName, key: RuleKey, action: Action) -> str:
-    """Return the rule as lines of the zone file of *apex*; `read_rules` undoes it."""
-    if key[:1] == _QNAME:
+def compose_rules(apex: WireName, rules: Iterable[tuple[RuleKey, Action]]) -> Iterator[str]:
+    """Yield each rule as lines of the zone file of *apex*, unless its owner name would be too long;
+    `read_rules` undoes it."""
+    key_octets_max = NAME_OCTETS_MAX + 2 - len(apex)
+    last, rest = None, ""
+    for key, action in rules:
+        if len(key) > key_octets_max and key[0] != Trigger.PATTERN:
+            continue
+        if action is not last:  # Long lists do the same to all names.
+            last, rest = action, ""
+            if action.kind in _WORDS and apex != ROOT:
+                rest = _compose_rule(apex, _QNAME + ROOT, action)
+        if rest and key[:1] == _QNAME and len(key) > 2:
+            yield name_text(key[1:]) + rest
+        else:
+            yield _compose_rule(apex, key, action)
+
+
+def _compose_rule(apex: WireName, key: RuleKey, action: Action) -> str:
+    if key[0] == Trigger.QNAME:
         owner = name_text(key[1:-1] + apex)
     elif key[0] == Trigger.PATTERN:
         text = key[1:].decode().replace("\\", "\\\\").replace('"', '\\"')

@@ -9,7 +9,7 @@ from dns_node.resolver.policy.rpz_match import PolicyZone, matches_of_question
 from dns_node.resolver.policy.rpz_rules import (
     ActionKind,
     SkippedRules,
-    compose_rule,
+    compose_rules,
     read_rules,
     rule_text,
 )
@@ -189,7 +189,7 @@ def test_a_policy_zone_keeps_all_rules_of_a_list():
         "d.example A 192.0.2.1\nd.example AAAA 2001:db8::1\nd.example A 192.0.2.2\n"
     )
     rules = read_list(text, SkippedRules())
-    lines = "".join(compose_rule(APEX, key, action) for key, action in rules.items()).splitlines()
+    lines = "".join(compose_rules(APEX, rules.items())).splitlines()
     left_out = SkippedRules()
     assert dict(read_rules(APEX, nodes_of(*lines), left_out)) == rules
     assert len(rules) == 11 and not left_out.count
