@@ -45,7 +45,4 @@ def test_leases_that_come_and_go_leave_the_same_records_as_in_bind() -> None:
         start_updaters(reader)
         seconds = os.environ.get("LEASES_SECONDS", "20")
         command = f"{sys.executable} -P -m tests.end_to_end.pages.leases {seconds}"
-        reader.do(
-            f"PYTHONPATH={ROOT} {command} 53001 192.0.2.1 53002 192.0.2.53",
-            wait_s=float(seconds) + 120,
-        )
+        reader.do(f"PYTHONPATH={ROOT} {command} 53001 192.0.2.1 53002 192.0.2.53")

@@ -193,3 +193,9 @@ def test_a_policy_zone_keeps_all_rules_of_a_list():
     left_out = SkippedRules()
     assert dict(read_rules(APEX, nodes_of(*lines), left_out)) == rules
     assert len(rules) == 11 and not left_out.count
+
+
+def test_a_name_that_is_too_long_for_the_policy_zone_stops_no_other():
+    long = ".".join(["a" * 61] * 4)
+    rules = read_list(f"{long}.com\n{long}.abcdef\nads.example\n", SkippedRules())
+    assert [*compose_rules(APEX, rules.items())] == ["ads.example.rpz.example. 300 CNAME .\n"]
