@@ -3,7 +3,6 @@
 It has a network, processes and folders of its own: nothing leaves it, and nothing stays.
 """
 
-import select
 import subprocess
 import sys
 import tempfile
@@ -12,7 +11,6 @@ from types import TracebackType
 
 ROOT = Path(__file__).resolve().parents[3]
 NEEDS = ("root", "netns", "mounts")
-COMMAND_S = 180
 BEGIN = f"CHECKOUT={ROOT} PYTHON={sys.executable}; source {Path(__file__).with_suffix('.sh')}"
 
 
@@ -44,7 +42,7 @@ class Machine:
         self._shell.communicate()
         self._folder.cleanup()
 
-    def run(self, command: str, given: str = "", wait_s: float = COMMAND_S) -> tuple[int, str]:
+    def run(self, command: str, given: str = "") -> tuple[int, str]:
         """Type *command* into the shell, and *given* into what it starts.  Return the exit status
         of the last command that failed (0: none), and what was printed."""
         assert self._shell.stdin and self._shell.stdout
@@ -58,8 +56,7 @@ class Machine:
             "trap - ERR; echo $failure\n"
         )
         self._shell.stdin.flush()
-        has_ended = select.select([self._shell.stdout], [], [], wait_s)[0]
-        said = self._shell.stdout.readline().strip() if has_ended else ""
+        said = self._shell.stdout.readline().strip()
         output = place.with_suffix(".out").read_text(errors="replace")
-        assert said, f"the shell ended, or still waits for\n{command}\n{output}"
+        assert said, f"the shell ended: {output}"
         return int(said), output

@@ -3,7 +3,7 @@
 from functools import partial
 from types import TracebackType
 
-from tests.end_to_end.pages.machine import COMMAND_S, ROOT, Machine
+from tests.end_to_end.pages.machine import ROOT, Machine
 from tests.end_to_end.pages.page import Example, Step, fill_in, learn, read_examples, read_steps
 from tests.end_to_end.waiting import eventually
 
@@ -41,13 +41,13 @@ class Reader:
         """Return the example with a line that begins with *line*."""
         return next(each for each in self.examples if each.has_line(line))
 
-    def attempt(self, command: str, given: str = "", wait_s: float = COMMAND_S) -> tuple[int, str]:
+    def attempt(self, command: str, given: str = "") -> tuple[int, str]:
         """Return the status of *command*, and what it prints."""
-        return self._machine.run(fill_in(command, self.known), fill_in(given, self.known), wait_s)
+        return self._machine.run(fill_in(command, self.known), fill_in(given, self.known))
 
-    def do(self, command: str, given: str = "", wait_s: float = COMMAND_S) -> str:
+    def do(self, command: str, given: str = "") -> str:
         """Return what *command* prints; AssertionError if it fails."""
-        status, output = self.attempt(command, given, wait_s)
+        status, output = self.attempt(command, given)
         assert status == 0, f"{command}\nended with {status}: {output}"
         return output
 

@@ -102,7 +102,7 @@ is_ready_redis-server() { redis-cli -h 192.0.2.10 ping; }
 
 # The node has resolved a name, and has lost its own cache since.
 fill_the_shared_cache() {
-    configure '.recursion.shared_cache.wait_ms = 1000' # This machine does other things too.
+    configure '.recursion.shared_cache.wait_ms = 100' # This machine does other things too.
     resolve_for_the_office
     soon is_sharing $(entries)
     local before=$(entries)
