@@ -102,6 +102,7 @@ PLANS = {
     "console.md": Plan(
         needs=("ipv6", "jq", "nc"),
         before={
+            "REPLACE: zone=": "zone_file lab.example.com >lab.zone; ctl LOAD lab.zone",
             "BEGIN": "ctl ADD: www.example.org A 192.0.2.7",
             "ctl - <changes.txt": r"printf 'BEGIN\nADD: example.com TXT b\nCOMMIT\n' >changes.txt",
             "ctl SETTINGS >settings.txt": "start_another_cluster",
@@ -109,7 +110,7 @@ PLANS = {
         after={
             "ctl SETTINGS >settings.txt": "ctl -c other-cluster.json SETTINGS | cmp settings.txt"
         },
-        typed_into={"ADD: www": "ctl -", "> SETTINGS": "ctl -"},
+        typed_into={"ADD: www": "ctl -", "REPLACE: zone=": "ctl -", "> SETTINGS": "ctl -"},
     ),
     "zones.md": Plan(
         needs=("dnssec-keygen", "dnssec-signzone", "jq", "named", "rndc"),
@@ -121,6 +122,7 @@ PLANS = {
             "$ ctl LOAD /etc/zones/example.net": "make_a_wrong_digest",
         },
         configured=('"zone_files"',),
+        left_out={"name servers: zone": SHOWN},
     ),
     "backup.md": Plan(
         before={
