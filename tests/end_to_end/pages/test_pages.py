@@ -122,7 +122,6 @@ PLANS = {
             "$ ctl LOAD /etc/zones/example.net": "make_a_wrong_digest",
         },
         configured=('"zone_files"',),
-        left_out={"name servers: zone": SHOWN},
     ),
     "backup.md": Plan(
         before={
