@@ -56,6 +56,10 @@ _OVER: Final = {
 STALE_REPLY_S: Final = 1
 """How long the message cache keeps a stale reply: it hides any newer answer for that long."""
 
+STALE_GRACE_MS: Final = 500
+"""How much later than others a stale answer is still sent.  It is due just before `discard_ms`, so
+a busy worker would discard it."""
+
 FAULT: Final = Outcome(SERVFAIL, errors=(ExtendedError(OTHER_ERROR, "internal fault"),))
 
 
@@ -275,7 +279,10 @@ class Pipeline:
         else:
             assert isinstance(verdict, Dropped)
             self._counters.add(_POLICY)
-        is_late = took_s * 1000 > self.admission.limits.discard_ms and not self.is_stopping
+        discard_ms = self.admission.limits.discard_ms
+        if isinstance(verdict, Answered) and verdict.outcome.is_stale:
+            discard_ms += STALE_GRACE_MS
+        is_late = took_s * 1000 > discard_ms and not self.is_stopping
         # A failure is no larger than its question: nobody saves it up against somebody else.
         if reply is not None and is_late and reply.octets[3] & 15 == SERVFAIL:
             is_late = False

@@ -10,7 +10,7 @@ ELSEWHERE = (
      "test_a_limit_holds_for_all_of_them_together"),
     ("", "a server has a bounded number of queries without a reply",
      "test_a_server_has_so_many_queries_without_a_reply_and_no_more"),
-    ("", "an answer that takes over 1.9 s is cached but not sent",
+    ("", "an answer that takes over 1.9 s is cached but not sent (a stale one: 2.4 s)",
      "test_an_answer_that_comes_too_late_is_kept_and_not_sent"),
     ("One client uses up a worker's places",
      "it gets no more places than it leaves free",
