@@ -43,6 +43,19 @@ MORE = """
 |---|---|
 """
 
+TAIL = """
+## Validated algorithms
+
+| The DS records of a zone have | The zone is |
+|---|---|
+| RSA with SHA-256 or SHA-512, ECDSA P-256 or P-384, Ed25519, Ed448 | validated |
+| only other algorithms, including RSA with SHA-1 (RFC 9905) | treated as unsigned |
+| the digest SHA-256 or SHA-384 | validated |
+| the digest SHA-1 | validated (RFC 9904). Beside a usable record with a \
+stronger digest, this one is ignored (RFC 4509) |
+| only other digests | treated as unsigned |
+"""
+
 KEYS = {"queries_max": "queries", "octets_max": "received_kib", "time_max_s": "time_ms"}
 """The keys of `recursion.limits` that set a limit of the resolver; the other limits are fixed."""
 
@@ -72,7 +85,7 @@ def compose(results: list[tuple[Script, dict[str, float]]]) -> str:
                 f"| {_number(measured[limit.measure])} | {scenario if not number else ''} |"
             )
     rows = [f"| {attack} | {limit} |" for attack, limit, _ in ELSEWHERE]
-    return HEAD + "\n".join(lines) + "\n" + MORE + "\n".join(rows) + "\n"
+    return HEAD + "\n".join(lines) + "\n" + MORE + "\n".join(rows) + "\n" + TAIL
 
 
 def measured_in(line: str) -> float:
