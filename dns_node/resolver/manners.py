@@ -1,4 +1,4 @@
-"""What to leave out of queries to a server that can't handle mixed case, cookies or EDNS.
+"""How to ask a server that can't handle mixed case, cookies or EDNS.
 
 Any server may say so, with FORMERR or the like (`ask_server`).  The servers of VPNs and appliances
 often don't: they deny a name in mixed case, refuse the query, or drop it.  So a private server that
@@ -6,7 +6,7 @@ has not yet shown that it understands our queries gets a `Trial` after such a re
 
 Plainer queries are easier to forge replies to.  So a trial believes a plainer way only after it has
 worked twice, and the usual way has failed before and between: a forger has to win two races in a
-row, each for a new id and port.  What is learnt expires.
+row, each for a new id and port.  The result expires.
 """
 
 from enum import IntEnum
@@ -21,7 +21,7 @@ from dns_node.resolver.response_kinds import UnusableResponse
 CASE: Final = 1
 COOKIE: Final = 2
 EDNS: Final = 4
-"""What a query can do without.  A way of asking is the sum of what is left out."""
+"""The optional parts of a query.  A way of asking is the sum of what is left out."""
 
 _WAYS: Final = (COOKIE, CASE, CASE | COOKIE, COOKIE | EDNS, CASE | COOKIE | EDNS)
 """The plainer ways, best first: DNSSEC needs EDNS."""
@@ -66,7 +66,7 @@ def way_text(without: int) -> str:
 
 
 class Manner:
-    """What is known about how to ask one server.
+    """How to ask one server.
 
     A *scope* is the suffix that the server is a forwarder for, or b"" as an authoritative server: a
     forwarder may pass each suffix on to another server.  *is_heard*: it has replied to the usual
