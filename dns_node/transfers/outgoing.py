@@ -57,8 +57,8 @@ def compose_messages(
 ) -> Iterator[bytes]:
     """Yield the messages that answer *question* (octets of a request) with *records*.  Only the
     first one repeats the question."""
-    name = question[:-4].lower()
-    writer, number = NameWriter(question, name, POINTERS_MAX), 0
+    # As it is spelled: its capitals must not get into the copy (RFC 5936 section 3.4).
+    writer, number = NameWriter(question, question[:-4], POINTERS_MAX), 0
     for owner, rrtype, ttl_s, rdata in records:
         octets = writer.octets
         if len(octets) + len(rdata) > MESSAGE_SIZE_OCTETS and number:

@@ -10,7 +10,7 @@ points backwards from where its name, or the part that was followed last, begins
   down: the first suffix (other than the root) that was written at an offset below 0x4000 is
   replaced by a pointer to where it was written first.  Every suffix that is written out below
   0x4000 can be pointed to from then on.  Suffixes are compared octet for octet, so that capitals
-  are kept (RFC 5936 section 3.4); the question's name counts as lower case.
+  are kept (RFC 5936 section 3.4); except in transfers, the question's name counts as lower case.
 * All owner names are compressed, and the names in the rdata of the types of RFC 1035 (NS, MD, MF,
   CNAME, SOA, MB, MG, MR, PTR, MINFO, MX); in no other rdata (RFC 3597 section 4).
 * After `POINTERS_WRITTEN_MAX` pointers names are written out, and can't be pointed to.
@@ -141,7 +141,7 @@ class NameReader:
 
 
 class NameWriter:
-    """Writes names behind a header and the *question*, whose name in lower case is *qname*; both
+    """Writes names behind a header and the *question*, whose name counts as *qname*; both
     may be empty.  After *pointers_max* pointers names are written out."""
 
     __slots__ = ("_offsets", "_pointers_left", "_written", "octets")

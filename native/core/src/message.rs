@@ -6,7 +6,6 @@ use crate::name::name_size;
 use crate::rows::RRset;
 use crate::rrtypes::{compressed_names, CNAME, RRSIG};
 use crate::sections::{Data, Entry, Names};
-use crate::spelling::is_label_at;
 
 const POINTERS_MAX: u32 = 120;
 const POINTER_OFFSET_MAX: usize = 0x3FFF;
@@ -302,8 +301,10 @@ impl<'o> Message<'o> {
             if size == 0 {
                 return true;
             }
-            let question_end = HEADER_OCTETS + self.question.len();
-            if !is_label_at(self.out, offset, &name[1..1 + size], question_end) {
+            // The question counts as lower case.
+            let at = offset - HEADER_OCTETS + 1..offset - HEADER_OCTETS + 1 + size;
+            let label = self.question.get(at).unwrap_or(&self.out[offset + 1..offset + 1 + size]);
+            if *label != name[1..1 + size] {
                 return false;
             }
             offset += 1 + size;

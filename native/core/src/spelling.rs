@@ -35,14 +35,3 @@ pub fn is_spelling_of(rrtype: u16, spelled: &[u8], rdata: &[u8]) -> bool {
     };
     spelled.iter().enumerate().map(fold).eq(rdata.iter().copied())
 }
-
-/// Say whether the label at *offset* of *message* is *label*.  Up to *question_end*, the message
-/// counts as lower case.
-#[inline]
-pub fn is_label_at(message: &[u8], offset: usize, label: &[u8], question_end: usize) -> bool {
-    let Some(written) = message.get(offset + 1..offset + 1 + label.len()) else { return false };
-    if offset >= question_end {
-        return written == label;
-    }
-    written.iter().zip(label).all(|(one, other)| one.to_ascii_lowercase() == *other)
-}

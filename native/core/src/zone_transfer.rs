@@ -5,7 +5,6 @@ use crate::data_file::Damage;
 use crate::name::{name_size, NAME_OCTETS_MAX};
 use crate::rows::{Node, RRset};
 use crate::rrtypes::{compressed_names, RRSIG, SOA};
-use crate::spelling::is_label_at;
 
 const HEADER_OCTETS: usize = 12;
 /// A message ends with the record that goes beyond this.
@@ -32,8 +31,6 @@ pub struct ZoneTransfer {
     finished: Vec<u8>,
     message: Vec<u8>,
     questions: u8,
-    /// Where the name of the question ends, in the message that has it.
-    question_end: usize,
     answers: u16,
     buckets: [u16; BUCKETS],
     suffixes: Vec<Suffix>,
@@ -57,7 +54,6 @@ impl ZoneTransfer {
             finished: Vec::new(),
             message: vec![0; HEADER_OCTETS],
             questions: 1,
-            question_end: HEADER_OCTETS + question.len() - 4,
             answers: 0,
             buckets: [NONE; BUCKETS],
             suffixes: Vec::new(),
@@ -69,8 +65,7 @@ impl ZoneTransfer {
         transfer.message.extend_from_slice(question);
         let mut at = 0;
         while question[at] != 0 {
-            let suffix = question[at..question.len() - 4].to_ascii_lowercase();
-            transfer.put_suffix(hash(&suffix), HEADER_OCTETS + at);
+            transfer.put_suffix(hash(&question[at..question.len() - 4]), HEADER_OCTETS + at);
             at += 1 + question[at] as usize;
         }
         Some(transfer)
@@ -190,7 +185,7 @@ impl ZoneTransfer {
         self.finished.extend_from_slice(&self.message);
         self.message.clear();
         self.message.resize(HEADER_OCTETS, 0);
-        (self.questions, self.question_end, self.answers) = (0, 0, 0);
+        (self.questions, self.answers) = (0, 0);
         self.buckets = [NONE; BUCKETS];
         self.suffixes.clear();
         self.recent.0.clear();
@@ -259,7 +254,7 @@ impl ZoneTransfer {
             if size == 0 {
                 return true;
             }
-            if !is_label_at(&self.message, offset, &name[1..1 + size], self.question_end) {
+            if self.message.get(offset + 1..offset + 1 + size) != Some(&name[1..1 + size]) {
                 return false;
             }
             offset += 1 + size;
