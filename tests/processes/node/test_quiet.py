@@ -15,6 +15,7 @@ from dns_node.dns.zone.copied import copy_origin
 from dns_node.integrations.directadmin.duty import PanelDuty
 from dns_node.processes.node.copy_lists import plan
 from dns_node.processes.node.signing_duty import SigningDuty
+from dns_node.transfers.catalog import Member
 from tests.cluster.operations.keyrings import first_keyring
 from tests.doors.fake_node import ME, NOW_MS, FakeNode, ask, session_at
 
@@ -64,7 +65,7 @@ def test_no_directadmin_server_is_asked(node):
 def test_a_catalog_that_lists_zones_no_more_removes_none():
     catalog, *zones = (parse_name(name) for name in ("catalog.", "a.example.", "b.example."))
     owned = dict.fromkeys(zones, copy_origin(catalog))
-    members = {catalog: frozenset(zones[:1])}
+    members = {catalog: {zones[0]: Member(b"a")}}
     assert set(plan(frozenset([catalog]), members, owned, 100).remove) == {zones[1]}
     found = plan(frozenset([catalog]), members, owned, 100, is_quiet=True)
     assert not found.remove and not found.problems and set(zones) <= set(found.listed)
