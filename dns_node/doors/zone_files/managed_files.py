@@ -273,7 +273,8 @@ def _without_path(problem: Problem, path: str) -> Problem:
     """Return *problem* with the line but without *path*, which the sender of the text never saw."""
     where = problem.where.replace(f"{path}:", "line ").replace(path, "")
     what = (
-        problem.what.replace(f"{path}:", "line ")
+        problem.what.removeprefix(f"{path}: ")
+        .replace(f"{path}:", "line ")
         .replace(path, "the file")
         .replace(f"{os.path.dirname(path)}/", "")
     )
