@@ -12,7 +12,7 @@ from dns_node.backup.untrusted_store import import_rows
 from dns_node.cluster.members.key_exchange import read_keys, write_keys
 from dns_node.cluster.operations.keyring import renew_keyring
 from dns_node.config.cluster_settings import QUIET
-from dns_node.control.fresh_keys import fresh_keys
+from dns_node.control.new_cluster_keys import fresh_keys
 from dns_node.dns.wire.rrset import WireName
 from dns_node.processes.supervisor.privileges import ROOT, acting_as
 from dns_node.store.backup_file import BackupManifest, copy_out

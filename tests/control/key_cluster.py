@@ -9,8 +9,8 @@ from dns_node.cluster.members.side_channel import ChannelClosedError
 from dns_node.cluster.operations.command import Unknown
 from dns_node.cluster.operations.members import FormCluster, PutMember
 from dns_node.control.answer import answer_to
+from dns_node.control.cluster_key_duty import KeyKeeper
 from dns_node.control.cookie_secrets import NAME, CookieSecretKeeper, replaced
-from dns_node.control.key_keeper import KeyKeeper
 from dns_node.store.rows import Member
 from tests.cluster.operations.commands import Store
 

@@ -15,10 +15,10 @@ from dns_node.control.access.rules import parse_rule
 from dns_node.control.answer import Done, Refused
 from dns_node.control.request import Actor, Edits, Options, Undo
 from dns_node.control.signing import large_signing, large_zones, signed_by_us, zone_signing
-from dns_node.control.signing.key_wish import ANY_KEYS, KeyWish
 from dns_node.control.signing.large_signing import CLOSING
 from dns_node.control.signing.signing_messages import Signed
 from dns_node.control.signing.signing_orders import change_signing
+from dns_node.control.signing.wanted_keys import ANY_KEYS, KeyWish
 from dns_node.dns.dnssec.signing import pair_of
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrset import RRset

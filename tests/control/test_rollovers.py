@@ -11,10 +11,10 @@ from dns_node.control.answer import Done, Refused
 from dns_node.control.reading import rrsets_of
 from dns_node.control.request import NO_OPTIONS, Edits, Options
 from dns_node.control.signing import signing_orders
-from dns_node.control.signing.key_wish import ANY_KEYS, KeyWish
 from dns_node.control.signing.parent_ds import ParentDs
 from dns_node.control.signing.signing_orders import change_signing
 from dns_node.control.signing.signing_state import describe_signing
+from dns_node.control.signing.wanted_keys import ANY_KEYS, KeyWish
 from dns_node.control.signing.zone_signing import open_keys
 from dns_node.dns.dnssec.keys import ED25519, P256, RSASHA256
 from dns_node.dns.dnssec.signing import CSK, KSK, ZSK, make_key

@@ -12,9 +12,9 @@ from dns_node.cluster.operations.secrets import PutSecret
 from dns_node.control.answer import Done, Refused
 from dns_node.control.request import NO_OPTIONS, Edits
 from dns_node.control.sealed_settings import seal_for_voters
-from dns_node.control.signing import key_wish
-from dns_node.control.signing.key_wish import KeyWish, make_keys
+from dns_node.control.signing import wanted_keys
 from dns_node.control.signing.signing_orders import change_signing
+from dns_node.control.signing.wanted_keys import KeyWish, make_keys
 from dns_node.control.signing.zone_keys import active_keys, compose_keys
 from dns_node.control.signing.zone_signing import open_keys
 from dns_node.dns.dnssec.keys import ED25519
@@ -64,7 +64,7 @@ def records(node):
 
 def test_a_new_key_with_the_tag_of_another_is_discarded(twins, monkeypatch):
     coming = [twins[1], make_key(ED25519)]
-    monkeypatch.setattr(key_wish, "make_key", lambda *_: coming.pop(0))
+    monkeypatch.setattr(wanted_keys, "make_key", lambda *_: coming.pop(0))
     [made] = make_keys(ED25519, [CSK], [twins[0].dnskey])
     assert made not in twins and not coming
 

@@ -9,10 +9,10 @@ from dns_node.cluster.operations.zones import DropZone
 from dns_node.control.answer import Done, Refused
 from dns_node.control.preparation import is_quick
 from dns_node.control.request import Edits, Options, Undo
-from dns_node.control.signing.key_wish import ANY_KEYS
 from dns_node.control.signing.signature_life import USED_S
 from dns_node.control.signing.signed_by_us import plan_renewal
 from dns_node.control.signing.signing_orders import change_signing
+from dns_node.control.signing.wanted_keys import ANY_KEYS
 from dns_node.dns.dnssec.records import has_type, name_end
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrtypes import NS, NSEC, TXT, ZONEMD, A

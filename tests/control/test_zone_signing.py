@@ -17,9 +17,9 @@ from dns_node.control.preparation import is_quick
 from dns_node.control.replicated_store import TRIES_MAX
 from dns_node.control.request import Actor, Edits, Options, Undo
 from dns_node.control.signing import signing_orders
-from dns_node.control.signing.key_wish import ANY_KEYS, KeyWish
 from dns_node.control.signing.large_signing import CLOSING
 from dns_node.control.signing.signing_orders import change_signing
+from dns_node.control.signing.wanted_keys import ANY_KEYS, KeyWish
 from dns_node.dns.dnssec.keys import P256
 from dns_node.dns.dnssec.signing import make_key
 from dns_node.dns.wire.names import parse_name

@@ -4,7 +4,7 @@ import base64
 
 import pytest
 
-from dns_node.control.signing.key_wish import ANY_KEYS, KeyWish
+from dns_node.control.signing.wanted_keys import ANY_KEYS, KeyWish
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.dnssec.keys import ED25519, P256, RSASHA256
 from dns_node.dns.dnssec.signing import ZSK, make_key

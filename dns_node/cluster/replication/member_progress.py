@@ -3,7 +3,8 @@
 from collections import deque
 from collections.abc import Callable
 
-from dns_node.cluster.replication.checkpoint import (
+from dns_node.cluster.replication.cluster_time import Clocks
+from dns_node.cluster.replication.log_compaction import (
     LIVE_S,
     Progress,
     ProgressTable,
@@ -11,7 +12,6 @@ from dns_node.cluster.replication.checkpoint import (
     find_visible,
     judge_visible,
 )
-from dns_node.cluster.replication.cluster_time import Clocks
 
 TABLE_EVERY_S = 0.04
 TABLE_AGES_EVERY_S = 1.0

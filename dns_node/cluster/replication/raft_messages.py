@@ -77,8 +77,8 @@ ALIVE = Ack(0, reset=False, success=False)
 
 class Envelope(msgspec.Struct, frozen=True, array_like=True):
     """One frame between members.  *term*, *applied*, *durable_applied* and *clock_ms* (Unix time)
-    are the sender's; *table* is the leader's `checkpoint.ProgressTable`; *kind* says what *body*
-    is.  *applied_term* is the term of the entry *applied* (0 from an older release)."""
+    are the sender's; *table* is the leader's `log_compaction.ProgressTable`; *kind* says what
+    *body* is.  *applied_term* is the term of the entry *applied* (0 from an older release)."""
 
     term: Number
     applied: Number

@@ -25,13 +25,13 @@ from dns_node.cluster.replication.applier import (
     Applier,
     StateMachine,
 )
-from dns_node.cluster.replication.checkpoint import ABSENT_S_MAX, LOG_OCTETS_MAX, REACH_S
 from dns_node.cluster.replication.consensus import NOT_LEADING, QUORUM_CONTACT_S, Consensus
 from dns_node.cluster.replication.executor import Executor, ThreadExecutor
 from dns_node.cluster.replication.incoming import Incoming
 from dns_node.cluster.replication.journal import Journal
 from dns_node.cluster.replication.journal_fit import fit_journal
 from dns_node.cluster.replication.leadership import Leadership
+from dns_node.cluster.replication.log_compaction import ABSENT_S_MAX, LOG_OCTETS_MAX, REACH_S
 from dns_node.cluster.replication.member_progress import ProgressTracker, Visible
 from dns_node.cluster.replication.memory import LostRevisions, VoterMemory
 from dns_node.cluster.replication.pace import Pace

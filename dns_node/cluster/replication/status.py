@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
-from dns_node.cluster.replication.checkpoint import LIVE_S, REACH_S
+from dns_node.cluster.replication.log_compaction import LIVE_S, REACH_S
 from dns_node.cluster.replication.member_progress import ProgressTracker
 from dns_node.cluster.replication.memory import LostRevisions
 from dns_node.cluster.replication.parts import Parts

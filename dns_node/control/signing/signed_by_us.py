@@ -22,8 +22,8 @@ from dns_node.control.signing.awaited_zones import (
     plan_awaiting,
 )
 from dns_node.control.signing.delegation import begin_early, describe_ending, with_delegation
-from dns_node.control.signing.key_wish import ANY_KEYS, KeyWish, make_keys
 from dns_node.control.signing.signature_life import lifetime_for
+from dns_node.control.signing.wanted_keys import ANY_KEYS, KeyWish, make_keys
 from dns_node.control.signing.zone_keys import (
     ENDING,
     OFFERED,

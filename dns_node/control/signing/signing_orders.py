@@ -14,7 +14,6 @@ from dns_node.control.jobs import NoteProgress, note_nothing
 from dns_node.control.replicated_store import TRIES_MAX, ReplicatedStore
 from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.control.signing.delegation_steps import plan_off
-from dns_node.control.signing.key_wish import KeyWish
 from dns_node.control.signing.large_signing import QUICKER_MAX
 from dns_node.control.signing.parent_ds import ParentDs, ask_parent
 from dns_node.control.signing.signed_by_us import (
@@ -26,6 +25,7 @@ from dns_node.control.signing.signed_by_us import (
     plan_rollover,
     plan_signing,
 )
+from dns_node.control.signing.wanted_keys import KeyWish
 from dns_node.control.signing.zone_keys import WANTED, ParentSet, ds_rdata
 from dns_node.control.signing.zone_signing import find_keys, is_ours
 from dns_node.control.status import find_outdated

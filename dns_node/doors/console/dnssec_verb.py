@@ -8,9 +8,9 @@ from dataclasses import replace
 from cryptography.exceptions import UnsupportedAlgorithm
 
 from dns_node.control.answer import Done
-from dns_node.control.signing.key_wish import ANY_KEYS, KeyWish
 from dns_node.control.signing.signing_orders import ORDERS, change_signing
 from dns_node.control.signing.signing_state import SigningState, describe_signing
+from dns_node.control.signing.wanted_keys import ANY_KEYS, KeyWish
 from dns_node.control.signing.zone_keys import ENDING, time_text
 from dns_node.control.signing.zone_signing import find_keys
 from dns_node.control.status import find_outdated

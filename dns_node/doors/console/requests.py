@@ -15,7 +15,7 @@ from dns_node.cluster.operations.secrets import NoteExport
 from dns_node.cluster.operations.wording import rrset_name, rrset_text
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.control.request import NO_OPTIONS, BringBack, Options, Undo
-from dns_node.control.signing.key_wish import ANY_KEYS, KeyWish
+from dns_node.control.signing.wanted_keys import ANY_KEYS, KeyWish
 from dns_node.diagnostics.utf8 import describe_octet
 from dns_node.dns.wire.names import BadText, name_text, parse_name, reverse_name
 from dns_node.dns.wire.rdata import parse_type

@@ -9,8 +9,8 @@ from typing import Any, Final
 from dns_node.cluster.operations.needs import plain
 from dns_node.control.access.rules import Need
 from dns_node.control.request import Options
-from dns_node.control.signing.key_wish import KeyWish
 from dns_node.control.signing.signing_orders import change_signing
+from dns_node.control.signing.wanted_keys import KeyWish
 from dns_node.control.signing.zone_signing import is_ours
 from dns_node.dns.dnssec.keys import digest_of
 from dns_node.dns.dnssec.records import key_tag

@@ -8,8 +8,8 @@ from twisted.internet.task import LoopingCall
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.control.api import NodeApi
+from dns_node.control.cluster_key_duty import KeyKeeper
 from dns_node.control.cookie_secrets import NAME, CookieSecretKeeper, replaced
-from dns_node.control.key_keeper import KeyKeeper
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.processes.node.rate_notices import NoticeLog

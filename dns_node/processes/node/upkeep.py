@@ -14,9 +14,9 @@ from dns_node.config.cluster_settings import QUIET
 from dns_node.control.answer import Refused
 from dns_node.control.api import NO_CLUSTER_YET, NodeApi
 from dns_node.control.cluster_statistics import MemberStatistics
+from dns_node.control.history_trimming import StageWatch, find_trim, limit_key_history
 from dns_node.control.request import Actor, Edits
 from dns_node.control.statistics import compose_readings
-from dns_node.control.trimming import StageWatch, find_trim, limit_key_history
 from dns_node.control.workers import Workers
 from dns_node.diagnostics import sd_notify
 from dns_node.diagnostics.errors import StoreError

@@ -17,7 +17,7 @@ from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import soa_serial
 from dns_node.dns.wire.tsig import PEER_ERRORS, TsigKey
-from dns_node.transfers.notices import Task, TaskResult
+from dns_node.transfers.notify_schedule import Task, TaskResult
 
 REPLY_S: Final = 3.0
 SILENT: Final = TaskResult(error="it does not answer")

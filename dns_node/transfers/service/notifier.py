@@ -25,7 +25,7 @@ from dns_node.store.history import parse_outline
 from dns_node.store.lmdb_view import LmdbView
 from dns_node.store.rows import compose_u64
 from dns_node.store.shared_store import SharedStore
-from dns_node.transfers.notices import Notices, Secondary, Task
+from dns_node.transfers.notify_schedule import Notices, Secondary, Task
 from dns_node.transfers.secondary_state import SecondaryState, describe_states
 from dns_node.transfers.service.asking import Asker
 from dns_node.transfers.service.name_servers import NameServerAddresses, is_own_address

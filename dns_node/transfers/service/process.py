@@ -46,6 +46,7 @@ from dns_node.processes.supervisor.unix_socket import bind_privately
 from dns_node.store.shared_store import SharedStore
 from dns_node.transfers.secondary_state import SecondaryState
 from dns_node.transfers.service.expired_zones import ExpiredZones
+from dns_node.transfers.service.incoming_notify import NoticeIntake
 from dns_node.transfers.service.messages import (
     END,
     REQUEST_OCTETS_MAX,
@@ -54,7 +55,6 @@ from dns_node.transfers.service.messages import (
     RelayedRequest,
     parse_request,
 )
-from dns_node.transfers.service.notices import NoticeIntake
 from dns_node.transfers.service.notifier import Notifier, NotifyOrders
 from dns_node.transfers.service.outgoing import OutgoingTransfers
 from dns_node.transfers.service.responder import Asked, ExchangeOutcome, KeysAndRules, Responder

@@ -40,8 +40,8 @@ from dns_node.dns.wire.tsig import TsigKey, find_tsig
 from dns_node.store.shared_store import SharedStore
 from dns_node.transfers.service.clients import find_actor
 from dns_node.transfers.service.expired_zones import ExpiredZones
+from dns_node.transfers.service.incoming_notify import NoticeIntake
 from dns_node.transfers.service.messages import ExchangeOutcome, RelayedRequest
-from dns_node.transfers.service.notices import NoticeIntake
 from dns_node.transfers.service.outgoing import OutgoingTransfers, judge_request
 
 REASON_OCTETS_MAX: Final = 200

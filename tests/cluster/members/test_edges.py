@@ -3,7 +3,7 @@
 import pytest
 
 from dns_node.cluster.operations.command import Applied
-from dns_node.cluster.replication.checkpoint import judge_visible
+from dns_node.cluster.replication.log_compaction import judge_visible
 from dns_node.cluster.replication.member_progress import ProgressTracker
 from tests.cluster.members.links import coroutine, free_locations, until
 from tests.cluster.members.members import MemberCase

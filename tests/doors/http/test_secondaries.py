@@ -3,7 +3,7 @@
 from dns_node.control.statistics import Readings, compose_readings, parse_readings
 from dns_node.diagnostics.metrics import LATENCY_BOUNDS_US
 from dns_node.dns.wire.names import parse_name
-from dns_node.transfers.notices import Notices, Secondary, TaskResult
+from dns_node.transfers.notify_schedule import Notices, Secondary, TaskResult
 from dns_node.transfers.secondary_state import BEHIND_S_MAX, describe_delay, describe_states
 from tests.doors.fake_node import FakeNode
 from tests.doors.http.conftest import Client

@@ -205,7 +205,7 @@ def test_searching_finds_the_last_name_of_a_large_zone(program):
 
 
 def test_a_large_zone_is_loaded_like_a_file(program, monkeypatch):
-    monkeypatch.setattr("dns_node.integrations.powerdns.zones.STAGED_RRSETS_MIN", 2)
+    monkeypatch.setattr("dns_node.integrations.powerdns.zone_endpoints.STAGED_RRSETS_MIN", 2)
     loaded = []
 
     async def load(apex, text, options, actor, **_):

@@ -7,8 +7,8 @@ from twisted.internet.task import Clock
 
 from dns_node.cluster.operations.records import Add
 from dns_node.control.request import NO_OPTIONS, Edits
-from dns_node.control.signing.key_wish import ANY_KEYS
 from dns_node.control.signing.signing_orders import change_signing
+from dns_node.control.signing.wanted_keys import ANY_KEYS
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrtypes import DNSKEY, A
 from dns_node.dns.zone.copied import copy_origin

@@ -8,9 +8,9 @@ import pytest
 from dns_node.cluster.operations.records import Add
 from dns_node.control.answer import Done
 from dns_node.control.request import NO_OPTIONS, Edits
-from dns_node.control.signing.key_wish import ANY_KEYS
 from dns_node.control.signing.signature_life import USED_S
 from dns_node.control.signing.signing_orders import change_signing
+from dns_node.control.signing.wanted_keys import ANY_KEYS
 from dns_node.control.signing.zone_signing import find_due
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.wire.names import name_text, parse_name

@@ -11,7 +11,7 @@ from dns_node.cluster.operations.staging import StageSlice
 from dns_node.cluster.operations.undo import undo_command_parts
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.schema import History
-from dns_node.control.trimming import (
+from dns_node.control.history_trimming import (
     FUTURE_MS_MAX,
     REVISIONS_KEPT,
     STAGE_S,

@@ -11,7 +11,7 @@ from dns_node.dns.wire.messages import Message, Record, compose, parse
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.tsig import TsigKey
-from dns_node.transfers.notices import Secondary, Task, TaskResult
+from dns_node.transfers.notify_schedule import Secondary, Task, TaskResult
 from dns_node.transfers.service.asking import Asker, read_reply
 
 APEX = parse_name("example.com")

@@ -10,7 +10,7 @@ from dns_node.dns.wire.codes import NOERROR, NOTAUTH, REFUSED
 from dns_node.dns.wire.names import parse_name
 from dns_node.transfers.service.copy_list import CopyList, ListedCopy, write_list
 from dns_node.transfers.service.handover import DIRECTORY
-from dns_node.transfers.service.notices import GATHER_S, NoticeIntake
+from dns_node.transfers.service.incoming_notify import GATHER_S, NoticeIntake
 
 ZONE = parse_name("example.")
 PRIMARY = "192.0.2.1"

@@ -15,8 +15,8 @@ from dns_node.dns.wire.codes import NOERROR
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrtypes import A
 from dns_node.transfers.service.expired_zones import ExpiredZones
+from dns_node.transfers.service.incoming_notify import NoticeIntake
 from dns_node.transfers.service.messages import ExchangeOutcome, RelayedRequest
-from dns_node.transfers.service.notices import NoticeIntake
 from dns_node.transfers.service.responder import KeysAndRules, Responder
 from tests.doors.fake_node import ME, FakeNode
 

@@ -15,10 +15,10 @@ from dns_node.cluster.operations.zone_files import hand_over
 from dns_node.control.answer import Done, Refused
 from dns_node.control.request import Actor, Edits, Options
 from dns_node.control.signing import signed_by_us
-from dns_node.control.signing.key_wish import ANY_KEYS, KeyWish
 from dns_node.control.signing.signature_life import USED_S
 from dns_node.control.signing.signed_by_us import plan_renewal
 from dns_node.control.signing.signing_orders import change_signing
+from dns_node.control.signing.wanted_keys import ANY_KEYS, KeyWish
 from dns_node.dns.dnssec.keys import P256
 from dns_node.dns.dnssec.signing import read_key
 from dns_node.dns.wire.names import parse_name

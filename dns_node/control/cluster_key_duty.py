@@ -18,7 +18,7 @@ from dns_node.cluster.operations.keyring import (
     renew_keyring,
 )
 from dns_node.control.answer import Done
-from dns_node.control.fresh_keys import fresh_keys
+from dns_node.control.new_cluster_keys import fresh_keys
 from dns_node.control.replicated_store import ReplicatedStore
 from dns_node.control.request import Actor, Edits
 from dns_node.store.rows import Keyring

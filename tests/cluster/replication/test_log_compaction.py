@@ -1,7 +1,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.cluster.replication.checkpoint import (
+from dns_node.cluster.replication.log_compaction import (
     LIVE_S,
     Progress,
     find_checkpoint,
