@@ -4,6 +4,7 @@ changed here, and those that were signed elsewhere lose their signatures by it."
 from typing import Final
 
 from dns_node.cluster.operations.draft import Draft, DraftZone
+from dns_node.cluster.operations.needs import secret_name
 from dns_node.dns.wire.names import ROOT, ancestors, name_text, parent
 from dns_node.dns.wire.rrset import Node, RRset
 from dns_node.dns.wire.rrtypes import CDNSKEY, CDS, DNSKEY, DS, NS, NSEC, NSEC3, NSEC3PARAM, ZONEMD
@@ -53,7 +54,8 @@ def may_change(draft: Draft, zone: DraftZone) -> bool:
 
 def check_new_zone(draft: Draft, zone: DraftZone) -> None:
     """Refuse to create *zone* at a name of a signed zone that does not delegate it: its unsigned
-    answers would replace signed ones.  With ``force`` the signed zone loses its signatures."""
+    answers would replace signed ones.  With ``force``, a zone that was signed elsewhere loses its
+    signatures."""
     above = None if zone.apex == ROOT else draft.enclosing(parent(zone.apex))
     if above is None or not is_signed(draft.node(above, above.apex)):
         return
@@ -70,10 +72,16 @@ def check_new_zone(draft: Draft, zone: DraftZone) -> None:
                     "zone, or remove the DS records."
                 )
             return
+    child, signed = name_text(zone.apex), name_text(above.apex)
+    if draft.meta.schema > 1 and draft.view.secret(secret_name(above.apex)) is not None:
+        draft.refuse(
+            f"{child} is a name in {signed}, which is signed and does not delegate it. First name "
+            f"its name servers there: ADD: {child} NS SERVER"
+        )
+        return
     if draft.is_forced:
         may_change(draft, above)
         return
-    child, signed = name_text(zone.apex), name_text(above.apex)
     draft.refuse(
         f"{child} is a name in {signed}, which is signed and does not delegate it. Add "
         f"NS records for {child} where {signed} is signed, and load that first; or add force to "

@@ -5,6 +5,7 @@ import pytest
 from dns_node.cluster.operations.command import Applied, Rejected
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.members import FormCluster
+from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.sealing import seal
 from dns_node.cluster.operations.secrets import PutSecret
 from dns_node.cluster.operations.zone_files import Import
@@ -118,6 +119,15 @@ def test_force_creates_it_and_removes_the_signatures_above(store):
     assert any("example.com. is no longer signed" in note for note in outcome.notes)
     assert not is_signed(store.reader.node(store.reader.zone(APEX).zone_id, APEX))
     assert store.reader.zone(parse_name("www.example.com."))
+
+
+def test_force_does_not_end_the_signatures_that_the_cluster_makes(store):
+    ring, keys = first_keyring()
+    name = secret_name(APEX)
+    store.do(FormCluster("cluster", ()), first_keys())
+    store.do(PutSecret(name, seal(b"keys", name, keys[ring.voters], bytes(12))))
+    assert isinstance(store.apply(load("www.example.com.", is_forced=True)), Rejected)
+    assert is_signed(store.reader.node(store.reader.zone(APEX).zone_id, APEX))
 
 
 def test_a_delegated_zone_is_created_and_one_that_should_be_signed_warns(store):
