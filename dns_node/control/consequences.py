@@ -14,9 +14,9 @@ from dns_node.config.recursion import RecursionSection
 from dns_node.config.schema import Settings
 from dns_node.control.name_servers import LOCALHOST, NOBODY, are_named, read_name_servers
 from dns_node.dns.answer.closest_zone import Routes, closer_route
-from dns_node.dns.wire.names import parent
+from dns_node.dns.wire.names import is_subdomain, parent
 from dns_node.dns.wire.rrset import WireName
-from dns_node.dns.wire.rrtypes import NS
+from dns_node.dns.wire.rrtypes import AAAA, NS, A
 from dns_node.dns.zone.view import View
 from dns_node.store.history import KeyDiff
 
@@ -51,6 +51,13 @@ class NameServersFound:
 
     apexes: tuple[WireName, ...]
     servers: tuple[WireName, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class NoServerAddress:
+    """The name *server* of a new zone is in that zone, which has no address for it."""
+
+    server: WireName
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,7 +113,7 @@ class ItemsGone:
 
 Consequence = (
     NamesReleased | NamesInherited | LocalNameServer | NamesHidden | RecordsHidden | NamesRouted
-    | NoUpstreams | ItemsGone | NameServersFound
+    | NoUpstreams | ItemsGone | NameServersFound | NoServerAddress
 )  # fmt: skip
 
 
@@ -180,6 +187,10 @@ def find_unnamed_servers(
         header = view.zone(each.apex) if each.apex in changed else None
         if header and read_name_servers(view, each.apex, header, settings) == each.ns.rdatas:
             zones.setdefault(each.ns.rdatas, []).append(each.apex)
+            for server in each.ns.rdatas:
+                node = view.node(header.zone_id, server) or {}
+                if is_subdomain(server, each.apex) and A not in node and AAAA not in node:
+                    yield NoServerAddress(server)
     for servers, apexes in zones.items():
         yield from judge_servers(tuple(sorted(apexes)), servers, settings)
 

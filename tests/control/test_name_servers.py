@@ -89,6 +89,17 @@ def test_the_first_zone_asks_and_the_cure_works_as_printed(make_node, name):
     assert servers(node, "example.org") == ["ns1.example.org."] * 2
 
 
+@pytest.mark.parametrize(("owner", "is_warned"), [("www", True), ("ns1", False)])
+def test_a_name_server_without_an_address_in_its_new_zone_is_named(make_node, owner, is_warned):
+    lines = (
+        "SETTINGS auto_zones.name_servers ns1.example.org",
+        f"ADD: {owner}.example.org A 192.0.2.1",
+    )
+    reply = say(make_node(), *lines)
+    assert reply.exit_status == 0
+    assert any(line.startswith("warning") and "ns1." in line for line in reply.lines) == is_warned
+
+
 @pytest.mark.parametrize(("raft_loc", "status"), [("192.0.2.2:4321", 1), ("", 0), ("?", 0)])
 def test_a_member_on_another_machine_counts_although_this_node_is_on_loopback(
     make_node, raft_loc, status

@@ -16,6 +16,7 @@ from dns_node.control.consequences import (
     NamesInherited,
     NamesReleased,
     NamesRouted,
+    NoServerAddress,
     NoUpstreams,
     RecordsHidden,
 )
@@ -182,6 +183,11 @@ def describe_consequence(consequence: Consequence) -> Iterator[str]:
             yield (
                 f"{_listed(apexes)} got NS records for {', '.join(map(name_text, servers))} "
                 f"To choose others for new zones, change the setting {SETTING}."
+            )
+        case NoServerAddress(server):
+            yield (
+                f"warning: the name server {name_text(server)} has no address yet, so other "
+                f"servers refuse the zone. Write ADD: {name_text(server)[:-1]} A ADDRESS"
             )
         case NamesHidden(apexes):
             yield (
