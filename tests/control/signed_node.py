@@ -27,8 +27,8 @@ class SignedNode(FakeNode):
     """Its time begins five days ago, so that other programs find its signatures valid.  *parents*
     has what the parent's servers say about a zone; by default, that it has no DS record."""
 
-    def __init__(self, folder, monkeypatch):
-        super().__init__(folder)
+    def __init__(self, folder, monkeypatch, **more):
+        super().__init__(folder, **more)
         self._folder = folder
         self.now_s = int(time.time()) - 5 * DAY_S
         self.replica.progress.now_ms = lambda: self.now_s * 1000

@@ -4,11 +4,9 @@ import asyncio
 import base64
 import json
 from dataclasses import replace
-from functools import partial
 
 import pytest
 
-from dns_node.cluster.operations.command import compose_entry
 from dns_node.cluster.operations.members import RaiseSchema
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.sealing import unseal
@@ -19,7 +17,6 @@ from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rdata import rdata_text
 from dns_node.dns.wire.rrtypes import CDNSKEY, CDS
 from tests.control.signed_node import DAY_S, HOUR_S, VERIFIERS, SignedNode
-from tests.doors import fake_node
 
 ZONE = "z.example"
 LONGEST_S = 5 * HOUR_S
@@ -151,8 +148,7 @@ def test_off_is_at_once_without_a_ds_and_refused_if_that_is_not_known(node):
 
 
 def test_at_schema_1_keys_and_zone_stay_as_the_previous_release_knows_them(tmp_path, monkeypatch):
-    monkeypatch.setattr(fake_node, "compose_entry", partial(compose_entry, schema=1))
-    node = SignedNode(tmp_path, monkeypatch)
+    node = SignedNode(tmp_path, monkeypatch, schema=1)
     node.do(
         "ADD: ns.host.example 60 A 192.0.2.1", "DNSSEC host.example on",
         f"ADD: www.{ZONE} 60 A 192.0.2.1", f"REPLACE: {ZONE} 60 NS ns.host.example.",

@@ -324,7 +324,7 @@ def test_the_log_gets_nothing_that_the_leader_could_not_read_in_a_forwarded_comm
     with_more = bytes((octets[0] + 1,)) + octets[1:] + b"\x91" * 100 + b"\x90"
     assert parse_command(with_more) == made, "a newer release may add fields"
     desk.proposer.on_forward("1", msgspec.msgpack.encode(Forward(1, with_more)))
-    assert desk.proposer.next_entry() == compose_entry((made,))
+    assert desk.proposer.next_entry() == compose_entry((made,), desk.proposer.find_schema())
 
 
 def test_a_nearly_full_disk_refuses_all_but_what_the_cluster_does_for_itself(desk):
