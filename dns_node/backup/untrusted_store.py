@@ -40,6 +40,7 @@ from dns_node.dns.wire.rdata import canonical_rdata
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import AAAA, RRSIG, A
 from dns_node.processes.supervisor.process import PACKAGE_ROOT, end_text
+from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.transaction import WriteTransaction
 from dns_node.store.writer import StoreWriter
 
@@ -82,6 +83,9 @@ def import_rows(
     with open(path, "r+b") as file:
         messages = _messages(file.fileno(), where, "rows", *([as_of] if as_of else []))
         with writer.begin() as transaction:
+            transaction.put_schema(
+                STORE_SCHEMA
+            )  # The new cluster has no member of another release.
             for message in messages:
                 match message:
                     case Zone(apex):

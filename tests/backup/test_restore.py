@@ -13,11 +13,13 @@ from dns_node.cluster.operations import members
 from dns_node.cluster.operations.command import Applied
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.members import PutToken, Trim
+from dns_node.cluster.operations.records import Add
 from dns_node.cluster.operations.undo import undo_command_parts
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.cluster_settings import QUIET
 from dns_node.diagnostics.errors import InputError, StoreError
-from dns_node.dns.wire.names import parse_name
+from dns_node.dns.wire.names import parse_name, spell_name
+from dns_node.dns.wire.rrtypes import CNAME
 from dns_node.dns.wire.soa import is_later
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import Member
@@ -262,6 +264,17 @@ def test_every_revision_comes_back_as_it_was_with_later_serials(tmp_path_factory
     with starting(new) as (machine, _):
         outcome = _apply(machine, add("again.example.com A 192.0.2.9"))
         assert isinstance(outcome, Applied)
+
+
+@pytest.mark.parametrize("keys", [KEYS, None])
+def test_names_come_back_in_their_letter_case(tmp_path, keys):
+    owner, host = spell_name("Www.example.com"), spell_name("Host.Example.NET")
+    with store_in(tmp_path / "old") as store:
+        store.do(Add.of(owner, CNAME, 60, [host]), candidates=EXAMPLE)
+    restore(str(backup_of(tmp_path / "old", tmp_path / "b")), place(tmp_path / "new"), None, keys)
+    with reading(tmp_path / "new") as view:
+        found = view.node(view.zone(parse_name("example.com")).zone_id, owner.lower())[CNAME]
+    assert (found.spelled_owner, found.spelled_rdatas) == (owner, (host,))
 
 
 def _apply(machine, operation):
