@@ -13,6 +13,7 @@ from twisted.trial.unittest import TestCase
 from dns_node.cluster.members.hello import Peer
 from dns_node.cluster.members.node_key import NodeKey
 from dns_node.cluster.members.peer_links import PeerLinks
+from dns_node.store.layout import STORE_SCHEMA
 
 DEADLINE_S = 20.0
 
@@ -40,7 +41,7 @@ class Link:
 
     def __init__(self, node: str, key: Any = None, listen: str = "127.0.0.1:0", **hello: Any):
         self.node = node
-        self.hello = {"node": node, "role": "voter", **hello}
+        self.hello = {"node": node, "role": "voter", "reads": STORE_SCHEMA, **hello}
         self.key = key or new_key()
         self.transport = PeerLinks(reactor, listen, lambda: self.hello, self.key)
         self.events: list[tuple[str, str]] = []

@@ -39,6 +39,7 @@ from dns_node.cluster.replication.raft_messages import (
     TimeoutNow,
     compose_raft_frame,
 )
+from dns_node.store.layout import STORE_SCHEMA
 from tests.cluster.members.links import (
     LinkCase,
     coroutine,
@@ -181,7 +182,7 @@ class TestKeptOut(LinkCase):
             odd = right.replace(b"\xa0\x03\x02\x01\x02", b"\xa0\x03\x02\x01" + version, 1)
             context = ContextFactory(node_key.NodeKey(private))
             context.context.use_certificate(crypto.load_certificate(crypto.FILETYPE_ASN1, odd))
-            hello = Hello(node="1", cluster_uuid="", role="voter", term=0, schema=0)
+            hello = Hello(node="1", cluster_uuid="", role="voter", term=0, reads=STORE_SCHEMA)
             await self.intrude(low, compose_frame(HELLO, compose_hello(hello)), context)
         assert admitted == []
         await self.is_unharmed(low, high, warnings, "tls_failed")

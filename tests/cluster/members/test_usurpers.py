@@ -32,6 +32,7 @@ from dns_node.cluster.replication.raft_messages import (
     compose_raft_frame,
 )
 from dns_node.diagnostics.errors import InputError
+from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.rows import Member
 from tests.cluster.members.links import coroutine, free_locations, new_key, until
 from tests.cluster.members.members import MemberCase
@@ -94,6 +95,7 @@ class TestUsurpers(MemberCase):
             role="voter",
             term=term,
             schema=member.log.schema(),
+            reads=STORE_SCHEMA,
         )
         messages = (ALIVE, RequestVote(term, last + 9, term), append)
         frames = [("raft", compose_raft_frame(message)) for message in messages]

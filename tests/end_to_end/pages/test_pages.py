@@ -196,6 +196,7 @@ PLANS = {
             "$ kdig +tls-ca": "get_certificates; systemctl restart dns-node",
         },
         configured=('"access"', '"encrypted_dns"'),
+        left_out={"$ ctl WHY git.corp.internal": "tests/scenarios has servers that mind case"},
     ),
     "shared-cache.md": Plan(
         needs=(*INTERNET, "redis-cli", "redis-server"),
