@@ -171,12 +171,13 @@ def test_others_take_over_the_workers_of_a_lost_cluster(operated, operator, othe
 
     def count(config):
         client = Client(config=KubeConfig.from_file(config))
-        return client.get(Deployment, "weighted-workers", namespace="weighted").spec.replicas
+        try:
+            return client.get(Deployment, "weighted-workers", namespace="weighted").spec.replicas
+        except ApiError:
+            return None  # The status has the plan before the operator can carry it out.
 
     configs = [others["paris"].config, others["rome"].config, operated.server.config]
-    eventually(
-        lambda: list(map(count, configs)) == [5, 3, 2], 30, "the Deployments", 1, (ApiError,)
-    )
+    wait_for_workers(operated, "weighted", lambda _: list(map(count, configs)) == [5, 3, 2])
     others["paris"].process.signal(signal.SIGSTOP)
     try:
         wait_for_workers(

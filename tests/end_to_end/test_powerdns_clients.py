@@ -200,7 +200,7 @@ def test_externaldns_publishes_in_two_zones_and_then_finds_nothing_to_do(
     others = ("www.two.test", "CNAME", "Www.One.test."), ("x.two.test", "AAAA", "2001:DB8:0::1")
     outside = ("www.elsewhere.test", "A", "192.0.2.1")
     assert publish(address, *others, outside) == "3 0 0"
-    assert cluster.values(2, "www.two.test", "CNAME") == ["www.one.test."]
+    assert cluster.values(2, "www.two.test", "CNAME") == ["Www.One.test."]
     assert publish(address, *others, outside) == "0 0 0"
     assert publish(("www.one.test", "CNAME", "two.test"), *others) == "1 0 1"
     assert cluster.values(2, "www.one.test", "CNAME") == ["two.test."]
