@@ -7,7 +7,7 @@ use dns_node_core::recursion::reply::SentQuestion;
 use dns_node_core::recursion::zone_key::ZoneKey;
 use dns_node_core::recursion::Misses;
 
-use crate::signed::{self, without_ttls};
+use crate::signed::{self, signed_part};
 
 /// The name that is asked for.
 pub const QNAME: &[u8] = b"\x03www\x07example\0";
@@ -142,6 +142,6 @@ impl ReplyBench {
         let (is_forward, is_signed) = (false, true);
         let sent = SentQuestion { qname: QNAME, qtype, zone_octets, is_forward, is_signed };
         let kept = self.misses.judge(message, &sent, true, &mut self.keys, NOW_S)?;
-        Some((without_ttls(kept.octets, QNAME.len() + 4), kept.octets.len()))
+        Some((signed_part(kept.octets, QNAME.len() + 4), kept.octets.len()))
     }
 }

@@ -64,17 +64,34 @@ fn compose(owner: &[u8], rrtype: u16, rdata: &[u8]) -> Vec<u8> {
     [owner, &rrtype.to_be_bytes(), &[0, 1], &TTL_S.to_be_bytes(), &size, rdata].concat()
 }
 
-/// The records of a message, with the TTLs, which no signature covers, at 0.
-pub fn without_ttls(message: &[u8], question_octets: usize) -> Vec<u8> {
-    let mut message = message.to_vec();
-    let mut at = HEADER_OCTETS + question_octets;
+/// What signatures cover of the records of a message: no TTLs, and names whole, in lower case.
+pub fn signed_part(message: &[u8], question_octets: usize) -> Vec<u8> {
+    let (mut part, mut at) = (Vec::new(), HEADER_OCTETS + question_octets);
     while at < message.len() {
-        while !matches!(message[at], 0 | 0xC0..) {
-            at += 1 + usize::from(message[at]);
+        at = append_name(message, at, &mut part);
+        let number = |at: usize| u16::from_be_bytes([message[at], message[at + 1]]);
+        let (rrtype, end) = (number(at), at + 10 + usize::from(number(at + 8)));
+        part.extend_from_slice(&message[at..at + 4]);
+        at += 10;
+        for _ in 0..usize::from(rrtype == CNAME) + 2 * usize::from(rrtype == SOA) {
+            at = append_name(message, at, &mut part);
         }
-        at += if message[at] == 0 { 1 } else { 2 };
-        message[at + 4..at + 8].fill(0);
-        at += 10 + usize::from(u16::from_be_bytes([message[at + 8], message[at + 9]]));
+        part.extend_from_slice(&message[at..end]);
+        at = end;
     }
-    message.split_off(HEADER_OCTETS + question_octets)
+    part
+}
+
+/// Append the name at *at*, and return where it ends.
+fn append_name(message: &[u8], at: usize, part: &mut Vec<u8>) -> usize {
+    let size = usize::from(message[at]);
+    if size >= 0xC0 {
+        append_name(message, (size & 0x3F) << 8 | usize::from(message[at + 1]), part);
+        return at + 2;
+    }
+    part.extend(message[at..=at + size].to_ascii_lowercase());
+    match size {
+        0 => at + 1,
+        _ => append_name(message, at + 1 + size, part),
+    }
 }
