@@ -12,6 +12,8 @@ const FORMAT: u64 = 1;
 const CELLS_AT: usize = 4096 / 8;
 const AREAS_AT: usize = CELLS_AT + CELLS;
 const AREA_SIZE: usize = 122_880 / 8;
+/// What follows the areas if there are several; only Python reads it.
+const BOARD_SIZE: usize = 32_768 * 256 / 8;
 const NOTICES_AT: usize = 64 / 8;
 const NOTICES: u64 = 64;
 const NOTICE_SIZE_OCTETS: usize = 288;
@@ -120,7 +122,8 @@ impl<'m> SharedBlock<'m> {
 
     /// What all workers have in one place of *table*, together.
     pub fn sum(&self, table: Table, slot: usize) -> u64 {
-        let workers = (self.numbers.len() - AREAS_AT) / AREA_SIZE;
+        let areas = self.numbers.len() - AREAS_AT;
+        let workers = areas.checked_sub(BOARD_SIZE).unwrap_or(areas) / AREA_SIZE;
         let at = AREAS_AT + table as usize + slot / 4;
         (0..workers)
             .map(|worker| self.numbers[at + worker * AREA_SIZE].load(Ordering::Relaxed))
