@@ -58,6 +58,8 @@ class Operator:
         view = cluster.replicas[leader]
         if view.journal.voters() != cluster.voters or len(cluster.replicas) < len(cluster.voters):
             return
+        if len(cluster.voters) == 3 and any(role != "voter" for _, role in view.members.values()):
+            return  # The third vote may not be committed yet, and two voters tolerate no failure.
         if cluster.hosts[node].disk.is_full:
             return
         if not all(cluster.replicas[other].members for other in cluster.replicas):
