@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Any
 
+from dns_node.config.repeated_keys import find_repeated_key
 from dns_node.config.typed_values import Reading, Shape, boolean, read_loosely, refuse_octets, whole
 from dns_node.diagnostics.errors import InputError
 
@@ -71,6 +72,8 @@ def parse_setting(setting: ClusterSetting, text: str) -> str | None:
     reading = Reading("/")
     if len(text) > VALUE_CHARACTERS_MAX:
         reading.refuse(setting.name, f"the value is longer than {VALUE_CHARACTERS_MAX} characters.")
+    elif setting.name not in SETTINGS and (key := find_repeated_key(f"[{text}]")) is not None:
+        reading.refuse(setting.name, f"the key {json.dumps(key[:80])} appears twice in one object.")
     elif setting.name in SETTINGS or not refuse_octets(raw, setting.name, reading):
         # Apply reads those in SETTINGS: what it says about them is the same on every release.
         setting.shape.read(raw, setting.name, reading)

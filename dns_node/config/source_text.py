@@ -5,6 +5,7 @@ import json
 import re
 from typing import Any, Final
 
+from dns_node.config.repeated_keys import repeated_among
 from dns_node.diagnostics.errors import InputError, Problem
 
 _UTF_16: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
@@ -42,10 +43,8 @@ def parse_json(path: str, source_text: str) -> Any:
     doubled: list[str] = []
 
     def pairs_to_object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-        found = dict(pairs)
-        names = [name for name, _ in pairs]
-        doubled.extend(name for name in found if names.count(name) > 1)
-        return found
+        doubled.extend(repeated_among(pairs))
+        return dict(pairs)
 
     def parse(text: str) -> Any:
         doubled.clear()

@@ -16,3 +16,10 @@ def test_a_change_that_has_no_effect_here_is_said_to_have_none(tmp_path: Path) -
         "configuration file" in line for line in ask(console, "SETTINGS workers 3").lines
     )
     node.close()
+
+
+def test_a_key_that_appears_twice_in_a_value_is_refused(tmp_path):
+    node = FakeNode(tmp_path, data_dir=str(tmp_path))
+    reply = ask(session_at(node), 'SETTINGS zone_templates {"a": [], "a": ["@ TXT b"]}')
+    node.close()
+    assert reply.exit_status == 1

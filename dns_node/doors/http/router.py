@@ -45,6 +45,7 @@ from dns_node.doors.http import (
 from dns_node.doors.http.cookies import KEY_HEADER, find_secrets, refuse_other_sites
 from dns_node.doors.http.endpoint import Call, Endpoint, Stream, Text, Upload, WithHeaders
 from dns_node.doors.http.host_name import check_host
+from dns_node.doors.http.json_body import parse_body
 from dns_node.doors.http.openapi import UPLOADED, compose_document
 from dns_node.doors.http.problems import HttpError
 from dns_node.doors.http.searches import Searches
@@ -173,11 +174,7 @@ class Router:
                 what = f"The body is a file: send it with Content-Type: {UPLOADED}"
                 raise HttpError.of(422, what)
         elif endpoint.body is not None:
-            try:
-                request.body.decode()  # Values that are read later are not looked at here.
-                body = msgspec.json.decode(request.body, type=endpoint.body)
-            except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
-                raise problems.from_validation(error) from None
+            body = parse_body(request.body, endpoint.body)
         wanted = _parameters(endpoint, query)
         call = Call(
             self._api, self._files, actor, parts, wanted, body, operation,

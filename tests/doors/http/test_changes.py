@@ -179,3 +179,23 @@ def test_a_new_name_that_would_hide_its_domain_can_be_held_alone(client):
     assert client.ask("PUT", f"{target}?name_only=true", body)[0] == 200
     _, found = client.ask("GET", "/v1/zones")
     assert [zone["name"] for zone in found["zones"]] == ["printer.corp.example."]
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        '[{"do": "add", "name": "a.test", "type": "TXT", "records": ["a"]}], "changes": [%s]',
+        '[%s], "note": "a", "n\\u006fte": "b"',
+        '[%s], "note": "a", "note": "\\u003A"',
+        '[%s, {"do": "add", "name": "a.test", "type": "TXT", "records": ["a"], "records": ["b"]}]',
+    ],
+)
+def test_a_key_that_appears_twice_is_refused(client, changes):
+    body = f'{{"changes": {changes % json.dumps(WWW)}}}'
+    assert client.raw("POST", "/v1/changes", body.encode()).status == 400
+    assert client.ask("GET", "/v1/zones")[1]["zones"] == []
+
+
+def test_what_looks_like_a_key_in_a_string_is_none(client):
+    body = f'{{"changes": [{json.dumps(WWW)}], "note": "\\"note\\": \\u003a"}}'
+    assert client.raw("POST", "/v1/changes", body.encode()).status == 200
