@@ -15,11 +15,13 @@ from collections.abc import Iterable, Mapping, MutableMapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, NoReturn
 
+from dns_node.diagnostics.errors import InputError
 from dns_node.dns.wire.transport import TRANSPORTS
 from dns_node.processes.supervisor import data_directory, pipe
 from dns_node.processes.supervisor.door_sockets import DoorSockets
 from dns_node.processes.supervisor.launch import SupervisedNode
 from dns_node.processes.supervisor.notes import Notes
+from dns_node.processes.supervisor.readdressing import readdress
 from dns_node.processes.supervisor.slots import WorkerSlot
 from dns_node.processes.supervisor.sockets import (
     BoundSocket,
@@ -102,22 +104,23 @@ def take_over(
     environment: MutableMapping[str, str], launch: SupervisedNode, notes: Notes
 ) -> Holdings | None:
     """Return what this process inherits, and remove it from *environment*; None after an ordinary
-    start."""
+    start.  Addresses that have changed are opened, if all of them can be."""
     if (text := environment.pop(VARIABLE, None)) is None:
         return None
     left = json.loads(text)
     sockets = tuple(_sockets(**each) for each in left["sockets"])
     channels = {pid: socket.socket(fileno=channel) for pid, channel in left["workers"]}
     addresses = tuple((host, port) for host, port in left["addresses"])
-    held = Holdings(left["lock"], addresses, sockets, left["doors"], Predecessors(channels))
-    first = sockets[0] if sockets else WorkerSockets()
-    wanted = {"query_loc": (launch.addresses, first.tcp)}
-    for name, places in launch.encrypted.items():
-        wanted[TRANSPORTS[name].port_key] = places, first.encrypted.get(name, [])
-    for key, (places, found) in wanted.items():
-        if not set(without_missing(places)) <= {(bound.host, bound.port) for bound in found}:
-            notes.say("warning", f"{key} has changed, which needs a restart")
-    return held
+    if sockets:
+        encrypted = {name: without_missing(places) for name, places in launch.encrypted.items()}
+        try:
+            sockets = readdress(sockets, without_missing(launch.addresses), encrypted)
+        except InputError as error:
+            for problem in error.problems:
+                notes.say("warning", f"{problem.where}: {problem.what}")
+            notes.say("warning", "the addresses for DNS stay as they were until a restart")
+        addresses = tuple((bound.host, bound.port) for bound in sockets[0].udp)
+    return Holdings(left["lock"], addresses, sockets, left["doors"], Predecessors(channels))
 
 
 def hand_over(

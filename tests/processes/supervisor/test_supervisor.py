@@ -1,5 +1,6 @@
 """The supervisor: it starts, relays, restarts and stops."""
 
+import json
 import os
 import signal
 import socket
@@ -10,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests.end_to_end.hierarchy.namespace import Namespace
+from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import always
 from tests.processes.supervisor.conftest import Supervised, ask, eventually, is_alive
 
@@ -216,6 +218,44 @@ def test_the_installed_release_takes_over_without_a_lost_query(supervised: Super
     assert [door["port"] for door in start["doors"]] == [place[1]]
     os.kill(supervised.pid, signal.SIGTERM)
     assert supervised.end()[0] == 0
+
+
+def take_over_at(supervised: Supervised, *addresses: tuple[str, int]) -> list[list[object]]:
+    """Have the installed release take over with *addresses*; return those that it uses."""
+    (supervised.folder / "data" / "store").mkdir(parents=True, exist_ok=True)
+    (supervised.folder / "data" / "store" / "CURRENT").write_text("1\n")
+    before = len(supervised.wait("node"))
+    old = {event["pid"] for event in supervised.wait("worker-ready", count=2 * before)}
+    supervised.touch("options.json", json.dumps({"addresses": addresses, "workers": 2}))
+    os.kill(supervised.pid, signal.SIGUSR2)
+    eventually(lambda: not any(map(is_alive, old)), "the workers of the new release to follow")
+    return list(supervised.wait("node", count=before + 1)[-1]["start"]["addresses"])
+
+
+def test_the_installed_release_opens_new_addresses_and_closes_old_ones(
+    supervised: Supervised,
+) -> None:
+    first, second = free_ports(2)
+    supervised.start(addresses=[("127.0.0.1", first)]).serve()
+    used = take_over_at(supervised, ("127.0.0.1", second), ("127.0.0.1", first))
+    assert used == [["127.0.0.1", second], ["127.0.0.1", first]]
+    assert ask(first, 5.0) and ask(second, 5.0)
+    take_over_at(supervised, ("0.0.0.0", second))
+    assert ask(second, 5.0)
+    for kind in (socket.SOCK_DGRAM, socket.SOCK_STREAM):
+        with socket.socket(type=kind) as free:
+            free.bind(("127.0.0.1", first))
+
+
+def test_a_new_address_that_is_in_use_leaves_the_old_ones_open(supervised: Supervised) -> None:
+    port = supervised.start().serve()
+    with socket.socket(type=socket.SOCK_DGRAM) as other:
+        other.bind(("127.0.0.1", 0))
+        taken = other.getsockname()
+        assert take_over_at(supervised, taken) == [["127.0.0.1", port]]
+    assert ask(port, 5.0)
+    os.kill(supervised.pid, signal.SIGTERM)
+    assert f"127.0.0.1:{taken[1]}" in supervised.end()[1]
 
 
 def test_the_nodes_own_end_ends_everything_with_its_status(supervised: Supervised) -> None:
