@@ -19,7 +19,8 @@ FILE_NAME = "cluster-settings.json"
 """The copy in a node's data directory, with which it starts: an object of values by name."""
 
 _OF_ONE_MACHINE = (
-    "zone_files", "zone_dir", "logging", "cluster", "http", "recursion.root_hints",
+    "zone_files", "zone_dir", "cluster", "http", "recursion.root_hints",
+    "logging.query_log", "logging.query_log_mib", "logging.dnstap",
     "recursion.trust_anchors", "recursion.policy.zones", "recursion.shared_cache",
     "limits.disk_reserve_mib",
     "encrypted_dns.certificate", "encrypted_dns.key",

@@ -1,6 +1,7 @@
 """Settings of the cluster reach all that use them, whatever one of them holds."""
 
 import asyncio
+import logging
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -77,3 +78,11 @@ def test_what_a_file_sets_and_nobody_can_use_raises_an_alarm(node, name, wrong):
     keeper.start()
     assert [*node.alarms.by_subject()] == ["settings"]
     assert name.partition(".")[0] in node.alarms.by_subject()["settings"]
+
+
+def test_the_log_level_can_be_set_for_the_cluster_but_no_log_file(node, caplog):
+    caplog.set_level(logging.INFO)  # It restores the level afterwards.
+    assert ask(session_at(node), "SETTINGS logging.level error").exit_status == 0
+    keeper_of(node).follow()
+    assert not logging.getLogger("dns_node").isEnabledFor(logging.WARNING)
+    assert ask(session_at(node), "SETTINGS logging.query_log queries.log").exit_status == 1
