@@ -202,8 +202,9 @@ class _Reader:
         else:
             state.last_ttl_s = ttl_s
         if rrtype == NS and rdata == ROOT:
-            self.draft.warn(place, "the root is not a server; this NS record is left out.")
-            return
+            # Without an NS record, secondary servers refuse the zone, and a delegation is none.
+            self.draft.warn(place, "the root is not a server; the name invalid. takes its place.")
+            rdata = parse_name("invalid.")  # It never resolves either (RFC 6761 section 6.4).
         self.draft.add(state.owner, rrtype, ttl_s, rdata, place)
 
     def leave_out(self, owner_text: str, kind: str, place: int) -> None:

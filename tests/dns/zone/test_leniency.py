@@ -8,6 +8,7 @@ import pytest
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.wire.names import parse_name
+from dns_node.dns.wire.rrtypes import NS
 from dns_node.dns.zone.file_formats import read_zone_file
 from tests.needs import need
 
@@ -203,3 +204,10 @@ def test_what_is_not_quite_right_loads_with_a_warning_that_names_the_line(
     found = warnings_of(path)
     assert found is not None
     assert any(re.search(warning, line) for line in found), found
+
+
+def test_a_zone_whose_server_is_the_root_keeps_its_ns_records(tmp_path: Path) -> None:
+    path = tmp_path / "zone"
+    path.write_text("$TTL 60\n@ SOA . . 1 2 3 4 5\n@ NS .\nsub NS .\n")
+    (zone,) = read_zone_file(str(path), parse_name("example.com"))
+    assert all(NS in node for node in zone.nodes.values()) and len(zone.nodes) == 2
