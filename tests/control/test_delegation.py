@@ -88,6 +88,17 @@ def test_an_awaited_zone_waits_from_its_arrival(node):
     assert node.state("later.example").ds_from_ms == (node.now_s + HOUR_S + MARGIN_S) * 1000
 
 
+def test_an_awaited_zone_that_has_arrived_is_about_to_be_signed(node):
+    ds = node.do("DNSSEC later.example on")[1]
+    node.do("ADD: www.later.example 60 A 192.0.2.1")
+    state = node.state("later.example")
+    assert (state.ds, state.is_awaited, state.is_early) == (ds, True, True)
+    assert ds in node.do("DNSSEC later.example")
+    node.wait()
+    state = node.state("later.example")
+    assert (state.ds, state.is_awaited) == (ds, False)
+
+
 def test_a_zone_that_moves_in_with_its_signatures_does_not_wait(node, tmp_path, monkeypatch):
     with node.store.view() as view:
         [key] = open_keys(view, parse_name(ZONE), node.store.keys()).signing

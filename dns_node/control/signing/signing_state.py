@@ -15,6 +15,7 @@ from dns_node.control.signing.zone_keys import (
     needs_operator,
 )
 from dns_node.control.signing.zone_signing import find_keys, is_ours, open_keys
+from dns_node.diagnostics.errors import InputError
 from dns_node.dns.dnssec.signing import SigningKey
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rdata import rdata_text
@@ -34,7 +35,8 @@ class SigningState:
 
     *is_early*: the parent must not get the DS record yet, not before *ds_from_ms* (0: the time is
     not known here).  *is_ending*: the parent is to remove it, and *step* is about that.  *warning*
-    says what the owner of the zone should change.
+    says what the owner of the zone should change.  *is_awaited*: the zone is not signed yet, but
+    will be without another order; only voters know its *ds*.
     """
 
     ds: str = ""
@@ -49,6 +51,7 @@ class SigningState:
     ds_from_ms: int = 0
     is_ending: bool = False
     warning: str = ""
+    is_awaited: bool = False
 
 
 def describe_signing(
@@ -61,9 +64,17 @@ def describe_signing(
     """Return how the zone at *apex* is signed.  Only voters know the steps of a rollover, which
     waits for the members in *outdated* (`status.find_outdated`)."""
     if view.zone(apex) is None and is_awaited(view, apex):
-        return _describe_awaited(apex, open_keys(view, apex, keys))
+        step = "the zone is not there yet; it is signed as soon as it arrives"
+        return _describe_awaited(apex, open_keys(view, apex, keys), step)
     header = find_zone(view, apex)
     node = view.node(header.zone_id, apex) or {}
+    if is_awaited(view, apex) and not is_ours(view, apex, header, keys):
+        step = "the zone has arrived, and is about to be signed; STATUS says why if that fails"
+        try:
+            awaited = _describe_awaited(apex, open_keys(view, apex, keys), step)
+        except InputError:  # An edge has no keys.
+            awaited = SigningState(step=step, is_awaited=True)
+        return replace(awaited, is_elsewhere=is_signed(node))
     if not is_signed(node):
         return SigningState()
     if not is_ours(view, apex, header, keys) or DNSKEY not in node:
@@ -105,10 +116,9 @@ def _find_ds(apex: WireName, apex_node: Node) -> bytes:
     return ds_rdata(apex, SigningKey(dnskey, b""))
 
 
-def _describe_awaited(apex: WireName, zone_keys: ZoneKeys) -> SigningState:
+def _describe_awaited(apex: WireName, zone_keys: ZoneKeys, step: str) -> SigningState:
     ds = _ds_text(apex, ds_rdata(apex, zone_keys.for_parent[0]))
-    step = "the zone is not there yet; it is signed as soon as it arrives"
-    return SigningState(ds, step=step, is_early=True)
+    return SigningState(ds, step=step, is_early=True, is_awaited=True)
 
 
 def _ds_text(apex: WireName, rdata: bytes) -> str:

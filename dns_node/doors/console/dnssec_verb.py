@@ -144,14 +144,18 @@ def _describe(talk: Conversation, apex: WireName) -> VerbReply:
         state = describe_signing(view, apex, store.keys(), now_s, outdated)
         is_there = view.zone(apex) is not None
     progress = store.large_signing.describe(apex)
+    if state.is_awaited:
+        how = "is not there yet. It is signed as soon as it arrives."
+        if is_there:
+            how = f"is not signed here yet: {progress or state.step}."
+        if not state.ds:
+            return VerbReply((f"{name} {how}",))
+        when = f"DNSSEC {name} then says when the parent zone may have this DS record:"
+        return VerbReply((f"{name} {how} {when}", state.ds))
     if state.is_elsewhere:
         return VerbReply((f"{name} was signed elsewhere, and is served as it is",))
     if not state.ds:
         return VerbReply((f"{name} is not signed; {progress or f'DNSSEC {name} on signs it'}",))
-    if not is_there:
-        how = "is not there yet. It is signed as soon as it arrives."
-        when = f"DNSSEC {name} then says when the parent zone may have this DS record:"
-        return VerbReply((f"{name} {how} {when}", state.ds))
     return VerbReply((
         f"{name} is signed here. {_introduce_ds(state)}",
         state.ds,

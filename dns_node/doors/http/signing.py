@@ -88,12 +88,13 @@ async def show_signing(call: Call) -> Signing:
         with store.view() as view:
             now_s, outdated = store.now_ms() // 1000, find_outdated(call.api.members())
             state = describe_signing(view, apex, store.keys(), now_s, outdated)
+            is_there = view.zone(apex) is not None
     except InputError as error:
         raise HttpError.of(404, str(error)) from None
     step = store.large_signing.describe(apex) or state.step or None
     if state.is_elsewhere:
         return Signing("elsewhere", step=step)
-    if not state.ds:
+    if not state.ds or (state.is_awaited and is_there):
         return Signing("no", step=step)
     return Signing(
         "here",
