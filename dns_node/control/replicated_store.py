@@ -20,6 +20,7 @@ from dns_node.cluster.operations import command as log
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS, Command, new_operation_id
 from dns_node.cluster.operations.conditions import RIGHTS, find_unmet
 from dns_node.cluster.operations.settings import changed_settings
+from dns_node.cluster.operations.undo import is_undone
 from dns_node.cluster.operations.zones import PutSigned
 from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.store_machine import StoreMachine
@@ -43,7 +44,7 @@ from dns_node.control.host import Host
 from dns_node.control.jobs import NoteProgress, note_nothing
 from dns_node.control.large_work import LargeWork
 from dns_node.control.preparation import Circumstances, is_quick, prepare
-from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options, Request
+from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options, Request, Undo
 from dns_node.control.sealed_settings import has_passwords
 from dns_node.control.signing.large_signing import LargeSigning
 from dns_node.control.signing.zone_signing import concerns_signed_zone
@@ -178,9 +179,20 @@ class ReplicatedStore:
         signed.
         """
         answer = await self._change(actor, request, options, note_progress)
+        if isinstance(request, Undo) and isinstance(answer, Refused):
+            return await self._explain_undo(actor, request.revision, answer)
         is_measured = options.is_measured and not options.is_dry_run
         if is_measured and isinstance(answer, Done) and answer.has_changed:
             return await self._measure(actor, answer)
+        return answer
+
+    async def _explain_undo(self, actor: Actor, revision: int, answer: Refused) -> Refused:
+        """Return *answer*; if *revision* is undone already, with that in place of the conflicts."""
+        if answer.is_forbidden or answer.is_temporary:
+            return answer
+        with suppress(StoreError):
+            if await self.plan(actor.name, lambda view: is_undone(view, revision)):
+                return Refused.because(f"revision {revision} is undone already.")
         return answer
 
     async def _measure(self, actor: Actor, answer: Done) -> Done:

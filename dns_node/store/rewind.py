@@ -28,7 +28,7 @@ def check_reach(view: LmdbView, revision: int) -> None:
     else:
         what = "is older than the remaining history"
         cure = f"The earliest available revision is {earliest}; use an older backup."
-    raise InputError([Problem(f"revision {revision}", f"{what}.", cure)])
+    raise InputError([Problem("", f"revision {revision} {what}.", cure)])
 
 
 def revision_at(view: LmdbView, at_ms: int) -> int:
@@ -49,9 +49,9 @@ def search_revision_at(view: LmdbView, at_ms: int) -> Iterator[int | None]:
             raise _gap(revision)
         revision = row.revision
         if row.at_ms > at_ms and is_first:
-            what = f"is before revision {horizon}, where the remaining history begins."
+            what = f"that time is before revision {horizon}, where the remaining history begins."
             cure = "Use an older backup, or name a revision."
-            raise InputError([Problem("the time", what, cure)])
+            raise InputError([Problem("", what, cure)])
         if row.at_ms > at_ms:
             yield revision - 1
             return

@@ -260,6 +260,7 @@ def test_undo_puts_back_and_is_refused_when_the_name_has_changed_since(
         < REFUSED UNDO 999999: nothing changed. …
     """,
     )
+    assert ask(console, "REPLACE: www.example.com 60 A 192.0.2.30").exit_status == 0
     refused = ask(console, f"UNDO {second}")
     assert refused.exit_status == 1 and "www.example.com." in "\n".join(refused.lines)
     assert refused.lines[-1].startswith("REFUSED")

@@ -36,7 +36,7 @@ def undo_command_parts(
     """
     row = view.history(revision)
     if row is None:
-        raise _refusal(revision, _why_missing(view, revision))
+        raise _refusal(_why_missing(view, revision))
     operations: list[Operation] = []
     preconditions: list[Precondition] = []
     for zone in row.zones:
@@ -50,12 +50,27 @@ def undo_command_parts(
         operations.append(PutSetting(setting.key, setting.before))
         preconditions.append(SettingIs(setting.key, setting.after))
     if not operations:
-        what = "; ".join(row.others) or "the serial of a zone only"
+        what = "; ".join(row.others) or "it changed only the serial of a zone"
         cure = "UNDO covers zone data, keys and settings." if row.others else "Serials never fall."
         if any(other.startswith("secret dnssec ") for other in row.others):
             cure += " DNSSEC changes how a zone is signed."
-        raise _refusal(revision, f"it can't reverse this: {what}.", cure)
+        raise _refusal(f"revision {revision} can't be undone ({what}).", cure)
     return tuple(operations), tuple(preconditions)
+
+
+def is_undone(view: StateView, revision: int) -> bool:
+    """Return whether all that *revision* changed is as it was before."""
+    row = view.history(revision)
+    if row is None:
+        return False
+    before: list[Precondition] = [KeyIs(key.key, key.before) for key in row.keys]
+    before += [SettingIs(setting.key, setting.before) for setting in row.settings]
+    for zone in row.zones:
+        if zone.zone_id_before != zone.zone_id_after:
+            before.append(ZoneIs(zone.apex, zone.zone_id_before or None))
+        else:
+            before += [RRsetIs(zone.apex, e.owner, e.rrtype, e.before) for e in _edited(view, zone)]
+    return bool(before) and not any(each.find_objection(view) for each in before)
 
 
 def bring_back_parts(
@@ -75,11 +90,11 @@ def bring_back_parts(
                 past.take_back(change)
     name, now = name_text(apex), view.zone(apex)
     if not past.zone_id:
-        what = f"there was no such zone at revision {revision}."
-        raise InputError([Problem(name, what, f"DROP {name} deletes it." if now else "")])
+        what = f"there was no zone {name} at revision {revision}."
+        raise _refusal(what, f"DROP {name} deletes it." if now else "")
     if not past.is_kept:
-        what = f"its contents at revision {revision} are not kept any more."
-        raise InputError([Problem(name, what, "Load them from a backup.")])
+        what = f"the contents of {name} at revision {revision} are not kept any more."
+        raise _refusal(what, "Load them from a backup.")
     found = ZoneDiff(apex, 0, 0, past.zone_id, past.zone_id, tuple(past.changes_since()))
     since = HistoryRow(revision, 0, "", "", "", (found,), others=tuple(others))
     operations: list[Operation] = []
@@ -90,9 +105,9 @@ def bring_back_parts(
     else:
         dead = view.dead_zone(past.zone_id)
         if found.diff and dead is not None and is_signed(view.node(past.zone_id, apex)):
-            what = "it is signed, and was deleted or replaced since."
+            what = f"{name} is signed, and was deleted or replaced since."
             cure = f"First write UNDO {name} {dead.revision - 1}, then this line again."
-            raise InputError([Problem(name, what, cure)])
+            raise _refusal(what, cure)
         operations.append(RestoreZone(apex, past.zone_id))
         operations += [_put_back(apex, entry) for entry in _edited(view, found)]
         known = {key for key, _ in view.sources() if key.origin == apex}
@@ -112,7 +127,7 @@ def _undo_zone(
 ) -> None:
     before, after = zone.zone_id_before, zone.zone_id_after
     if before == after:
-        _check_signing(view, row, zone)
+        _check_signing(view, zone)
         for entry in _edited(view, zone):
             operations.append(_put_back(zone.apex, entry))
             rrset_is = RRsetIs(zone.apex, entry.owner, entry.rrtype, entry.after)
@@ -128,14 +143,20 @@ def _undo_zone(
     # UNDO may have published this id again; its rows are then no longer those of this revision.
     dead = view.dead_zone(before)
     if dead is None or dead.revision != row.revision:
-        what = f"the contents that zone {name_text(zone.apex)} had before are not kept as they were"
-        raise _refusal(row.revision, f"{what}.", "Undo the later revisions of this zone first.")
+        what = f"the earlier contents of {name_text(zone.apex)} were brought back or deleted since."
+        raise _refusal(what, "Undo the later revisions of this zone first.")
     operations.append(RestoreZone(zone.apex, before))
 
 
 def _edited(view: StateView, zone: ZoneDiff) -> Iterator[RRsetDiff]:
     """Yield the differences without those that the signer of the zone has made."""
-    is_ours = is_signed(view.node(zone.zone_id_after, zone.apex))
+    # The signatures may have ended since.
+    is_ours = is_signed(view.node(zone.zone_id_after, zone.apex)) or any(
+        soa and soa.signatures
+        for entry in zone.diff
+        if entry.rrtype == SOA
+        for soa in (entry.before, entry.after)
+    )
     for entry in zone.diff:
         is_of_signer = entry.rrtype in OF_SIGNER or _plain(entry.before) == _plain(entry.after)
         if not is_ours or not is_of_signer:
@@ -150,15 +171,15 @@ def _plain(rrset: RRset | None) -> RRset | None:
     return with_serial(plain, 0) if rrset.rrtype == SOA else plain
 
 
-def _check_signing(view: StateView, row: HistoryRow, zone: ZoneDiff) -> None:
-    """Raise InputError if *row* ended the signatures of a zone: they would not come back with its
-    records."""
+def _check_signing(view: StateView, zone: ZoneDiff) -> None:
+    """Raise InputError if *zone* was signed before the change, and is not now: its signatures would
+    not come back with its records."""
     header, name = view.zone(zone.apex), name_text(zone.apex)
     if header is None or is_signed(view.node(header.zone_id, zone.apex)):
         return
     if any(entry.rrtype == SOA and entry.before and entry.before.signatures for entry in zone.diff):
         cure = f"DNSSEC {name} on signs it here. If it was signed elsewhere, load that file again."
-        raise _refusal(row.revision, f"it ended the signatures of {name}", cure)
+        raise _refusal(f"{name} was signed then, and UNDO does not bring signatures back.", cure)
 
 
 def _undo_in_sources(
@@ -213,15 +234,17 @@ def _put_back(apex: WireName, entry: RRsetDiff) -> Replace:
 
 def _why_missing(view: StateView, revision: int) -> str:
     meta = view.meta()
-    if revision > meta.revision or revision < 1:
+    if revision < 1:
+        return "revisions begin at 1."
+    if revision > meta.revision:
         return (
-            f"this node knows no such revision; its last one is {meta.revision}. If another node "
-            "has just made it, try again."
+            f"this node knows no revision {revision}; its last one is {meta.revision}. If another "
+            "node has just made it, try again."
         )
     if revision >= meta.history_horizon:
-        return "it changed only keys, and the history keeps the newest of such changes."
-    return f"it is not kept any more; history begins at revision {meta.history_horizon}."
+        return f"revision {revision} changed only keys; the history keeps the newest such changes."
+    return f"that change is not kept any more; history begins at revision {meta.history_horizon}."
 
 
-def _refusal(revision: int, what: str, cure: str = "") -> InputError:
-    return InputError([Problem(f"UNDO {revision}", what, cure)])
+def _refusal(what: str, cure: str = "") -> InputError:
+    return InputError([Problem("", what, cure)])

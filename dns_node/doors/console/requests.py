@@ -340,10 +340,13 @@ def read_history(text: str, default_ttl_s: int) -> ShowHistory:
 def read_undo(text: str, default_ttl_s: int) -> Undo | BringBack:
     """Read ``revision``, or ``zone`` and a revision or time."""
     word, *moment = _words(text, 1, 4, UNDO_USAGE)
+    if moment and word.isdigit():
+        raise bad_line("UNDO takes one revision.", f"Usage: {UNDO_USAGE}.")
     if moment:
         return BringBack(_name(word), parse_moment(" ".join(moment), "UNDO"))
     if not word.isascii() or not word.isdigit() or len(word) > REVISION_DIGITS_MAX:
-        raise bad_line(f'"{word[:40]}" is not a revision.', "HISTORY lists them.")
+        cure = "HISTORY lists them. After a zone, name the revision or time to bring it back to."
+        raise bad_line(f'"{word[:40]}" is not a revision.', cure)
     return Undo(int(word))
 
 

@@ -146,9 +146,9 @@ def test_undo_of_a_key_is_refused_when_it_changed_since(store):
 
 def test_undo_says_why_a_revision_can_not_be_undone(store, monkeypatch):
     store.do(FormCluster("c", ()))
-    with pytest.raises(InputError, match=r"UNDO 2: .*reverse this: cluster c formed.*zone data"):
+    with pytest.raises(InputError, match=r"revision 2 .*cluster c formed.*zone data"):
         undo(store, 2)
-    with pytest.raises(InputError, match="knows no such revision; its last one is 2"):
+    with pytest.raises(InputError, match="knows no revision 3; its last one is 2"):
         undo(store, 3)
     monkeypatch.setattr(members, "NEWEST_KEPT", 1)
     store.do(Trim(2))
