@@ -140,6 +140,20 @@ def test_weights_are_kept_exactly_and_others_take_over():
     assert placement.place(10, placement.without(sites, {"a"})) == {"a": 0, "b": 6, "c": 4}
 
 
+def test_geographic_placement_spreads_over_regions_unless_some_are_named():
+    registered = {"a": {"region": "eu"}, "b": {"region": "eu"}, "c": {"region": "us"}}
+
+    def placed(**more):
+        distribution = {"strategy": "Geographic", **more}
+        places = [{"clusterRef": name} for name in registered]
+        spec = {"multiCluster": {"workerPlacements": places, "globalDistribution": distribution}}
+        sites = placement.read_sites(spec, registered)
+        return placement.place(12, sites, *placement.read_spread(spec))
+
+    assert placed() == {"a": 3, "b": 3, "c": 6}
+    assert placed(regionAffinity=["eu"]) == {"a": 6, "b": 6, "c": 0}
+
+
 @given(total=st.integers(0, 60), sites=SITES)
 def test_all_workers_are_placed_as_far_as_there_is_room(total, sites):
     placed = placement.place(total, sites)

@@ -20,7 +20,7 @@ from dns_node_operator.cluster import Objects, find, is_placed
 from dns_node_operator.handling import client
 from dns_node_operator.node import NotThere
 from dns_node_operator.ownership import Foreign, apply_own, delete_own, find_object, mark
-from dns_node_operator.placement import Site, place, read_sites, without
+from dns_node_operator.placement import Site, place, read_sites, read_spread, without
 from dns_node_operator.registrations import Registered, connect
 from dns_node_operator.voter_sets import VoterSets
 from dns_node_operator.voters import cut
@@ -77,10 +77,9 @@ def plan_workers(
         sites = load.weigh(sites, loads)
     before = {name: each["workers"] for name, each in known.items()}
     away = several.find_away(spec, registered.silent_s, before)
-    rule = spec["multiCluster"].get("globalDistribution", {}).get("antiAffinity", {})
     counts = place(
         spec.get("workers", {}).get("replicas", 3), without(sites, away),
-        rule.get("topologyKey", ""), rule.get("maxSkew", 1 << 30), before if loads else {},
+        *read_spread(spec), before if loads else {},
     )  # fmt: skip
     return Plan(counts, registered, voters, loads, measured)
 

@@ -97,6 +97,17 @@ def read_sites(spec: Mapping[str, Any], registered: Mapping[str, Mapping[str, An
     return sites
 
 
+def read_spread(spec: Mapping[str, Any]) -> tuple[str, int]:
+    """Return over what the *spec* of a DNSCluster spreads workers first (``region``, ``zone``, or
+    '' for nothing), and by how many workers these may differ."""
+    distribution = spec.get("multiCluster", {}).get("globalDistribution", {})
+    rule = distribution.get("antiAffinity", {})
+    is_geographic = distribution.get("strategy") == "Geographic"
+    if is_geographic and not rule and not distribution.get("regionAffinity"):
+        return "region", 1
+    return rule.get("topologyKey", ""), rule.get("maxSkew", 1 << 30)
+
+
 def without(sites: Sequence[Site], away: Collection[str]) -> list[Site]:
     """Return *sites* so that those in *away* get nothing and the others take over."""
     return [
