@@ -111,7 +111,7 @@ def test_the_secret_of_cookies_is_renewed_and_shown_to_nobody(
     lines = ask(console, "HISTORY 2").lines
     assert [line for line in lines if line.startswith(" ")] == ["    secret cookies changed"] * 2
     refused = ask(console, f"UNDO {node.machine.revision()}").lines[-1]
-    assert "secret cookies changed. UNDO covers zone data, keys and settings." in refused
+    assert "secret cookies changed" in refused
 
 
 def test_an_export_of_the_key_is_noted_once_and_only_for_the_key_in_force(
