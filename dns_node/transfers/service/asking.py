@@ -10,7 +10,7 @@ import dns.rcode
 
 from dns_node.diagnostics.errors import WireError
 from dns_node.dns.wire import tsig
-from dns_node.dns.wire.codes import AA, NOERROR, NOTIFY, QR, QUERY, SERVFAIL
+from dns_node.dns.wire.codes import AA, NOERROR, NOTAUTH, NOTIFY, QR, QUERY, SERVFAIL
 from dns_node.dns.wire.messages import Message, Question, compose, parse
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
@@ -104,6 +104,8 @@ def read_reply(
     if message.rcode != NOERROR:
         what = "notices" if task.kind == "notify" else "questions"
         why = f"it answers {what} with {_rcode(message)}"
+        if message.rcode == NOTAUTH:
+            why = "it does not have the zone (NOTAUTH)"
         return TaskResult(error=why, is_refused=message.rcode != SERVFAIL)
     if task.kind == "notify":
         return TaskResult()

@@ -74,6 +74,11 @@ def test_a_refusal_is_told_from_silence():
     assert found.is_refused and "REFUSED" in found.error
 
 
+def test_a_server_that_lacks_the_zone_is_told_from_one_that_refuses():
+    found = ask(Server(rcode=NOTAUTH), "notify", "soa")
+    assert all(each.is_refused and "have the zone" in each.error for each in found)
+
+
 def test_rfc8945_5_4_the_error_of_an_unsigned_refusal_is_told():
     record = tsig.Tsig(KEY.name, KEY.algorithm, 0, 0, b"", 0, BADKEY)
     octets = compose(Message(flags=QR, rcode=NOTAUTH, tsig=record))
