@@ -93,7 +93,7 @@ def test_an_undo_is_a_change_like_others(node):
     assert isinstance(ask(node, Undo(done.revision)), Done)
     with node.store.view() as view:
         assert view.zone(ZONE) is None
-    assert ask(node, Undo(999)).problems[0].where == "UNDO 999"
+    assert "999" in ask(node, Undo(999)).reasons[0]
 
 
 def test_an_unknown_outcome_is_asked_for_again_by_its_operation(node):
