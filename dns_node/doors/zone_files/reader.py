@@ -318,15 +318,16 @@ class ZoneFileReader:
         )  # fmt: skip
         is_noted = not load.is_asked and self._has_come_already(key, digest, plan.operation)
         loss = NO_LOSS
-        if load.sending is not None and load.sending.origin == BLOCK_LIST:
+        is_list = load.sending is not None and load.sending.origin == BLOCK_LIST
+        if is_list:
             loss = self._count_shrinkage(contents)
         elif not is_noted:
             loss = self._count_loss(key, contents, plan.operation)
         if plan.operation is not None:
+            has_serial = contents.has_serial and not is_list  # That of a list is only today's date.
             operation = msgspec.structs.replace(
-                plan.operation, has_serial=contents.has_serial, is_listed=is_listed,
-                is_noted=is_noted,
-            )  # fmt: skip
+                plan.operation, has_serial=has_serial, is_listed=is_listed, is_noted=is_noted
+            )
             plan = msgspec.structs.replace(plan, operation=operation)
         is_tied = plan.is_tied or load.sending is not None
         conditions = (self._as_it_is(key.origin),) if is_tied else ()

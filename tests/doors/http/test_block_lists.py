@@ -11,6 +11,7 @@ from twisted.internet.task import deferLater
 from dns_node.control.access.accounts import make_account
 from dns_node.dns.wire.names import parse_name
 from dns_node.doors.http.router import HttpRequest, Router
+from dns_node.doors.zone_files.import_plan import STAGED_NAMES_MIN
 from dns_node.doors.zone_files.managed_files import ManagedFiles
 from tests.doors.fake_node import ME, FakeNode, session_at
 from tests.doors.zone_files.file_case import FileCase
@@ -53,6 +54,22 @@ class BlockListTest(FileCase):
             _, again = await self.put("ads.example", **headers)
             assert first["revision"] == again["revision"]
             assert self.state() == (3, '["office.rpz"]')
+
+        return Deferred.fromCoroutine(story())
+
+    def test_each_version_gets_the_next_serial_without_a_warning(self) -> Deferred[None]:
+        """Also one so long that its rows are staged.  A name that is there twice counts once."""
+
+        async def story() -> None:
+            long = "".join(f"ads{number}.example\n" for number in range(STAGED_NAMES_MIN))
+            serials = []
+            for text in ("a.example", "b.example", f"{long}ads1.example", f"{long}c.example"):
+                status, made = await self.put(text)
+                assert (status, made["notes"]) == (200, [])
+                serials.append(made["zones"][0]["serial"])
+            assert serials == sorted(set(serials))
+            assert self.state()[0] == STAGED_NAMES_MIN + 3
+            assert (made["extent"]["records_added"], made["extent"]["records_removed"]) == (1, 0)
 
         return Deferred.fromCoroutine(story())
 
