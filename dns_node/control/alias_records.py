@@ -7,7 +7,6 @@ from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import ALIAS
 from dns_node.dns.zone import node_row
 from dns_node.dns.zone.view import ZoneHeader
-from dns_node.store import layout
 from dns_node.store.history import ZoneDiff, parse_history
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import compose_u64
@@ -21,6 +20,7 @@ QUICK_NAMES: Final = 5000
 QUICK_ZONES: Final = 200
 """So does searching so many new zones."""
 
+_ROWS_AT_ONCE: Final = 1000
 _OCTETS: Final = ALIAS.to_bytes(2, "big")
 
 
@@ -88,12 +88,10 @@ class AliasIndex:
                 yield from parse_history(value).zones
 
     def _search_zone(self, view: LmdbReader, apex: WireName, header: ZoneHeader) -> None:
-        prefix = layout.zone_id_prefix(header.zone_id)
-        for key, value in view.rows_of("names", prefix):
-            if not key.startswith(prefix):
-                return
-            if _has_alias(value):
-                self.owners[node_row.parse_owner_key(key[len(prefix) :])] = apex
+        for rows in view.stored_rows(header.zone_id, _ROWS_AT_ONCE):
+            if _OCTETS in b"".join([value for _, value in rows]):
+                found = (key for key, value in rows if _has_alias(value))
+                self.owners |= {node_row.parse_owner_key(key[4:]): apex for key in found}
 
 
 def _has_alias(row: bytes) -> bool:

@@ -3,15 +3,16 @@ have done.  Pure."""
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
+from functools import lru_cache
 from itertools import chain, islice
 from typing import Final
 
 from dns_node.cluster.operations.effects import Effects
 from dns_node.cluster.operations.wording import rrset_text, shortened
-from dns_node.dns.wire.names import name_text
+from dns_node.dns.wire.names import ROOT, name_text
 from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import SOA
-from dns_node.dns.zone.node_row import parse_node, parse_owner_key
+from dns_node.dns.zone.node_row import owner_key, parse_node, parse_owner_key
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
 from dns_node.dns.zone.view import ZoneHeader
 from dns_node.store.history import RRsetDiff, ZoneDiff
@@ -89,18 +90,45 @@ class _Count:
         self.show("-", entry.owner, entry.before, gone)
         self.show("+", entry.owner, entry.after, come)
 
+    def take_rows(self, key: bytes, old: bytes, new: bytes) -> None:
+        """Count the records that differ between two rows (b'': none) with the owner key *key*."""
+        added, removed, changed = _count_rows(old, new)
+        if (added and self._has_room("+")) or (removed and self._has_room("-")):
+            self.take_all(_compare_rows(parse_owner_key(key), old, new))
+            return
+        self.added += added
+        self.removed += removed
+        self.changed += changed
+
+    def take_all(self, entries: Iterable[RRsetDiff]) -> None:
+        """Count the records that differ, except the SOA and what signs a zone."""
+        for entry in entries:
+            if entry.rrtype != SOA and entry.rrtype not in OF_SIGNER:
+                self.take(entry)
+
+    def _has_room(self, sign: str) -> bool:
+        return self.is_shown and len(self.lines[sign]) < FIRST_MAX
+
     def show(
         self, sign: str, owner: WireName, rrset: RRset | None, wanted: frozenset[_Written]
     ) -> None:
         """Show the *wanted* records of *rrset* if they are among the first."""
         lines = self.lines[sign]
-        if rrset is None or not self.is_shown or len(lines) >= FIRST_MAX:
+        if rrset is None or not self._has_room(sign):
             return
         name, head = name_text(rrset.spelled_owner or owner), (rrset.ttl_s, rrset.spelled_owner)
         shown = (rdata for rdata in rrset.written_rdatas if (*head, rdata) in wanted)
         for rdata in islice(shown, FIRST_MAX - len(lines)):
             text = rrset_text(RRset(rrset.rrtype, rrset.ttl_s, (rdata,)))
             lines.append(shortened(f"{sign} {name} {text}", _LINE_CHARACTERS_MAX))
+
+
+@lru_cache(maxsize=16)
+def _count_rows(old: bytes, new: bytes) -> tuple[int, int, int]:
+    """Return how many records come, go and change.  In a block list, nearly all rows are alike."""
+    count = _Count(is_shown=False)
+    count.take_all(_compare_rows(ROOT, old, new))
+    return count.added, count.removed, count.changed
 
 
 def _records(rrset: RRset | None) -> frozenset[_Written]:
@@ -128,11 +156,10 @@ def find_extent(
     for diff in zones:
         before, after = diff.zone_id_before, diff.zone_id_after
         count.is_shown = before in (0, after) or may_read(diff.apex)
-        if before and after:
-            is_same = before == after
-            for entry in diff.diff if is_same else store.compare(before, after):
-                if entry.rrtype != SOA and entry.rrtype not in OF_SIGNER:
-                    count.take(entry)
+        if before and before == after:
+            count.take_all(diff.diff)
+        elif before and after:
+            store.compare(before, after, count)
         elif after:
             created, records_created = created + 1, records_created + store.records(diff, after)
             _show_zone(count, "+", store.rows(after))
@@ -189,15 +216,15 @@ class _Store:
     def _stored(self, zone_id: int) -> Iterator[_Row]:
         return chain.from_iterable(self._view.stored_rows(zone_id, _ROWS_AT_ONCE))
 
-    def compare(self, before: int, after: int) -> Iterator[RRsetDiff]:
-        """Yield what differs between the contents under two ids."""
+    def compare(self, before: int, after: int, count: _Count) -> None:
+        """Add to *count* what differs between the contents under two ids."""
         changed = self._changed(after)
         for owner, new in changed.items():
-            yield from _compare(owner, self._view.node(before, owner) or {}, new or {})
+            count.take_all(_compare(owner, self._view.node(before, owner) or {}, new or {}))
+        counted = set(map(owner_key, changed))
         for key, old_row, new_row in self._differing_rows(before, after):
-            if (owner := parse_owner_key(key)) not in changed:
-                old = parse_node(old_row) if old_row else {}
-                yield from _compare(owner, old, parse_node(new_row) if new_row else {})
+            if key not in counted:
+                count.take_rows(key, old_row, new_row)
 
     def _differing_rows(self, before: int, after: int) -> Iterator[tuple[bytes, bytes, bytes]]:
         """Yield the owner keys whose rows differ, with both rows (b'': there is none).  Most rows
@@ -221,6 +248,10 @@ class _Store:
 
 def _size(node: Node) -> int:
     return sum(len(rrset.rdatas) for rrset in node.values())
+
+
+def _compare_rows(owner: WireName, old: bytes, new: bytes) -> Iterator[RRsetDiff]:
+    return _compare(owner, parse_node(old) if old else {}, parse_node(new) if new else {})
 
 
 def _compare(owner: WireName, old: Node, new: Node) -> Iterator[RRsetDiff]:

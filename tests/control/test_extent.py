@@ -120,6 +120,13 @@ def publish(node: FakeNode, *hosts: int) -> Extent | None:
     return change(node, Edits((PublishRows(stage, ZONE, "copy", digest),)))
 
 
+def test_records_beyond_the_first_are_counted_too(node: FakeNode) -> None:
+    publish(node, *range(100))
+    found = publish(node, *range(30, 150))
+    assert found is not None and (found.records_removed, found.records_added) == (30, 50)
+    assert [line[0] for line in found.first] == ["-"] * FIRST_MAX + ["+"] * FIRST_MAX
+
+
 def test_a_zone_that_is_replaced_as_a_whole_tells_only_what_differs(node: FakeNode) -> None:
     created = publish(node, *range(100))
     assert created is not None and created.records_created == 102
