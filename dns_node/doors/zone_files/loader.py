@@ -27,7 +27,6 @@ from dns_node.control.mass_removal import NO_LOSS
 from dns_node.control.request import Edits
 from dns_node.control.slices import Slices
 from dns_node.diagnostics.errors import Problem
-from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.panel import Sending
 from dns_node.doors.zone_files.found_files import WaitingFile, find_files
 from dns_node.doors.zone_files.grouping import group_zones
@@ -310,7 +309,7 @@ class Loader:
         if not read.plan.is_staged:
             return await propose(edits)
         stage, key = secrets.token_bytes(OPERATION_ID_OCTETS), read.key
-        answer = await _send_ahead(stage, read.contents, edits, propose, note_progress)
+        answer = await _send_ahead(stage, read, edits, propose, note_progress)
         if answer is None:
             publish = PublishRows(
                 stage, key.origin, operation.mode, read.digest, key.node, key.path,
@@ -348,17 +347,19 @@ def _guarded(read: ReadZone, operation: Import, problem: Problem) -> Problem:
 
 
 async def _send_ahead(
-    stage: bytes, contents: ZoneContents, edits: Edits, propose: Propose, note: NoteProgress
+    stage: bytes, read: ReadZone, edits: Edits, propose: Propose, note: NoteProgress
 ) -> Answer | None:
-    """Write the rows of *contents*, unpublished, for what *edits* say; return the first answer that
+    """Write the rows of *read*, unpublished, for what *edits* say; return the first answer that
     is not Done."""
+    contents = read.contents
+    is_single = not read.key.node  # Only files of a node are remembered, as a second copy.
     slices = contents.nodes.slices(SLICE_OCTETS_MAX)
     under_way: deque[tuple[int, Deferred[Answer]]] = deque()
     done = 0
     failed: Answer | None = None
     while True:
         while failed is None and len(under_way) < SLICES_AHEAD and (some := next(slices, None)):
-            staged = replace(edits, operations=(StageRows(stage, some[1]),))
+            staged = replace(edits, operations=(StageRows(stage, some[1], is_single),))
             under_way.append((some[0], ensureDeferred(propose(staged))))
         if not under_way:
             return failed
