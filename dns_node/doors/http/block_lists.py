@@ -30,8 +30,8 @@ from dns_node.doors.http.messages import Changed, ChangeOptions
 from dns_node.doors.http.problems import HttpError
 from dns_node.doors.http.zones import load_zone
 from dns_node.doors.zone_files.managed_files import is_upload
-from dns_node.resolver.policy.name_lists import decode_list, is_web_page, read_list
-from dns_node.resolver.policy.rpz_rules import SkippedRules, compose_rules
+from dns_node.resolver.policy.name_lists import compose_list, decode_list, is_web_page
+from dns_node.resolver.policy.rpz_rules import SkippedRules
 from dns_node.store.reader import LmdbReader
 
 SETTING: Final = "recursion.policy.block_lists"
@@ -140,7 +140,7 @@ def _read_rules(file: BinaryIO, apex: WireName, left_out: SkippedRules) -> str:
     text = decode_list(octets)
     if is_web_page(text):
         raise HttpError.of(422, "This is a web page, not a list.")
-    return "".join(compose_rules(apex, read_list(text, left_out).items()))
+    return "".join(compose_list(apex, text, left_out))
 
 
 ENDPOINTS = (

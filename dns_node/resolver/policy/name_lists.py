@@ -10,10 +10,10 @@ Each line is read by itself, so that a list may mix them.
 import codecs
 import re
 import struct
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from typing import Final
 
-from dns_node.dns.wire.names import NAME_OCTETS_MAX, ROOT
+from dns_node.dns.wire.names import NAME_OCTETS_MAX, name_text, parse_name, plain_names
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import CNAME, SOA
 from dns_node.resolver.policy.ad_filters import is_filter, read_filter
@@ -33,9 +33,11 @@ from dns_node.resolver.policy.rpz_rules import (
     RuleKey,
     SkippedRules,
     Trigger,
+    compose_rules,
 )
 from dns_node.resolver.policy.server_lines import read_plain_line, read_server_line
-from dns_node.resolver.policy.wide_rules import TOO_WIDE, is_too_wide
+from dns_node.resolver.policy.usual_lines import ZONE, Form, find_runs
+from dns_node.resolver.policy.wide_rules import TOO_WIDE, find_too_wide
 from dns_node.resolver.policy.zone_lines import ZoneLines
 
 LINE_MAX: Final = 4000
@@ -47,23 +49,11 @@ _ENCODINGS: Final = (
     (codecs.BOM_UTF16_LE, "utf-16-le"),
     (codecs.BOM_UTF16_BE, "utf-16-be"),
 )
-_N: Final = r"((?:[a-z0-9_-]{1,63}+\.)+(?!rpz-)[a-z][a-z0-9-]{1,62}+)"
-_USUAL: Final = re.compile(
-    rf"(?:(?:0\.0\.0\.0|127\.0\.0\.1|::1?)[ \t]+)?{_N}"
-    rf"|{_N}[ \t]+CNAME[ \t]+\."
-    rf"|\|\|{_N}\^"
-    rf"|address=/{_N}/(?:#|0\.0\.0\.0)?"
-    rf'|local-zone: "{_N}\.?" (?:static|always_nxdomain|always_refuse|always_null|refuse)',
-    re.IGNORECASE | re.ASCII,
-)
-"""What nearly all lines look like, by groups: a name alone, the same in a policy zone, and three
-times one with all below it."""
-_ALONE, _IN_ZONE = 1, 2
 _BELOW: Final = re.compile(r"syntax:.*(wildcard|including)", re.IGNORECASE)
 """How plain lists say that they mean all names below theirs too."""
 _NOTE: Final = re.compile(r"(?:^|\s)#.*|\s;.*")
+_END_CHARACTERS: Final = 8
 _QNAME: Final = bytes((Trigger.QNAME,))
-_LENGTHS: Final = [bytes((octets,)) for octets in range(64)]
 
 
 def decode_list(octets: bytes) -> str:
@@ -82,12 +72,89 @@ def is_web_page(text: str) -> bool:
 
 def read_list(text: str, left_out: SkippedRules) -> dict[RuleKey, Action]:
     """Return the rules in *text*; lines that can't be followed are added to *left_out*."""
-    rules: dict[RuleKey, Action] = {}
-    lines, others = _Lines(), list[Found]()
-    for line in text.removeprefix("\ufeff").splitlines():
-        match = _USUAL.fullmatch(line)
-        group = match.lastindex if match else None
-        if match is None or group is None or (group <= _IN_ZONE and lines.is_special(group)):
+    found = _read(text, left_out)
+    for names in found.blocked:
+        parts = "..".join([*names, ""]).encode().split(b".")[:-1]
+        found.rules |= dict.fromkeys(plain_names(parts, _QNAME), BLOCK)
+    return found.rules
+
+
+def compose_list(apex: WireName, text: str, left_out: SkippedRules) -> Iterator[str]:
+    """Yield the rules of `read_list` as `compose_rules` does, but many lines at a time."""
+    found = _read(text, left_out)
+    yield from compose_rules(apex, found.rules.items())
+    rest = f".{name_text(apex).removeprefix('.')} {TTL_S} CNAME .\n"
+    characters_max = NAME_OCTETS_MAX - 1 - len(apex)
+    while found.blocked:  # Freeing all names at once would hold up other threads.
+        names = found.blocked.pop()
+        yield rest.join([name for name in names if len(name) <= characters_max] + [""])
+
+
+class _Rules:
+    """The rules of a list.  The names that usual lines block stay text, without the final dot, in
+    the parts of *blocked*.  All else is in *rules*, where it counts unless its name is blocked."""
+
+    def __init__(self) -> None:
+        self.blocked: list[list[str]] = []
+        self.rules: dict[RuleKey, Action] = {}
+        self._ruled: set[str] = set()
+
+    def block(self, names: list[str]) -> None:
+        """Block those of *names* that have no rule yet."""
+        fresh = dict.fromkeys(names)
+        self.blocked.append([name for name in fresh if name not in self._ruled])
+        self._ruled.update(fresh)
+
+    def put(self, found: Found) -> None:
+        """Add a rule, unless there is one for the same; other data of a name is put together."""
+        for key in found.keys:
+            before = self.rules.setdefault(key, found.action)
+            if found.action != BLOCK:
+                self._ruled.add(_text_of(key))
+            if before.rrsets and before != found.action:
+                self.rules[key] = _with_data(before, found.action)
+
+    def remove(self, keys: Collection[RuleKey]) -> None:
+        """Remove the rules with these *keys*."""
+        for key in keys:
+            self.rules.pop(key, None)
+        if gone := set(map(_text_of, keys)):
+            self.blocked = [[name for name in some if name not in gone] for some in self.blocked]
+
+    def remove_below(self, names: set[WireName]) -> None:
+        """Remove the rules for *names* and for all below them."""
+        self.rules = {key: each for key, each in self.rules.items() if not _is_covered(key, names)}
+        # Only names that end like one of them need a closer look.
+        ends = {name_text(name)[:-1][-_END_CHARACTERS:] for name in names}
+        short = tuple(end for end in ends if len(end) < _END_CHARACTERS)
+        for some in self.blocked:
+            some[:] = [
+                name
+                for name in some
+                if not (name[-_END_CHARACTERS:] in ends or name.endswith(short))
+                or not _is_covered(_QNAME + parse_name(name), names)
+            ]
+
+    def settle(self) -> None:
+        """Remove the rules that don't count."""
+        keys = {_text_of(key): key for key in self.rules} if self.blocked else {}
+        for names in self.blocked if keys else ():
+            for name in keys.keys() & names:
+                del self.rules[keys.pop(name)]
+
+
+def _text_of(key: RuleKey) -> str:
+    """Return the name that a rule is for, as in `_Rules.blocked`; '' if it is for none."""
+    return name_text(key[1:])[:-1] if key[0] == Trigger.QNAME else ""
+
+
+def _read(text: str, left_out: SkippedRules) -> _Rules:
+    rules, lines, others = _Rules(), _Lines(), list[Found]()
+    for form, run in find_runs(text.removeprefix("\ufeff")):
+        if form is not None and not lines.is_special(form):
+            rules.block(lines.read_run(form, run, left_out))
+            continue
+        for line in run.splitlines():
             try:
                 found = lines.read(line)
             except LeftOut as error:
@@ -95,21 +162,12 @@ def read_list(text: str, left_out: SkippedRules) -> dict[RuleKey, Action]:
                 continue
             for each in found:
                 if each.rank is Rank.PLAIN and not each.is_cancelled:
-                    _put(rules, each)
+                    rules.put(each)
                 else:
                     others.append(each)
-            continue
-        name = ROOT
-        if len(line) < NAME_OCTETS_MAX - 1:  # As `parse_name`, which would check it again.
-            parts = match[group].lower().encode().split(b".")
-            name = b"".join([_LENGTHS[len(part)] + part for part in parts]) + ROOT
-        if is_too_wide(name):
-            left_out.add(line, TOO_WIDE)
-            continue
-        rules.setdefault(_QNAME + name, BLOCK)
-        if group > _IN_ZONE and len(name) < NAME_OCTETS_MAX - 1:
-            rules.setdefault(_QNAME + b"\1*" + name, BLOCK)
-    return _ranked(rules, others) if others else rules
+    _rank(rules, others)
+    rules.settle()
+    return rules
 
 
 class _Lines:
@@ -119,9 +177,21 @@ class _Lines:
         self._zone = ZoneLines()
         self._has_below = False
 
-    def is_special(self, group: int) -> bool:
+    def is_special(self, form: Form) -> bool:
         """Return whether a name alone, or in a policy zone, means more than itself here."""
-        return self._has_below if group == _ALONE else not self._zone.is_plain
+        return not self._zone.is_plain if form is ZONE else self._has_below and not form.has_below
+
+    def read_run(self, form: Form, run: str, left_out: SkippedRules) -> list[str]:
+        """Return the names that lines of one *form* block, as in `_Rules.blocked`."""
+        names: list[str] = form.name.findall(run.lower())
+        if form is ZONE:
+            self._zone.note_owner(names[-1])
+        if wide := find_too_wide(names):
+            for name, line in zip(names, run.splitlines(), strict=True):
+                if name in wide:
+                    left_out.add(line, TOO_WIDE)
+            names = [name for name in names if name not in wide]
+        return names + ["*." + name for name in names] if form.has_below else names
 
     def read(self, raw: str) -> list[Found]:
         """Return what a line says; raises LeftOut."""
@@ -143,33 +213,30 @@ class _Lines:
         return read_plain_line(plain, has_below=self._has_below)
 
 
-def _put(rules: dict[RuleKey, Action], found: Found) -> None:
-    """Add a rule, unless there is one for the same; other data of a name is put together."""
-    for key in found.keys:
-        before = rules.setdefault(key, found.action)
-        rrsets = {rrset.rrtype: rrset for rrset in before.rrsets}
-        if rrsets and CNAME not in rrsets and before != found.action:
-            for rrset in found.action.rrsets:
-                if rrset.rrtype == CNAME:
-                    continue
-                known = rrsets.get(rrset.rrtype)
-                rdatas = dict.fromkeys((*(known.rdatas if known else ()), *rrset.rdatas))
-                rrsets[rrset.rrtype] = RRset(rrset.rrtype, rrset.ttl_s, tuple(rdatas))
-            rules[key] = Action(ActionKind.DATA, TTL_S, tuple(rrsets.values()))
+def _with_data(before: Action, other: Action) -> Action:
+    """Return the local data of *before* together with that of *other*; a CNAME stands alone."""
+    rrsets = {rrset.rrtype: rrset for rrset in before.rrsets}
+    if CNAME in rrsets:
+        return before
+    for rrset in other.rrsets:
+        if rrset.rrtype == CNAME:
+            continue
+        known = rrsets.get(rrset.rrtype)
+        rdatas = dict.fromkeys((*(known.rdatas if known else ()), *rrset.rdatas))
+        rrsets[rrset.rrtype] = RRset(rrset.rrtype, rrset.ttl_s, tuple(rdatas))
+    return Action(ActionKind.DATA, TTL_S, tuple(rrsets.values()))
 
 
-def _ranked(rules: dict[RuleKey, Action], others: list[Found]) -> dict[RuleKey, Action]:
-    """Return *rules* with the exceptions and the important rules among *others*, which win over
-    rules for more specific names too."""
+def _rank(known: _Rules, others: list[Found]) -> None:
+    """Add the exceptions and the important rules among *others*, which win over rules for more
+    specific names too."""
     cancelled = {
         (key, each.rank is Rank.EXCEPTION)
         for each in others
         if each.is_cancelled
         for key in each.keys
     }
-    for key, is_exception in cancelled:
-        if not is_exception:
-            rules.pop(key, None)
+    known.remove([key for key, is_exception in cancelled if not is_exception])
     for rank in (Rank.EXCEPTION, Rank.IMPORTANT, Rank.IMPORTANT_EXCEPTION):
         stronger: dict[RuleKey, Action] = {
             key: each.action
@@ -180,13 +247,13 @@ def _ranked(rules: dict[RuleKey, Action], others: list[Found]) -> dict[RuleKey, 
         }
         names = {key[3:] for key in stronger if key[:3] == _QNAME + b"\1*"}
         if names:
-            rules = {key: action for key, action in rules.items() if not _is_covered(key, names)}
-        rules |= stronger
+            known.remove_below(names)
+        known.remove(stronger)
+        known.rules |= stronger
     for each in others:
         if each.rank is Rank.UNLESS_BLOCKED:
             for key in each.keys:
-                rules.setdefault(key, each.action)
-    return rules
+                known.rules.setdefault(key, each.action)
 
 
 def _is_covered(key: RuleKey, names: set[WireName]) -> bool:

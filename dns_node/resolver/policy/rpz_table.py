@@ -10,9 +10,13 @@ actions, without duplicates.  All numbers have 4 octets in little-endian order.
 
 import mmap
 import struct
+import sys
 import zlib
-from collections.abc import Iterable
+from array import array
+from collections.abc import Iterable, Sequence
 from functools import cached_property
+from itertools import accumulate, islice
+from operator import itemgetter
 from typing import Final
 
 import msgspec
@@ -36,6 +40,7 @@ EDITION: Final = 1
 """In edition 0, plain lists also blocked all names below theirs: they had two rules for each."""
 
 _ABOUT_NAMES: Final = (Trigger.QNAME, Trigger.NSDNAME, Trigger.PATTERN)
+_RULES_AT_ONCE: Final = 1000
 _U32 = struct.Struct("<I")
 _PAIR = struct.Struct("<II")
 
@@ -82,55 +87,92 @@ def make_table(
     """Return the table of *rules*.  Of several rules with one key the first counts; the others are
     added to *left_out*, which may grow while *rules* are read."""
     left_out = left_out or SkippedRules()
-    encode = msgspec.msgpack.encode
-    entries, actions = bytearray(4), bytearray()  # no entry has offset 0
-    offsets: dict[RuleKey, int] = {}
-    offset_of: dict[bytes, int] = {}
-    lengths: dict[str, set[int]] = {}
-    counts: dict[int, int] = {}
-    patterns: list[RuleKey] = []
-    last, at = None, 0
-    for key, action in rules:
-        if key in offsets:
-            left_out.add(rule_text(apex, key), "another rule has the same trigger")
-            continue
-        if key[0] == Trigger.PATTERN:
-            if len(patterns) >= PATTERNS_MAX:
-                left_out.add(rule_text(apex, key), f"there are {PATTERNS_MAX} patterns before it")
-                continue
-            patterns.append(key)
-        if action is not last:  # Long lists do the same to all names.
-            octets, last = encode(action), action
-            at = offset_of.setdefault(octets, len(actions))
-            if at == len(actions):
-                actions += _U32.pack(len(octets)) + octets
-        offsets[key] = len(entries)
-        entries += _PAIR.pack(len(key), at) + key
-        trigger = key[0]
-        counts[trigger] = counts.get(trigger, 0) + 1
-        if trigger not in _ABOUT_NAMES:
-            lengths.setdefault(_lengths_key(trigger, len(key) - 2), set()).add(key[1])
-    slots = 1 << max(4, (2 * len(offsets)).bit_length())
-    places = [0] * slots
-    for key, at in offsets.items():
-        slot = zlib.crc32(key) & slots - 1
-        while places[slot]:
-            slot = slot + 1 & slots - 1
-        places[slot] = at
-    sorted_lengths = {name: tuple(sorted(found, reverse=True)) for name, found in lengths.items()}
-    facts = (
-        len(entries),
-        sorted_lengths,
-        counts,
-        left_out.count,
-        left_out.example,
-        tuple(patterns),
-        EDITION,
-    )
-    header = encode(Header(apex, soa, slots, *facts))
-    body = _U32.pack(len(header)) + header + struct.pack(f"<{slots}I", *places)
-    body += bytes(entries) + bytes(actions)
-    return MAGIC + _U32.pack(len(body)) + body
+    entries, waiting = _Entries(apex, left_out), iter(rules)
+    while some := list(islice(waiting, _RULES_AT_ONCE)):
+        entries.add(some)
+    places = entries.compose_places()
+    lengths = {name: tuple(sorted(found, reverse=True)) for name, found in entries.lengths.items()}
+    header = msgspec.msgpack.encode(
+        Header(
+            apex, soa, len(places), len(entries.octets), lengths, entries.counts, left_out.count,
+            left_out.example, tuple(entries.patterns), EDITION,
+        )
+    )  # fmt: skip
+    body = (_U32.pack(len(header)), header, places.tobytes(), entries.octets, entries.actions)
+    return b"".join((MAGIC, _U32.pack(sum(map(len, body))), *body))
+
+
+class _Entries:
+    """The parts of the table of *apex*, while it is made."""
+
+    def __init__(self, apex: WireName, left_out: SkippedRules):
+        self._apex, self._left_out = apex, left_out
+        self.octets, self.actions = bytearray(4), bytearray()  # no entry has offset 0
+        self.lengths: dict[str, set[int]] = {}
+        self.counts: dict[int, int] = {}
+        self.patterns: list[RuleKey] = []
+        self._keys: set[RuleKey] = set()
+        self._hashes, self._offsets = array("I"), array("I")
+        self._offset_of: dict[bytes, int] = {}
+
+    def add(self, rules: list[tuple[RuleKey, Action]]) -> None:
+        """Add *rules*, of which there is at least one."""
+        keys, actions = zip(*rules, strict=True)
+        distinct = set(keys)
+        is_usual = set(map(itemgetter(0), keys)) == {Trigger.QNAME} and len(distinct) == len(keys)
+        if is_usual and self._keys.isdisjoint(distinct):
+            self._keys |= distinct
+            self.counts[keys[0][0]] = self.counts.get(keys[0][0], 0) + len(keys)
+            self._append(keys, actions)
+        elif taken := [rule for rule in rules if self._admit(rule[0])]:
+            self._append(*zip(*taken, strict=True))
+
+    def _admit(self, key: RuleKey) -> bool:
+        """Count the rule with this key, or leave it out and return False."""
+        trigger, why = key[0], ""
+        if key in self._keys:
+            why = "another rule has the same trigger"
+        elif trigger == Trigger.PATTERN and len(self.patterns) >= PATTERNS_MAX:
+            why = f"there are {PATTERNS_MAX} patterns before it"
+        if why:
+            self._left_out.add(rule_text(self._apex, key), why)
+            return False
+        self._keys.add(key)
+        self.counts[trigger] = self.counts.get(trigger, 0) + 1
+        if trigger == Trigger.PATTERN:
+            self.patterns.append(key)
+        elif trigger not in _ABOUT_NAMES:
+            self.lengths.setdefault(_lengths_key(trigger, len(key) - 2), set()).add(key[1])
+        return True
+
+    def _append(self, keys: Sequence[RuleKey], actions: Sequence[Action]) -> None:
+        entries, last, at = [], None, 0
+        for key, action in zip(keys, actions, strict=True):
+            if action is not last:  # Long lists do the same to all names.
+                last, at = action, self._place_action(action)
+            entries.append(_PAIR.pack(len(key), at) + key)
+        self._hashes.extend(map(zlib.crc32, keys))
+        self._offsets.extend(accumulate(map(len, entries[:-1]), initial=len(self.octets)))
+        self.octets += b"".join(entries)
+
+    def _place_action(self, action: Action) -> int:
+        octets = msgspec.msgpack.encode(action)
+        at = self._offset_of.setdefault(octets, len(self.actions))
+        if at == len(self.actions):
+            self.actions += _U32.pack(len(octets)) + octets
+        return at
+
+    def compose_places(self) -> "array[int]":
+        """Return the hash table, in little-endian order."""
+        mask = (1 << max(4, (2 * len(self._offsets)).bit_length())) - 1
+        places = array("I", [0]) * (mask + 1)
+        for slot, at in zip(self._hashes, self._offsets, strict=True):
+            while places[slot := slot & mask]:
+                slot += 1
+            places[slot] = at
+        if sys.byteorder == "big":
+            places.byteswap()
+        return places
 
 
 def _lengths_key(trigger: int, octets: int) -> str:

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 from publicsuffixlist import PSLFILE, PublicSuffixList, encode_idn
 
-from dns_node.dns.wire.names import ROOT, labels, parse_name
+from dns_node.dns.wire.names import ROOT, labels, name_text, parse_name
 from dns_node.dns.wire.rrset import WireName
 from dns_node.resolver.policy.name_patterns import NamePatterns
 from dns_node.resolver.policy.rpz_rules import Action, RuleKey, SkippedRules, Trigger, rule_text
@@ -49,11 +49,12 @@ _UNLISTED: Final = tuple(
 
 class _Registries(NamedTuple):
     """The suffixes of registries: *top* are the top-level domains, *above* the names that have
-    suffixes directly below them."""
+    suffixes directly below them, and *above_texts* the same without the final dot."""
 
     suffixes: PublicSuffixList
     top: frozenset[WireName]
     above: frozenset[WireName]
+    above_texts: frozenset[str]
 
 
 def is_too_wide(name: WireName) -> bool:
@@ -72,6 +73,17 @@ def is_too_wide(name: WireName) -> bool:
     # The list would take a dot within a label for a separator.
     text = b".".join(part.replace(b".", b"?") for part in labels(plain)).decode("latin-1")
     return known.suffixes.is_public(text)
+
+
+def find_too_wide(names: Iterable[str]) -> set[str]:
+    """Return those of *names* that `is_too_wide`.  They are in lower case, without escapes and the
+    final dot, and have at least two labels beside an asterisk."""
+    above = _registries().above_texts
+    return {
+        name
+        for name in names
+        if name.removeprefix("*.").partition(".")[2] in above and is_too_wide(parse_name(name))
+    }
 
 
 def is_pattern_too_wide(pattern: str) -> bool:
@@ -108,6 +120,7 @@ def _registries() -> _Registries:
         text = file.read().partition("===END ICANN DOMAINS===")[0]
     lines = [line.split()[0] for line in text.splitlines() if line.strip() and line[:2] != "//"]
     rules = [encode_idn(line.removeprefix("!")) for line in lines]
-    above = (parse_name(rule.partition(".")[2]) for rule in rules if "." in rule)
+    above = frozenset(parse_name(rule.partition(".")[2]) for rule in rules if "." in rule)
     top = (parse_name(rule.rpartition(".")[2]) for rule in rules)
-    return _Registries(PublicSuffixList(only_icann=True), frozenset(top), frozenset(above))
+    texts = frozenset(name_text(name)[:-1] for name in above)
+    return _Registries(PublicSuffixList(only_icann=True), frozenset(top), above, texts)

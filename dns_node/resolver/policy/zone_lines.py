@@ -4,6 +4,7 @@ Unlike in a zone file, a line that can't be used leaves the others as they are.
 """
 
 import re
+from contextlib import suppress
 from typing import Final
 
 from dns_node.dns.wire.names import ROOT, BadText, is_subdomain, parse_name
@@ -42,6 +43,11 @@ class ZoneLines:
     def is_plain(self) -> bool:
         """Whether a relative name is the one that its rule is for."""
         return self.origin == self._apex and not self._depth
+
+    def note_owner(self, owner: str) -> None:
+        """Note the *owner* of a line that was read elsewhere: the next may have none of its own."""
+        with suppress(BadText):
+            self._owner = parse_name(owner, self.origin)
 
     def read(self, line: str) -> list[Found] | None:
         """Return what *line* says, None if it is no line of a zone; raises LeftOut."""

@@ -23,9 +23,9 @@ import threading
 import time
 import zlib
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable
 from contextlib import AbstractContextManager
-from functools import lru_cache
+from functools import partial
 from http.client import HTTPException
 from pathlib import Path
 from typing import Any, Final
@@ -35,20 +35,22 @@ from dns_node.diagnostics.errors import DnsNodeError, InputError
 from dns_node.dns.wire.codes import IN
 from dns_node.dns.wire.messages import Record
 from dns_node.dns.wire.names import name_text, parse_name
-from dns_node.dns.wire.rrset import Node, RRset, WireName
+from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import SoaTimers, is_later, soa_serial, soa_timers
 from dns_node.dns.wire.tsig import TsigKey
 from dns_node.dns.zone.contents import read_text
 from dns_node.dns.zone.copied import is_copied
 from dns_node.dns.zone.master_file import read_master_file
-from dns_node.dns.zone.node_row import parse_node, parse_owner_key
+from dns_node.dns.zone.node_row import parse_node
 from dns_node.dns.zone.nodes import PlainNodes
+from dns_node.processes.supervisor import gc_pauses
 from dns_node.processes.supervisor.launch import read_start
 from dns_node.processes.supervisor.process import die_with, set_title
 from dns_node.resolver.policy.name_lists import decode_list, is_web_page, make_soa, read_list
-from dns_node.resolver.policy.rpz_rules import SkippedRules, read_rules
+from dns_node.resolver.policy.rpz_rules import Action, RuleKey, SkippedRules, read_rules
 from dns_node.resolver.policy.rpz_table import BadTable, Table, make_table
+from dns_node.resolver.policy.stored_rules import read_stored_rules
 from dns_node.resolver.policy.wide_rules import without_wide
 from dns_node.resolver.service.policy_tables import forget_others, problem_path, table_path
 from dns_node.resolver.service.web_list import fetch_list
@@ -66,7 +68,7 @@ FILE_CHECK_S: Final = 1.0
 STORE_CHECK_S: Final = 0.5
 """How often to check our own zones for changes."""
 
-ROWS_AT_ONCE: Final = 10_000
+ROWS_AT_ONCE: Final = 1000
 
 REFRESH_MIN_S: Final = 1.0
 
@@ -80,19 +82,20 @@ LOST_RULES_MIN: Final = 100
 
 _log = logging.getLogger("dns_node.policy")
 
-OwnedNodes = Iterator[tuple[WireName, Node]]
+ReadRules = Callable[[SkippedRules], Iterable[tuple[RuleKey, Action]]]
+"""Yields the rules of a zone, and adds the invalid ones to its argument."""
 Look = Callable[[], AbstractContextManager[LmdbReader]]
 """Returns a view of the store for a ``with`` block; raises StoreError while there is none."""
 
 
 def publish(
-    directory: Path, apex: WireName, soa: RRset, nodes: OwnedNodes, *, may_be_wide: bool = True
+    directory: Path, apex: WireName, soa: RRset, read: ReadRules, *, may_be_wide: bool = True
 ) -> int:
     """Write the table of a policy zone where the workers find it; return the number of its rules.
     Unless they *may_be_wide*, those for everything or for a public suffix are left out.  Raises
     OSError."""
     left_out = SkippedRules()
-    rules = read_rules(apex, nodes, left_out)
+    rules = read(left_out)
     if not may_be_wide:
         rules = without_wide(apex, rules, left_out)
     octets = make_table(apex, soa, rules, left_out)
@@ -164,9 +167,9 @@ class Feed(ABC):
                 wait_s = FAULT_RETRY_S
             time.sleep(wait_s)
 
-    def _publish(self, soa: RRset, nodes: OwnedNodes, *, may_be_wide: bool = True) -> None:
+    def _publish(self, soa: RRset, read: ReadRules, *, may_be_wide: bool = True) -> None:
         started_s = time.monotonic()
-        count = publish(self.directory, self.apex, soa, nodes, may_be_wide=may_be_wide)
+        count = publish(self.directory, self.apex, soa, read, may_be_wide=may_be_wide)
         serial = soa_serial(soa.rdatas[0])
         _log.info(
             "the policy zone %s has %d rules, serial %d (%.1f s)",
@@ -233,7 +236,8 @@ class FileFeed(Feed):
             is_judged=False,
         )
         verify_zone(self.apex, contents.nodes, self.path)
-        self._publish(contents.nodes[self.apex][SOA], iter(contents.nodes.items()))
+        read = partial(read_rules, self.apex, contents.nodes.items())
+        self._publish(contents.nodes[self.apex][SOA], read)
 
 
 class StoreFeed(Feed):
@@ -250,7 +254,8 @@ class StoreFeed(Feed):
     def turn(self) -> float:
         """Read the zone if it has changed."""
         try:
-            is_there = self._read()
+            with gc_pauses.without_collection():
+                is_there = self._read()
         except (DnsNodeError, OSError) as error:
             self._complain(str(error))
             return STORE_CHECK_S
@@ -276,16 +281,10 @@ class StoreFeed(Feed):
         soa = parse_node(rows[0][0][1])[SOA] if rows and rows[0] else self._soa
         if soa is not None:
             is_ours = header is None or not is_copied(header.origin)
-            self._publish(soa, _parse_rows(rows), may_be_wide=is_ours or self._has_wide)
+            read = partial(read_stored_rules, self.apex, rows)
+            self._publish(soa, read, may_be_wide=is_ours or self._has_wide)
         self._seen, self._soa = seen, soa
         return header is not None
-
-
-def _parse_rows(rows: list[list[tuple[bytes, bytes]]]) -> OwnedNodes:
-    parse = lru_cache(parse_node)  # Nearly all rules of a long list have the same record.
-    for some in rows:
-        for key, row in some:
-            yield parse_owner_key(key[4:]), parse(row)
 
 
 class TransferFeed(Feed):
@@ -352,7 +351,8 @@ class TransferFeed(Feed):
 
     def _take(self, nodes: Nodes) -> None:
         soa = nodes[self.apex][SOA]
-        self._publish(soa, iter(nodes.items()), may_be_wide=self._has_wide)
+        read = partial(read_rules, self.apex, nodes.items())
+        self._publish(soa, read, may_be_wide=self._has_wide)
         self._nodes, self._timers = nodes, soa_timers(soa.rdatas[0])
         self._serial = soa_serial(soa.rdatas[0])
 

@@ -292,8 +292,6 @@ class Resolving:
 
     def _also(self, now_s: float) -> None:
         """Do the other regular work, with each sweep of the janitor."""
-        if self._tables is not None:
-            self._tables.check()
         end_s, section = self._policy_until
         if self.pipeline is not None and section is not None and time.time() >= end_s:
             self._use_policy(self.pipeline, section)
@@ -309,6 +307,8 @@ class Resolving:
     def _look_around(self, now_s: float) -> None:
         """Do the work of each of the janitor's ticks."""
         self._look_for_outage(now_s)
+        if self._tables is not None:
+            self._tables.check()
         if self.sharing is not None:
             self.sharing.look(now_s, self._native_miss)
 

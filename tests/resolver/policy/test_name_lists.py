@@ -1,10 +1,12 @@
 """Lists of names to block, as they are published."""
 
 import pytest
+from hypothesis import given
+from hypothesis import strategies as st
 
 from dns_node.dns.wire.names import parse_name
 from dns_node.resolver.policy.decision import PolicyRequest
-from dns_node.resolver.policy.name_lists import decode_list, make_soa, read_list
+from dns_node.resolver.policy.name_lists import compose_list, decode_list, make_soa, read_list
 from dns_node.resolver.policy.rpz_match import PolicyZone, matches_of_question
 from dns_node.resolver.policy.rpz_rules import (
     ActionKind,
@@ -199,3 +201,35 @@ def test_a_name_that_is_too_long_for_the_policy_zone_stops_no_other():
     long = ".".join(["a" * 61] * 4)
     rules = read_list(f"{long}.com\n{long}.abcdef\nads.example\n", SkippedRules())
     assert [*compose_rules(APEX, rules.items())] == ["ads.example.rpz.example. 300 CNAME .\n"]
+
+
+FORMS = (
+    "0.0.0.0 {}", "{}", "||{}^", "{} CNAME .", "*.{} 60 IN CNAME .", "address=/{}/#",
+    'local-zone: "{}." static', "@@||{}^", "||{}^$important", "||{}^$badfilter", "{} A 192.0.2.1",
+    "{} CNAME rpz-passthru.",
+)  # fmt: skip
+LINES = st.builds(
+    str.format,
+    st.sampled_from(FORMS),
+    st.sampled_from(
+        ("a.com", "b.A.com", "ba.com", "co.uk", "ads.example.org", "w.ads.example.org")
+    ),
+)
+
+
+@given(st.lists(LINES, max_size=12))
+def test_lines_that_are_read_together_mean_what_each_means_alone(lines):
+    together, alone = SkippedRules(), SkippedRules()
+    text = "\n".join(lines)
+    rules = read_list(text, together)
+    # With a blank at its end, no line is a usual one.
+    assert rules == read_list("".join(f"{line} \n" for line in lines), alone)
+    assert together.reasons == alone.reasons
+    composed = "".join(compose_list(APEX, text, SkippedRules()))
+    assert {*composed.splitlines()} == {*"".join(compose_rules(APEX, rules.items())).splitlines()}
+
+
+def test_a_long_list_keeps_every_name():
+    names = [f"ads{number}.example" for number in range(30_000)]
+    assert blocked_by("\r\n".join(names), *names[::7], names[-1]) == [*names[::7], names[-1]]
+    assert len(read_list("\r\n".join(names), SkippedRules())) == len(names)

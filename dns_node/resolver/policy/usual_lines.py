@@ -1,0 +1,55 @@
+"""What nearly all lines of a block list look like.  Consecutive lines of one form are read
+together, which takes a fraction of the time."""
+
+import re
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+from dns_node.dns.zone.chunks import SEARCHED_CHARACTERS
+
+_NAME: Final = r"(?:[A-Za-z0-9_-]{1,63}+\.)+(?!(?i:rpz-))[A-Za-z][A-Za-z0-9-]{1,62}+"
+
+
+class Form(NamedTuple):
+    """Lines that match *line*, in which *name* finds the name.  They block it, and with *has_below*
+    all names below it."""
+
+    line: str
+    name: re.Pattern[str]
+    has_below: bool = False
+
+
+_HOSTS: Final = Form(
+    rf"(?:0\.0\.0\.0|127\.0\.0\.1|::1?)[ \t]++{_NAME}", re.compile(r"[^ \t]++[ \t]++(.*)\n")
+)
+_DOMAINS: Final = Form(_NAME, re.compile(r".+"))
+_ADBLOCK: Final = Form(rf"\|\|{_NAME}\^", re.compile(r"\|\|([^^]*)"), has_below=True)
+_DNSMASQ: Final = Form(
+    rf"(?i:address)=/{_NAME}/(?:#|0\.0\.0\.0)?", re.compile(r"=/([^/]*)"), has_below=True
+)
+_UNBOUND: Final = Form(
+    rf'(?i:local-zone): "{_NAME}\.?" (?i:static|always_nxdomain|always_refuse|always_null|refuse)',
+    re.compile(r' "([^"]*[^".])'),
+    has_below=True,
+)
+ZONE: Final = Form(
+    rf"(?:\*\.)?{_NAME}[ \t]++(?:[0-9]++[ \t]++)?(?:IN[ \t]++)?(?i:CNAME)[ \t]++\.",
+    re.compile(r"([^ \t]++).*\n"),
+)
+"""Rules of a policy zone."""
+_FORMS: Final = (_HOSTS, _DOMAINS, _ADBLOCK, ZONE, _DNSMASQ, _UNBOUND)
+# No name in so short a line is too long.
+_RUN: Final = re.compile(
+    "|".join(rf"((?:(?=.{{,253}}+\n){form.line}\n)+)" for form in _FORMS) + r"|.*\n", re.ASCII
+)
+
+
+def find_runs(text: str) -> Iterator[tuple[Form | None, str]]:
+    """Yield all of *text* in pieces: lines of one form, or a single line of none.  Each line ends
+    with a line feed."""
+    start = 0
+    while start < len(text):
+        end = text.find("\n", start + SEARCHED_CHARACTERS) + 1 or len(text)
+        for run in _RUN.finditer("\n".join([*text[start:end].splitlines(), ""])):
+            yield _FORMS[run.lastindex - 1] if run.lastindex else None, run[0]
+        start = end
