@@ -64,7 +64,8 @@ def pytest_runtest_makereport(
     report = yield
     if report.skipped and os.environ.get("CI") == "true" and not hasattr(report, "wasxfail"):
         may_lack = {"coredns", "go", "helm", "ipv6", "kube-apiserver", "loop", "npm"}
-        may_lack |= {"external-dns", "terraform"}
+        may_lack |= {"acme.sh", "docker-compose", "external-dns", "kubectl", "kustomize"}
+        may_lack |= {"terraform", "venv"}
         may_lack |= set() if shutil.which("cargo") else {"native"}
         if not set(_missing(report)) <= may_lack:
             report.outcome = "failed"

@@ -52,6 +52,7 @@ PACKAGES = {
     "ldns-keygen": "ldnsutils",
     "ldns-signzone": "ldnsutils",
     "lego": "lego",
+    "make": "make",
     "mariadb": "mariadb-client",
     "mariadb-install-db": "mariadb-server",
     "mariadbd": "mariadb-server",
@@ -118,20 +119,34 @@ def _has_ipv6() -> bool:
 def _root_can(*command: str) -> bool:
     if os.geteuid() != 0:
         return True  # `root` is what is missing
+    return _works(*command)
+
+
+def _works(*command: str) -> bool:
     return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True).returncode == 0
 
 
+def _program(name: str, advice: str) -> Condition:
+    return Condition(advice, lambda: bool(shutil.which(name)))
+
+
 CONDITIONS = {
-    "coredns": Condition("build CoreDNS", lambda: bool(shutil.which("coredns"))),
-    "external-dns": Condition(
-        "go install sigs.k8s.io/external-dns@v0.17.0", lambda: bool(shutil.which("external-dns"))
+    "acme.sh": _program("acme.sh", "install acme.sh"),
+    "docker-compose": Condition(
+        "install Docker Compose 2 as docker-compose",
+        lambda: _works("sh", "-c", "docker-compose --help | grep -q dry-run"),
     ),
-    "go": Condition("install Go", lambda: bool(shutil.which("go"))),
-    "helm": Condition("install Helm", lambda: bool(shutil.which("helm"))),
+    "kubectl": _program("kubectl", "install kubectl"),
+    "kustomize": _program("kustomize", "install Kustomize"),
+    "venv": Condition(
+        "install python3-venv", lambda: _works("sh", "-c", "/usr/bin/python3 -c 'import ensurepip'")
+    ),
+    "coredns": _program("coredns", "build CoreDNS"),
+    "external-dns": _program("external-dns", "go install sigs.k8s.io/external-dns@v0.17.0"),
+    "go": _program("go", "install Go"),
+    "helm": _program("helm", "install Helm"),
     "ipv6": Condition("enable IPv6", _has_ipv6),
-    "kube-apiserver": Condition(
-        "build the API server of Kubernetes", lambda: bool(shutil.which("kube-apiserver"))
-    ),
+    "kube-apiserver": _program("kube-apiserver", "build the API server of Kubernetes"),
     "loop": Condition("use a kernel with loop devices", Path("/dev/loop-control").exists),
     "mounts": Condition(
         "allow mounts (in a container: --privileged)",
@@ -144,7 +159,7 @@ CONDITIONS = {
         lambda: _root_can("unshare", "--net", "true"),
         ("ip", "nsenter", "unshare"),
     ),
-    "npm": Condition("install Node.js with npm", lambda: bool(shutil.which("npm"))),
+    "npm": _program("npm", "install Node.js with npm"),
     "root": Condition("run as root", lambda: os.geteuid() == 0),
     "terraform": Condition(
         "put terraform and terraform-provider-dns on the PATH",

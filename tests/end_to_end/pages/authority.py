@@ -22,11 +22,12 @@ agree-tos = true
 register-unsafely-without-email = true
 END
 alias lego='lego --server {URL} --accept-tos'
+alias acme.sh='acme.sh --server {URL} --ca-bundle $PWD/ca.crt'
 export LEGO_CA_CERTIFICATES=$PWD/ca.crt
 """
 """The programs ask this one authority, and no other."""
 
 
 def start_authority(reader: Reader) -> None:
-    """Start it, and tell certbot and lego of it."""
+    """Start it, and tell certbot, lego and acme.sh of it."""
     reader.do(BEGIN)

@@ -46,35 +46,45 @@ configure() { jq "$1" $DNS_NODE_CONFIG >/run/configured && cat /run/configured >
 systemctl() {
     local pid=/var/lib/dns-node/$2.pid
     case $1 in
-        daemon-reload | enable) ;;
+        daemon-reload) ;;
+        enable) [ $2 != --now ] || start_services "${@:3}" ;;
+        kill) kill -s ${3#--signal=} $(</var/lib/dns-node/$4.pid) ;;
         restart) systemctl stop $2 && systemctl start $2 ;;
         stop) [ ! -e $pid ] || { kill $(<$pid) && soon test ! -e /proc/$(<$pid) && rm $pid; } ;;
-        start)
-            [ $2 != dns-node ] || expect_notice
-            unshare --mount bash -c "$(declare -f run_$2); run_$2" </dev/null >>$2.log 2>&1 &
-            echo $! >$pid
-            soon is_ready_$2 || { tail $2.log; return 1; }
-            ;;
+        start) start_services $2 ;;
         *) echo "systemctl $1 is not known here"; return 1 ;;
     esac
+}
+
+# start_services UNIT...: all at once, because the nodes of a cluster wait for each other.
+start_services() {
+    local unit name
+    for unit; do
+        name=${unit%@*}
+        [ $name != dns-node ] || expect_notice $unit
+        unshare --mount bash -c "$(declare -f run_$name); run_$name $unit" </dev/null >>$unit.log 2>&1 &
+        echo $! >/var/lib/dns-node/$unit.pid
+    done
+    for unit; do soon is_ready_${unit%@*} $unit || { tail $unit.log; return 1; }; done
 }
 
 run_dns-node() {
     unset DNS_NODE_ID DNS_NODE_CONFIG
     while read -r line; do export "$line"; done </etc/dns-node/node.env
-    NOTIFY_SOCKET=/run/notify exec dns-node -s -n $NODE_ID -c /etc/dns-node/dns-config.json $OPTIONS --workers 1
+    [ $1 = dns-node ] || NODE_ID=${1#*@}
+    NOTIFY_SOCKET=/run/notify-$1 exec dns-node -s -n $NODE_ID -c /etc/dns-node/dns-config.json $OPTIONS --workers 1
 }
-is_ready_dns-node() { [ ! -e /run/notify ]; }
+is_ready_dns-node() { [ ! -e /run/notify-$1 ]; }
 
-# The socket /run/notify is there until a node has said that it is ready.
+# The socket /run/notify-UNIT is there until its node has said that it is ready.
 expect_notice() {
-    $PYTHON -IS -c 'import os, socket
+    $PYTHON -IS -c 'import os, socket, sys
 listener = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
-listener.bind("/run/notify")
+listener.bind(sys.argv[1])
 while b"READY=1" not in listener.recv(4096):
     pass
-os.unlink("/run/notify")' &
-    soon test -S /run/notify
+os.unlink(sys.argv[1])' /run/notify-$1 &
+    soon test -S /run/notify-$1
 }
 
 # The only root server that anything here knows; premises/internet.sh starts it.

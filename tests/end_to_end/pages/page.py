@@ -66,6 +66,13 @@ def read_steps(example: Example, program: str = "") -> Iterator[Step]:
         yield _dialog("\n".join(lines[:end]), lines[end:])
 
 
+def read_commands(example: Example) -> list[str]:
+    """Return the first line of each command of *example*, as the page has it."""
+    if example.has_output:
+        return [line for line in example.text.splitlines() if line.startswith("$ ")]
+    return [line for line in example.text.replace("\\\n", "").splitlines() if line]
+
+
 def _dialog(command: str, lines: list[str]) -> Step:
     given = "".join(f"{line[2:]}\n" for line in lines if line.startswith("> "))
     return Step(command, given, tuple(line for line in lines if not line.startswith("> ")))

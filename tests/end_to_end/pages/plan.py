@@ -1,11 +1,23 @@
 """What a reader does with each example of a page."""
 
 import json
+import re
 import shlex
 from dataclasses import dataclass, field, replace
 
-from tests.end_to_end.pages.page import Example
+from tests.end_to_end.pages.page import Example, read_commands
 from tests.end_to_end.pages.reader import Reader
+
+SHOWN = "this is shown, not typed"
+FOR_ANOTHER_PROGRAM = "this is the configuration of another program"
+
+
+@dataclass(frozen=True)
+class Check:
+    """*why* a command can't run, and the function that gets its words and checks what it can."""
+
+    why: str
+    function: str = ":"
 
 
 @dataclass(frozen=True)
@@ -30,14 +42,39 @@ class Plan:
     own_words: dict[str, str] = field(default_factory=dict)
     """Words of the page, such as a date, and the shell's expressions for those of this reader."""
     left_out: dict[str, str] = field(default_factory=dict)
-    """Examples that are not run, and why."""
+    """Examples that are not run, and why.  Each of their commands is named, by itself or by a line
+    that it prints, unless the reason ends in "has it": that test runs the whole example."""
+    checked: dict[str, Check] = field(default_factory=dict)
+    """Single commands that can't run here; the rest of their example does."""
+
+
+def find_unexplained(plan: Plan, examples: list[Example]) -> list[str]:
+    """Return the commands and examples that `carry_out` would skip without a reason in *plan*."""
+    found = []
+    used = *plan.files, *plan.typed_into
+    for example in examples:
+        reasons = [why for line, why in plan.left_out.items() if example.has_line(line)]
+        if any(why in (SHOWN, FOR_ANOTHER_PROGRAM) or why.endswith("has it") for why in reasons):
+            continue
+        if reasons:
+            commands = read_commands(example)
+            unnamed = [each for each in commands if not each.startswith(tuple(plan.left_out))]
+            by_output = [
+                line
+                for line in filter(example.has_line, plan.left_out)
+                if not any(each.startswith(line) for each in commands)
+            ]
+            found += unnamed[len(by_output) :]
+        elif example.language not in ("", "json") and not any(map(example.has_line, used)):
+            found.append(example.text)
+    return found
 
 
 def carry_out(plan: Plan, reader: Reader) -> None:
     """Do what the page says; AssertionError if something fails, or the plan doesn't fit it."""
     configured = dict.fromkeys(plan.configured, "yes")
     tables = plan.before, plan.after, plan.files, configured, plan.typed_into, plan.left_out
-    lost = [line for table in tables for line in table if not reader.has(line)]
+    lost = [line for table in (*tables, plan.checked) for line in table if not reader.has(line)]
     assert not lost, f"the page has changed: no example has {lost}"
     for example in reader.examples:
         before, after, path, is_configured, program, why_not = (
@@ -48,16 +85,23 @@ def carry_out(plan: Plan, reader: Reader) -> None:
             continue
         if before:
             reader.do(before)
-        example = _in_own_words(example, plan.own_words, reader)
+        example = _in_own_words(_with_checks(example, plan.checked), plan.own_words, reader)
         if path:
             reader.save(example.text, path)
         elif is_configured:
             added = json.dumps(json.loads(f"{{{example.text}}}"))
             reader.do(f"configure {shlex.quote(f'. * {added}')}")
-        elif not example.language:
+        elif program or not example.language:
             reader.follow(example, program)
         if after:
             reader.do(after)
+
+
+def _with_checks(example: Example, checked: dict[str, Check]) -> Example:
+    text = example.text
+    for line, check in checked.items():
+        text = re.sub(f"^(?={re.escape(line)})", f"{check.function} ", text, flags=re.MULTILINE)
+    return replace(example, text=text)
 
 
 def _in_own_words(example: Example, own_words: dict[str, str], reader: Reader) -> Example:

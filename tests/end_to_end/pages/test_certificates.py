@@ -27,3 +27,14 @@ def test_lego_gets_a_certificate_for_all_names() -> None:
         reader.follow(reader.find("export PDNS_API_URL"))
         names = reader.do("openssl x509 -in .lego/certificates/example.com.crt -noout -text")
         assert "DNS:*.example.com" in names
+
+
+@pytest.mark.needs("acme.sh", "dig")
+def test_acme_sh_gets_a_certificate_for_all_names_and_removes_its_proofs() -> None:
+    with Reader("powerdns-api.md") as reader:
+        start_authority(reader)
+        reader.follow(reader.find("$ ctl ACCOUNT acme"))
+        reader.follow(reader.find("export PDNS_Url"))
+        names = reader.do("openssl x509 -in ~/.acme.sh/example.com_ecc/fullchain.cer -noout -text")
+        assert "DNS:*.example.com" in names
+        assert reader.do("dig _acme-challenge.example.com TXT +short") == ""

@@ -1,15 +1,26 @@
 """What the manual tells people to type works, and prints what the manual shows."""
 
+import re
 import sys
 
 import pytest
 
+from tests.chaos import network as chaos
 from tests.end_to_end.pages.machine import NEEDS, ROOT
-from tests.end_to_end.pages.plan import Plan, carry_out
+from tests.end_to_end.pages.page import read_examples
+from tests.end_to_end.pages.plan import (
+    FOR_ANOTHER_PROGRAM,
+    SHOWN,
+    Check,
+    Plan,
+    carry_out,
+    find_unexplained,
+)
 from tests.end_to_end.pages.reader import Reader
 from tests.needs import need
 
-SHOWN = "this is shown, not typed"
+NO_ENGINE = "there is no container engine"
+NO_PODS = "no kubelet runs the pods"
 INTERNET = "dnssec-keygen", "dnssec-signzone", "jq", "named"
 ANCHORS = r"""
 anchor='trust-anchors { example.com static-ds \1 \2 \3 "\4"; };'
@@ -38,11 +49,13 @@ PLANS = {
     "http.md": Plan(
         left_out={
             "openssl x509": "the node of the test has no HTTPS for other machines",
+            "curl --cacert": "the node of the test has no HTTPS for other machines",
             '{"rrsets"': SHOWN,
             '"preconditions"': SHOWN,
             '{"title"': SHOWN,
             "$ api -X POST 'http://127.0.0.1:8080/v1/history/37/undo": "there is no revision 37",
             '$ api -H "Prefer: respond-async"': "there is no large zone",
+            "$ api http://127.0.0.1:8080/v1/jobs": "there is no large zone",
         },
     ),
     "powerdns-api.md": Plan(
@@ -56,11 +69,13 @@ PLANS = {
         files={"providers:": "/root/reader/config.yaml"},
         left_out={
             "export PDNS_API_URL": "test_certificates.py has it",
+            "export PDNS_Url": "test_certificates.py has it",
             "pip install": "the package index can't be reached",
             'provider "dns"': "test_terraform.py has it",
             "$ terraform init": "test_terraform.py has it",
-            'provider "powerdns"': "the page says that it is not tested",
+            'provider "powerdns"': FOR_ANOTHER_PROGRAM,
             "kubectl": "test_external_dns.py has it",
+            "args:": "test_external_dns.py has it",
         },
     ),
     "monitoring.md": Plan(
@@ -70,6 +85,7 @@ PLANS = {
             '{"node": "0", "subject"': SHOWN,
             "$ api http://127.0.0.1:8080/v1/stats": "its one line is shown as several",
             "install -m644": "there is no Prometheus",
+            "rule_files:": FOR_ANOTHER_PROGRAM,
             "2026-12-22T15:45:10.120Z warning": SHOWN,
         },
     ),
@@ -79,15 +95,17 @@ PLANS = {
         left_out={
             "ctl DNSSEC example.com on RSASHA256": "the zone is signed already",
             "$ dns-node import @127.0.0.1": "there is no old server",
+            "$ dns-node import-keys": "there is no old server",
             "$ ctl ZONES": "there is no primary server",
             "YOUR TURN:": "it takes an hour",
+            "$ ctl DNSSEC example.com step": "it takes an hour",
             "example.com. is not signed; it is being signed": "there is no large zone",
         },
     ),
     "transfers.md": Plan(
         left_out={
-            "zone:": "this is for another server",
-            "zone ": "this is for another server",
+            "zone:": FOR_ANOTHER_PROGRAM,
+            "zone ": FOR_ANOTHER_PROGRAM,
             "$ ctl STATUS": "the other server doesn't run",
         },
     ),
@@ -154,7 +172,7 @@ PLANS = {
             "dns-node -c rehearsal.json": "echo exit | dns-node -c rehearsal.json",
         },
         left_out={
-            "0 4 * * *": "this is for cron",
+            "0 4 * * *": FOR_ANOTHER_PROGRAM,
             "the disk of node 2": SHOWN,
             "CHANGES LOST": SHOWN,
         },
@@ -176,6 +194,7 @@ PLANS = {
             "        changes: web page": SHOWN,
             "Waiting for a majority": SHOWN,
             "ssh ns2": "there is no SSH server",
+            "scp": "there is no SSH server",
         },
     ),
     "moving.md": Plan(
@@ -243,35 +262,120 @@ PLANS = {
         configured=('"backends"',),
         typed_into={"CREATE DATABASE": "mariadb"},
         left_out={
-            ".:5301": "tests/integrations/backends has CoreDNS",
+            ".:5301": "tests/integrations/backends has it",
             """ctl SETTINGS backends.servers '[{"name": "ns3\"""": "there is no CoreDNS",
             '{"name": "db1"': SHOWN,
             "2026-12-21T13:45:10.218Z info": SHOWN,
-            "$ docker compose": "there is no container engine",
+            "$ docker compose": NO_ENGINE,
         },
     ),
+    "install.md": Plan(
+        needs=(*INTERNET, "venv"),
+        before={
+            "docker build": "start_internet; go_to_a_checkout; uninstall; start_as_in_the_image",
+            "/usr/bin/python3 -m venv": "systemctl stop dns-node; uninstall",
+            "systemctl enable --now dns-node@0": "configure_three_nodes",
+            "./dns-node --query-loc": """
+                mkdir -p /etc/zones
+                zone_file example.org >/etc/zones/example.org.zone
+            """,
+            "git pull": "systemctl start dns-node; expect_notice dns-node",
+            "install -m644 deploy/dns-node@": """
+                systemctl stop dns-node
+                systemctl start dns-node@0
+                expect_notice dns-node@0
+            """,
+        },
+        after={
+            "docker build": "answers 127.0.0.1 github.com; answers 127.0.0.1 www.example.com",
+            "export PATH=$PWD": "dns-node check; DNS_NODE_CONFIG=/etc/dns-node/dns-config.json",
+            "systemctl enable --now dns-node@0": "soon has_member '^2 *voter'; back_to_one_node",
+            "git pull": "soon is_ready_dns-node dns-node",
+            "install -m644 deploy/dns-node@": "soon is_ready_dns-node dns-node@0",
+        },
+        own_words={
+            "./dns-node --query-loc": "echo exit | env -u DNS_NODE_CONFIG ./dns-node --query-loc"
+        },
+        left_out={"apt install": "scripts/try-release installs the package, which takes minutes"},
+        checked={
+            "docker ": Check(NO_ENGINE, "check_docker"),
+            "/opt/dns-node/bin/pip": Check("the package index can't be reached", "check_program"),
+            "git pull": Check("there is no other repository"),
+            "systemctl restart systemd-resolved": Check("there is no systemd"),
+        },
+    ),
+    "containers.md": Plan(
+        needs=("docker-compose", "jq"),
+        before={"cd deploy/docker": "go_to_a_checkout"},
+        checked={
+            "docker-compose": Check(NO_ENGINE, "check_compose"),
+            "docker volume": Check(NO_ENGINE, "check_docker"),
+        },
+    ),
+    "kubernetes.md": Plan(
+        needs=("etcd", "helm", "jq", "kube-apiserver", "kubectl", "kustomize", "make"),
+        before={
+            "docker build -t registry.example.com/dns-node:": "go_to_a_checkout; start_kubernetes",
+            "helm install": "cd /root/checkout; start_kubernetes",
+        },
+        after=dict.fromkeys(("cd deploy/kubernetes", "helm install"), "has_what_the_page_names"),
+        typed_into={"apiVersion:": "kubectl apply -f -", "spec:\n": "change_the_sample"},
+        checked={
+            "docker ": Check(NO_ENGINE, "check_docker"),
+            "kubectl -n dns-node exec": Check(NO_PODS, "check_pod"),
+            "kubectl -n dns-node port-forward": Check(NO_PODS, "check_pod"),
+        },
+    ),
+    "releasing.md": Plan(
+        before={"apt install": "go_to_a_checkout"},
+        checked={
+            "apt install": Check("the package index can't be reached"),
+            "./scripts/": Check("they need the package index, and take minutes", "check_script"),
+        },
+    ),
+    "simulation.md": Plan(
+        before={"scripts/simulate": "go_to_a_checkout"},
+        own_words={"--seeds 10000": "--seeds 2", "--seeds 1000": "--seeds 1"},
+        checked={
+            "scripts/simulate --mutations": Check("it takes minutes", "check_options"),
+        },
+    ),
+    "chaos.md": Plan(
+        needs=chaos.NEEDS,
+        before={"scripts/chaos": "go_to_a_checkout; hide_other_chaos_runs"},
+        own_words={"--minutes 5": "--minutes 0.01 --seed 1"},
+        left_out={"seconds under faults": SHOWN},
+        checked={
+            "scripts/chaos --minutes 20": Check("tests/chaos makes these runs", "check_options"),
+            "scripts/chaos --minutes 2 ": Check("a short run may lose nothing", "check_options"),
+        },
+    ),
+    "security.md": Plan(left_out={"rate limit:": SHOWN}),
 }
-
-WITHOUT = {
-    "chaos.md": "tests/chaos runs it",
-    "containers.md": "there is no container engine",
-    "install.md": "there is no systemd; scripts/try-release installs the package",
-    "kubernetes.md": "there is no Kubernetes",
-    "releasing.md": "it takes minutes; people run it before each release",
-    "security.md": "it has no commands",
-    "simulation.md": "tests/simulation runs it",
-}
-"""The pages whose commands are not run here, and why."""
+PAGES = {page.name: page.read_text() for page in sorted((ROOT / "docs").glob("*.md"))}
+FENCE = re.compile("^[ >]*(?:```|~~~)", re.MULTILINE)
 
 
-def test_every_page_with_examples_is_run_or_says_why_not() -> None:
-    pages = (ROOT / "docs").glob("*.md")
-    assert {page.name for page in pages if "\n```" in page.read_text()} == {*PLANS, *WITHOUT}
+def has_work(page: str) -> bool:
+    """Return whether *page* has an example that is not left out."""
+    left_out = PLANS[page].left_out
+    return not all(any(map(each.has_line, left_out)) for each in read_examples(PAGES[page]))
+
+
+def test_every_page_with_examples_has_a_plan() -> None:
+    assert {page for page, text in PAGES.items() if FENCE.search(text)} == set(PLANS)
+
+
+@pytest.mark.parametrize("page", PLANS)
+def test_every_example_is_run_or_the_plan_says_why_not(page: str) -> None:
+    examples = read_examples(PAGES[page])
+    assert len(FENCE.findall(PAGES[page])) == 2 * len(examples), "begin ``` at the margin"
+    assert find_unexplained(PLANS[page], examples) == []
 
 
 @pytest.mark.long
 @pytest.mark.needs(*NEEDS, "curl", "delv", "dig", "dnssec-verify", "ldns-verify-zone", "nsupdate")
-@pytest.mark.parametrize("page", PLANS)
+@pytest.mark.parametrize("page", [page for page in PLANS if page in PAGES and has_work(page)])
 def test_what_a_page_says_works(page: str) -> None:
     need(*PLANS[page].needs)
     with Reader(page) as reader:
