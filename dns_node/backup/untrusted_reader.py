@@ -22,6 +22,7 @@ from dns_node.backup.as_of import wanted_revision
 from dns_node.backup.untrusted_rows import (
     End,
     KeyValue,
+    LayerRows,
     RowMessage,
     Serial,
     Setting,
@@ -33,6 +34,7 @@ from dns_node.backup.untrusted_rows import (
 )
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.dns.wire.rrset import RRset, WireName
+from dns_node.dns.zone.signed import is_signed
 from dns_node.processes.supervisor.privileges import confine
 from dns_node.processes.supervisor.process import die_with
 from dns_node.store.audit import audit
@@ -131,9 +133,17 @@ def _rows(transaction: WriteTransaction, as_of: str | None) -> Iterator[RowMessa
                 rows, count = [], 0
         if rows:
             yield ZoneRows(tuple(rows))
+        has_signatures = is_signed(transaction.node(header.zone_id, apex))
+        for layer in header.layers:
+            published = _all_rows(transaction, layer.published_id) if has_signatures else None
+            yield LayerRows(layer.name, _all_rows(transaction, layer.zone_id), published)
     for key, value in transaction.values():
         yield KeyValue(key, value)
     yield End(revision)
+
+
+def _all_rows(view: LmdbView, zone_id: int) -> ZoneRows:
+    return ZoneRows(tuple((owner, tuple(node.values())) for owner, node in view.walk(zone_id)))
 
 
 if __name__ == "__main__":

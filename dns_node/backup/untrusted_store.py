@@ -18,6 +18,7 @@ from dns_node.backup.untrusted_rows import (
     BadMessageError,
     End,
     KeyValue,
+    LayerRows,
     RowMessage,
     Serial,
     Setting,
@@ -31,6 +32,7 @@ from dns_node.backup.untrusted_rows import (
 from dns_node.cluster.operations.apply_entry import apply_command
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS, Command, Operation, Rejected
 from dns_node.cluster.operations.key_values import PutKey
+from dns_node.cluster.operations.layers import PutInLayer, PutPublished
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.cluster.operations.well_formed import is_name
@@ -39,6 +41,7 @@ from dns_node.dns.wire.names import BadText
 from dns_node.dns.wire.rdata import canonical_rdata
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import AAAA, RRSIG, A
+from dns_node.dns.zone.differences import HIDDEN
 from dns_node.processes.supervisor.process import PACKAGE_ROOT, end_text
 from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.transaction import WriteTransaction
@@ -93,6 +96,8 @@ def import_rows(
                         importing.apex = apex
                     case ZoneRows():
                         importing.stage(transaction, message)
+                    case LayerRows():
+                        importing.layers.append(message)
                     case KeyValue(key, value):
                         importing.publish(transaction)
                         importing.put(transaction, PutKey(key, value))
@@ -114,6 +119,7 @@ class _Importing:
         self._where, self._now_ms = where, now_ms
         self.apex: WireName | None = None
         self._stage = b""
+        self.layers: list[LayerRows] = []
         self._values: list[PutKey] = []
 
     def stage(self, transaction: WriteTransaction, message: ZoneRows) -> None:
@@ -127,8 +133,22 @@ class _Importing:
     def publish(self, transaction: WriteTransaction) -> None:
         """Turn the staged rows, if there are any, into the zone."""
         if self.apex is not None:
-            self.do(transaction, PublishRows(self._stage, self.apex, "new", b""))
-        self.apex, self._stage = None, b""
+            published = PublishRows(self._stage, self.apex, "new", b"")
+            self.do(transaction, published, *self._put_layers(self.apex))
+        self.apex, self._stage, self.layers = None, b"", []
+
+    def _put_layers(self, apex: WireName) -> Iterator[Operation]:
+        signed = []
+        for layer in self.layers:
+            published = () if layer.published is None else layer.published.rows
+            for _, rrsets in (*layer.edited.rows, *published):
+                for rrset in (each for each in rrsets if each.rrtype != HIDDEN):
+                    self._check(rrset)
+            edited = ((o, each.rrtype, each) for o, rrsets in layer.edited.rows for each in rrsets)
+            yield PutInLayer(apex, layer.name, tuple(edited))
+            signed += [(layer.name, *row) for row in published]
+        if any(layer.published is not None for layer in self.layers):
+            yield PutPublished(apex, tuple(signed))
 
     def put(self, transaction: WriteTransaction, value: PutKey | None = None) -> None:
         """Collect *value* for the next write, which happens when there are many, or when *value* is

@@ -34,6 +34,7 @@ from dns_node.config.typed_values import (
     text,
     whole,
 )
+from dns_node.config.views_section import ViewSection
 from dns_node.config.worker_settings import Access, Identity, Logging
 from dns_node.dns.wire.transport import ENCRYPTED
 
@@ -180,6 +181,12 @@ class General:
             "that type yet.", 3600,
         is_live=True,
     )  # fmt: skip
+    views: tuple[ViewSection, ...] = setting(
+        list_of(section_shape(ViewSection)),
+        "Groups of clients that get answers of their own. A client belongs to the first that fits.",
+        [],
+        is_live=True,
+    )
     access: Access = setting(section_shape(Access), "Access control.", {})
     limits: ResourceLimits = setting(section_shape(ResourceLimits), "Resource limits.", {})
     rate_limit: RateLimit = setting(

@@ -27,8 +27,9 @@ from dns_node.control.host import Host
 from dns_node.control.mass_removal import NO_LOSS, find_loss, find_mass_removal, may_remove_much
 from dns_node.control.request import Actor, BringBack, Edits, Options, Request, Undo
 from dns_node.control.sealed_settings import seal_settings
-from dns_node.control.setting_use import check_settings
+from dns_node.control.setting_use import check_settings, check_views
 from dns_node.control.signing.large_zones import find_exchanged, find_large
+from dns_node.control.signing.signed_layers import sign_layers
 from dns_node.control.signing.zone_signing import sign_command
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import name_text
@@ -108,6 +109,7 @@ def prepare(
         check_settings(edits.operations, given.settings)
         edits = seal_settings(view, edits, given.keys)
         edits = find_large(view, edits, given.keys, now_s, is_forced=options.is_forced)
+    check_views(view, edits.operations, given.settings)
     _check_room(view, edits.operations, given.settings.kv.size_max_mib)
     if edits.large:
         problem = find_mass_removal(edits.loss or find_exchanged(view, edits.large), percent)
@@ -132,7 +134,7 @@ def prepare(
         return prepared if options.is_forced or not problem else _unforced(problem)
     if not isinstance(prepared, Command):
         return answer_to(prepared)
-    command = prepared
+    command = sign_layers(view, prepared, given.keys, now_s)
     is_guarded = edits.loss is None and may_remove_much(edits.operations)
     judged = None
     if options.is_dry_run or (is_guarded and not options.is_forced):

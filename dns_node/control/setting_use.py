@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.layers import find_filled_views
 from dns_node.cluster.operations.settings import changed_settings
 from dns_node.config.cluster_settings import parse_setting
 from dns_node.config.schema import Settings
@@ -15,6 +16,7 @@ from dns_node.config.shared_settings import LIVE, in_force
 from dns_node.control.access.rules import find_bad_rules
 from dns_node.control.zone_templates import find_bad_templates
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.store.rows import StateView
 
 
 def find_misuse(settings: Settings) -> list[Problem]:
@@ -44,3 +46,16 @@ def check_settings(operations: Sequence[Operation], settings: Settings) -> None:
         problems = find_misuse(in_force(replace(settings, given=()), changed))
     if problems:
         raise InputError(problems)
+
+
+def check_views(view: StateView, operations: Sequence[Operation], settings: Settings) -> None:
+    """Return if the views exist for which *operations* have records; otherwise raise InputError.
+    *settings* are those in force, which may be a moment behind the store."""
+    wanted = dict.fromkeys(find_filled_views(operations))
+    if not wanted or wanted.keys() <= {each.name for each in settings.views}:
+        return
+    shared = {name: value for name, value in changed_settings(operations).items() if value}
+    known = [each.name for each in in_force(settings, dict(view.settings()) | shared).views]
+    cure = f"There are: {', '.join(known)}." if known else "The setting views names them."
+    if missing := [name for name in wanted if name not in known]:
+        raise InputError([Problem("", f"there is no view {name[:80]}.", cure) for name in missing])

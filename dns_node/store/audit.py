@@ -10,10 +10,9 @@ from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import soa_serial
 from dns_node.dns.zone import node_row
-from dns_node.dns.zone.view import ZoneHeader
+from dns_node.dns.zone.view import Tally, ZoneHeader
 from dns_node.store import layout
 from dns_node.store.lmdb_view import LmdbView
-from dns_node.store.rows import Tally
 from dns_node.store.tallies import Tallying, tally_of
 
 DIGESTED = "zones", "kv", "files", "members", "tokens", "secrets"
@@ -43,16 +42,24 @@ def compute_digest(view: LmdbView) -> str:
     return (total % node_row.DIGEST_MODULUS).to_bytes(32, "big").hex()
 
 
-def _zone(view: LmdbView, apex: WireName, header: ZoneHeader) -> Iterator[str]:
+def _count(view: LmdbView, zone_id: int) -> Tally:
     tallying = Tallying(Tally())
-    prefix = layout.zone_id_prefix(header.zone_id)
+    prefix = layout.zone_id_prefix(zone_id)
     for key, row in view.rows_of("names", prefix):
         if not key.startswith(prefix):
             break
         node_row.parse_node(row)
         tallying.put(key, row)
+    return tallying.result()
+
+
+def _zone(view: LmdbView, apex: WireName, header: ZoneHeader) -> Iterator[str]:
     name = name_text(apex)
-    found = tallying.result()
+    for layer in header.layers:
+        counted = _count(view, layer.zone_id), _count(view, layer.published_id)
+        if counted != (layer.edited, layer.published):
+            yield f"zone {name} has other records for {layer.name} than it states"
+    found = _count(view, header.zone_id)
     if found != tally_of(header):
         yield (f"zone {name} has {found.records} records of digest {found.digest.hex()[:16]}, "
                f"and states {header.records} of {header.digest.hex()[:16]}")  # fmt: skip

@@ -1,11 +1,14 @@
 """A stored zone as a change would leave it."""
 
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Mapping
 from typing import Final, Protocol
 
+from dns_node.dns.dnssec.nsec3 import LIST_BIT, listed_names
+from dns_node.dns.wire.names import canonical_key
 from dns_node.dns.wire.rrset import Node, WireName
 from dns_node.dns.zone.node_row import compose_node, parse_node, parse_owner_key
+from dns_node.dns.zone.nsec_chain import SignedRows
 from dns_node.store.layout import compose_name_key
 
 _ROWS_AT_ONCE: Final = 1000
@@ -48,3 +51,49 @@ def walk_changed(
     for some in changed_rows(view, zone_id, changed):
         for key, row in some:
             yield parse_owner_key(key[4:]), parse_node(row)
+
+
+class ChangedRows:
+    """The rows of *zone_id* with the *changed* nodes in place of the old ones, and the list of
+    NSEC3 hashes that belongs to them, for looking up single names."""
+
+    def __init__(self, view: SignedRows, zone_id: int, changed: Mapping[WireName, Node]):
+        self._view, self._changed = view, changed
+        listed: dict[WireName, bool] = {}
+        for owner, node in changed.items():
+            listed.update(dict.fromkeys(listed_names(owner, view.node(zone_id, owner)), False))
+            listed.update(dict.fromkeys(listed_names(owner, node), True))
+        named = {owner: bool(node) for owner, node in changed.items()}
+        self._is_there = {zone_id: named, zone_id | LIST_BIT: listed}
+        self._fresh = {
+            number: sorted((canonical_key(name), name) for name in names if names[name])
+            for number, names in self._is_there.items()
+        }
+
+    def node(self, zone_id: int, owner: WireName) -> Node | None:
+        """Return the RRsets at *owner*."""
+        if owner in self._changed:
+            return self._changed[owner] or None
+        return self._view.node(zone_id, owner)
+
+    def successor(self, zone_id: int, owner: WireName) -> WireName | None:
+        """Return the first owner name after *owner*."""
+        fresh = self._fresh[zone_id]
+        at = bisect_right(fresh, (canonical_key(owner), owner))
+        found = fresh[at : at + 1]
+        stored = self._view.successor(zone_id, owner)
+        while stored is not None and not self._is_there[zone_id].get(stored, True):
+            stored = self._view.successor(zone_id, stored)
+        found += [] if stored is None else [(canonical_key(stored), stored)]
+        return min(found)[1] if found else None
+
+    def predecessor(self, zone_id: int, owner: WireName) -> WireName | None:
+        """Return the last owner name before *owner*."""
+        fresh = self._fresh[zone_id]
+        at = bisect_left(fresh, (canonical_key(owner), owner))
+        found = fresh[max(at - 1, 0) : at]
+        stored = self._view.predecessor(zone_id, owner)
+        while stored is not None and not self._is_there[zone_id].get(stored, True):
+            stored = self._view.predecessor(zone_id, stored)
+        found += [] if stored is None else [(canonical_key(stored), stored)]
+        return max(found)[1] if found else None

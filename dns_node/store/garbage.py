@@ -30,15 +30,17 @@ def delete_garbage(
 def _dead(transaction: WriteTransaction, horizon: int, max_rows: int) -> int:
     done = 0
     dead = [
-        key
+        (key, row)
         for key, value in transaction.rows_of("dead")
         if (row := rows.parse_dead(value)).header is None or row.revision < horizon
     ]
-    for key in dead:
+    for key, row in dead:
         if done >= max_rows:
             break
-        zone_id = int.from_bytes(key, "big")
-        for each in (zone_id, zone_id | LIST_BIT):
+        zone_ids = [int.from_bytes(key, "big")]
+        for layer in () if row.header is None else row.header.layers:
+            zone_ids += (layer.zone_id, layer.published_id)
+        for each in (zone_id | bit for zone_id in zone_ids for bit in (0, LIST_BIT)):
             prefix = layout.zone_id_prefix(each)
             done += delete_range(transaction, "names", prefix, max_rows - done)
         if done < max_rows:

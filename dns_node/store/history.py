@@ -1,9 +1,11 @@
 """History rows: the changes of each revision, who made them, through which door and why."""
 
+from collections.abc import Mapping
+
 import msgspec
 
 from dns_node.dns.wire.names import name_text
-from dns_node.dns.wire.rrset import RRset, WireName
+from dns_node.dns.wire.rrset import Node, RRset, WireName
 
 
 class RRsetDiff(msgspec.Struct, frozen=True, array_like=True):
@@ -15,6 +17,30 @@ class RRsetDiff(msgspec.Struct, frozen=True, array_like=True):
     after: RRset | None
 
 
+def rrset_diffs(
+    after: Mapping[WireName, Node], before: Mapping[WireName, Node | None]
+) -> tuple[RRsetDiff, ...]:
+    """Return the RRsets in which the nodes *after* a change differ from those *before* it."""
+    found = []
+    for owner, node in after.items():
+        original = before[owner] or {}
+        for rrtype in sorted({*original, *node}):
+            old, new = original.get(rrtype), node.get(rrtype)
+            if old != new:
+                found.append(RRsetDiff(owner, rrtype, old, new))
+    return tuple(found)
+
+
+class LayerDiff(msgspec.Struct, frozen=True, array_like=True):
+    """The effect of one revision on the layer called *name*, whose rows are under *zone_id*: on
+    what people have *edited*, and on the rows that are *published* (`zone.view.Layer`)."""
+
+    name: str
+    zone_id: int
+    edited: tuple[RRsetDiff, ...]
+    published: tuple[RRsetDiff, ...]
+
+
 class ZoneDiff(msgspec.Struct, frozen=True, array_like=True):
     """The effect of one revision on the zone at *apex*.
 
@@ -22,6 +48,8 @@ class ZoneDiff(msgspec.Struct, frozen=True, array_like=True):
     different ids other than 0 mean that the contents were replaced as a whole (publish, restore);
     *diff* then has only what was changed in restored contents.  It is empty for a zone that was
     dropped or was created by an import.  The SOA is in *diff* only if more than its serial changed.
+    *layers* stay with a zone whose contents are replaced, unless it *has_other_layers*: those of
+    restored contents.
     """
 
     apex: WireName
@@ -30,6 +58,8 @@ class ZoneDiff(msgspec.Struct, frozen=True, array_like=True):
     zone_id_before: int
     zone_id_after: int
     diff: tuple[RRsetDiff, ...] = ()
+    layers: tuple[LayerDiff, ...] = ()
+    has_other_layers: bool = False
 
 
 class KeyDiff(msgspec.Struct, frozen=True, array_like=True):

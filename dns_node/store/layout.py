@@ -5,8 +5,10 @@ All numbers are unsigned and big-endian, as on the wire.  A native reader needs 
 and the first 20 octets of `state`; the tables that only Python reads are in `rows`.
 
 **zones**: ``00 + owner key of the apex`` -> 72 fixed octets: zone id u32, serial u32, flags u16,
-negative TTL u32 (s), names u32, records u64, cuts u32, DNAMEs u32, wildcards u32, zero u16,
-digest 32 octets; then kind (u8 length + UTF-8) and origin (u16 length + UTF-8).
+negative TTL u32 (s), names u32, records u64, cuts u32, DNAMEs u32, wildcards u32, layers u16,
+digest 32 octets; then kind (u8 length + UTF-8) and origin (u16 length + UTF-8).  Then for each
+layer (schema 3): name (u8 length + ASCII), zone id u32, and the counts and digests of its published
+and of its edited rows, 56 octets each, in the order above.
 
 **names**: ``zone id u32 + owner key`` -> the row of `node_row`.  Beside them, under the zone id
 with `nsec3.LIST_BIT`, there is an empty row for the hash of each NSEC3 record
@@ -21,21 +23,24 @@ from functools import lru_cache
 from hashlib import sha256
 from typing import NamedTuple
 
+from msgspec.structs import astuple
+
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.zone.node_row import owner_key, parse_owner_key
-from dns_node.dns.zone.view import SourceHeader, SourceKey, ZoneHeader
+from dns_node.dns.zone.view import Layer, SourceHeader, SourceKey, Tally, ZoneHeader
 
-STORE_SCHEMA = 2
+STORE_SCHEMA = 3
 """The newest schema that this release reads, for the store's octets and for log entries.  Schema 2
-keeps the letter case of names."""
+keeps the letter case of names; with schema 3, zones have layers."""
 OLDEST_SCHEMA = 1
-"""The oldest schema that this release reads, that of the previous release.  A new store starts with
+"""The oldest schema that this release reads, that of the first release.  A new store starts with
 it.  A log entry switches the cluster to a newer schema once every member reads that: in a new
 cluster, the first entry (`members.membership`)."""
 
 _U16 = struct.Struct("!H")
 _U32 = struct.Struct("!I")
-_ZONE = struct.Struct("!IIHIIQIII2x32s")
+_ZONE = struct.Struct("!IIHIIQIIIH32s")
+_TALLY = struct.Struct("!IQIII32s")
 _SOURCE = struct.Struct("!I32sQBBHB")
 _STATE = struct.Struct("!H2xQQQIQQ32s")
 assert _ZONE.size == 72
@@ -80,20 +85,51 @@ def compose_zone(header: ZoneHeader) -> bytes:
         header.cuts,
         header.dnames,
         header.wildcards,
+        len(header.layers),
         header.digest,
     )
     assert len(header.digest) == 32
-    return b"".join((fixed, bytes((len(kind),)), kind, _U16.pack(len(origin)), origin))
+    layers = map(_compose_layer, header.layers)
+    return b"".join((fixed, bytes((len(kind),)), kind, _U16.pack(len(origin)), origin, *layers))
+
+
+def _compose_layer(layer: Layer) -> bytes:
+    name = layer.name.encode()
+    tallies = (_TALLY.pack(*astuple(each)) for each in (layer.published, layer.edited))
+    return b"".join((bytes((len(name),)), name, _U32.pack(layer.zone_id), *tallies))
+
+
+def _parse_layer(value: bytes, at: int) -> tuple[Layer, int]:
+    """Return the layer that stands at *at*, and where it ends."""
+    name_end = at + 1 + value[at]
+    (zone_id,), start = _U32.unpack_from(value, name_end), name_end + _U32.size
+    published, edited = (Tally(*_TALLY.unpack_from(value, start + n * _TALLY.size)) for n in (0, 1))
+    layer = Layer(value[at + 1 : name_end].decode(), zone_id, edited, published)
+    return layer, start + 2 * _TALLY.size
 
 
 def parse_zone(value: bytes) -> ZoneHeader:
     """Return the header that `compose_zone` wrote."""
-    zone_id, serial, flags, negative_ttl_s, names, records, cuts, dnames, wildcards, digest = (
-        _ZONE.unpack_from(value)
-    )
+    (
+        zone_id,
+        serial,
+        flags,
+        negative_ttl_s,
+        names,
+        records,
+        cuts,
+        dnames,
+        wildcards,
+        count,
+        digest,
+    ) = _ZONE.unpack_from(value)
     kind_end = 73 + value[72]
-    origin = value[kind_end + 2 :]
-    assert _U16.unpack_from(value, kind_end)[0] == len(origin)
+    at = kind_end + 2 + _U16.unpack_from(value, kind_end)[0]
+    origin, layers = value[kind_end + 2 : at], []
+    for _ in range(count):
+        layer, at = _parse_layer(value, at)
+        layers.append(layer)
+    assert at == len(value)
     return ZoneHeader(
         zone_id,
         serial,
@@ -107,6 +143,7 @@ def parse_zone(value: bytes) -> ZoneHeader:
         wildcards,
         digest,
         origin.decode(),
+        tuple(layers),
     )
 
 

@@ -1,10 +1,11 @@
 """The contents of a zone at an earlier revision, and deleted zones that can be restored."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import with_serial
+from dns_node.dns.zone.view import ZoneHeader
 from dns_node.store.history import HistoryRow, RRsetDiff, ZoneDiff, parse_history
 from dns_node.store.lmdb_view import LmdbView
 from dns_node.store.rows import DeadZone, compose_u64, parse_dead
@@ -103,6 +104,41 @@ class PastZone:
         if owner == self._apex and SOA in found:
             found[SOA] = with_serial(found[SOA], self.serial)
         return found
+
+
+def find_past_layers(
+    view: LmdbView, apex: WireName, changes: Sequence[ZoneDiff]
+) -> dict[str, dict[WireName, Node]]:
+    """Return what people had put into the layers of the zone at *apex*, by their names, before its
+    *changes*, which are all since then in their order."""
+
+    def ids_in(header: ZoneHeader | None) -> dict[str, int]:
+        return {each.name: each.zone_id for each in (header.layers if header else ())}
+
+    layers = ids_in(view.zone(apex))
+    restored: dict[int, dict[str, int]] = {}
+    before: dict[int, dict[tuple[WireName, int], RRset | None]] = {}
+    for change in reversed(changes):
+        for diff in change.layers:
+            layers[diff.name] = diff.zone_id
+            earlier = (((each.owner, each.rrtype), each.before) for each in diff.edited)
+            before.setdefault(diff.zone_id, {}).update(earlier)
+        if change.has_other_layers or not (change.zone_id_before and change.zone_id_after):
+            restored[change.zone_id_after], dead = layers, view.dead_zone(change.zone_id_before)
+            layers = restored.get(change.zone_id_before, ids_in(dead and dead.header))
+            layers = layers if change.zone_id_before else {}
+        elif change.zone_id_before != change.zone_id_after:
+            restored[change.zone_id_after] = {}
+    found: dict[str, dict[WireName, Node]] = {}
+    for name, zone_id in layers.items():
+        nodes = {owner: dict(node) for owner, node in view.walk(zone_id)}
+        for (owner, rrtype), rrset in before.get(zone_id, {}).items():
+            if rrset is None:
+                nodes.get(owner, {}).pop(rrtype, None)
+            else:
+                nodes.setdefault(owner, {})[rrtype] = rrset
+        found[name] = {owner: node for owner, node in nodes.items() if node}
+    return found
 
 
 def search_deleted_zones(view: LmdbView) -> Iterator[tuple[int, DeadZone] | None]:

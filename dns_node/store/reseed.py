@@ -97,6 +97,10 @@ def _raise_serials(transaction: WriteTransaction, serials: dict[WireName, int], 
             negative_ttl_s=negative_ttl_s(node[SOA]),
             **msgspec.structs.asdict(tally),
         )
+        for layer in header.layers:
+            row = transaction.node(layer.published_id, apex) or {}
+            if SOA in row:
+                fresh = transaction.put_layer(fresh, layer, {}, {apex: {**row, SOA: node[SOA]}})
         transaction.put_zone(apex, fresh)
     for apex, serial in serials.items():
         if transaction.zone(apex) is None:

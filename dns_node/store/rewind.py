@@ -1,6 +1,6 @@
 """Return to an earlier revision by undoing the history, newest row first."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 import msgspec
 
@@ -8,8 +8,8 @@ from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import SOA
-from dns_node.dns.zone.view import ZoneHeader
-from dns_node.store.history import ZoneDiff, parse_outline
+from dns_node.dns.zone.view import Layer, ZoneHeader
+from dns_node.store.history import RRsetDiff, ZoneDiff, parse_outline
 from dns_node.store.lmdb_view import LmdbView
 from dns_node.store.rows import DeadZone, compose_u64
 from dns_node.store.tallies import tally_of
@@ -90,42 +90,56 @@ def _go_back(transaction: WriteTransaction, revision: int, zone: ZoneDiff) -> No
     header = transaction.zone(zone.apex)
     if (0 if header is None else header.zone_id) != zone.zone_id_after:
         raise _misfit(revision, zone)
-    if header is not None and zone.diff:
-        _put_rrsets_back(transaction, revision, zone, header)
-        header = transaction.zone(zone.apex)
+    if header is not None and (zone.diff or zone.layers):
+        header = _put_rrsets_back(transaction, revision, zone, header)
     if zone.zone_id_before == zone.zone_id_after:
         return
+    layers: tuple[Layer, ...] = ()
+    if header is not None and zone.zone_id_before and not zone.has_other_layers:
+        header, layers = msgspec.structs.replace(header, layers=()), header.layers
     if header is not None:
         # An earlier revision may have published it, since UNDO can publish old ids again.
         transaction.put_dead(header.zone_id, DeadZone(revision, zone.apex, header))
     before = None
     if zone.zone_id_before:
         dead = transaction.dead_zone(zone.zone_id_before)
-        if dead is None or dead.apex != zone.apex:
+        if dead is None or dead.header is None or dead.apex != zone.apex:
             raise _misfit(revision, zone)
-        before = dead.header
+        before = msgspec.structs.replace(dead.header, layers=layers or dead.header.layers)
         transaction.put_dead(zone.zone_id_before, None)
     transaction.put_zone(zone.apex, before)
 
 
 def _put_rrsets_back(
     transaction: WriteTransaction, revision: int, zone: ZoneDiff, header: ZoneHeader
-) -> None:
-    changed: dict[WireName, dict[int, RRset]] = {}
-    for entry in zone.diff:
-        node = changed.get(entry.owner)
-        if node is None:
-            node = changed[entry.owner] = dict(transaction.node(header.zone_id, entry.owner) or {})
-        # The serial of a SOA moves without the history saying so.
-        if entry.rrtype != SOA and node.get(entry.rrtype) != entry.after:
-            raise _misfit(revision, zone)
-        if entry.before is None:
-            node.pop(entry.rrtype, None)
-        else:
-            node[entry.rrtype] = entry.before
+) -> ZoneHeader:
+    """Take back the differences of *zone* and of its layers; return its *header* after that."""
+
+    def nodes_before(zone_id: int, diff: Iterable[RRsetDiff]) -> dict[WireName, dict[int, RRset]]:
+        changed: dict[WireName, dict[int, RRset]] = {}
+        for entry in diff:
+            node = changed.get(entry.owner)
+            if node is None:
+                node = changed[entry.owner] = dict(transaction.node(zone_id, entry.owner) or {})
+            # The serial of a SOA moves without the history saying so.
+            if entry.rrtype != SOA and node.get(entry.rrtype) != entry.after:
+                raise _misfit(revision, zone)
+            if entry.before is None:
+                node.pop(entry.rrtype, None)
+            else:
+                node[entry.rrtype] = entry.before
+        return changed
+
+    changed = nodes_before(header.zone_id, zone.diff)
     tally = transaction.put_rows(header.zone_id, tally_of(header), changed)
-    fresh = msgspec.structs.replace(header, **msgspec.structs.asdict(tally))
-    transaction.put_zone(zone.apex, fresh)
+    header = msgspec.structs.replace(header, **msgspec.structs.asdict(tally))
+    for diff in zone.layers:
+        layer = header.layer(diff.name) or Layer(diff.name, diff.zone_id)
+        edited = nodes_before(layer.zone_id, diff.edited)
+        published = nodes_before(layer.published_id, diff.published)
+        header = transaction.put_layer(header, layer, edited, published)
+    transaction.put_zone(zone.apex, header)
+    return header
 
 
 def _gap(revision: int) -> StoreError:

@@ -15,24 +15,12 @@ from typing import Protocol
 import msgspec
 
 from dns_node.dns.wire.rrset import WireName
-from dns_node.dns.zone.view import View, ZoneHeader
+from dns_node.dns.zone.view import Tally, View, ZoneHeader
 from dns_node.store.history import HistoryRow
 
 KEY_OCTETS_MAX = 500
 VALUE_OCTETS_MAX = 65_536
 STAGE_OCTETS_MAX = 64
-
-
-class Tally(msgspec.Struct, frozen=True, array_like=True):
-    """The number and the digest of the rows under one zone id; *digest* is the sum of their hashes,
-    32 octets."""
-
-    names: int = 0
-    records: int = 0
-    cuts: int = 0
-    dnames: int = 0
-    wildcards: int = 0
-    digest: bytes = bytes(32)
 
 
 class Member(msgspec.Struct, frozen=True, array_like=True):

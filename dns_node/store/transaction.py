@@ -16,7 +16,7 @@ from dns_node.dns.dnssec import nsec3
 from dns_node.dns.wire.rrset import Node, WireName
 from dns_node.dns.wire.rrtypes import NSEC3
 from dns_node.dns.zone import node_row
-from dns_node.dns.zone.view import SourceHeader, SourceKey, ZoneHeader
+from dns_node.dns.zone.view import Layer, SourceHeader, SourceKey, Tally, ZoneHeader
 from dns_node.store import layout, rows
 from dns_node.store.history import HistoryRow, compose_history
 from dns_node.store.key_history import KeyHistory, compose_key_history, is_key_change
@@ -153,8 +153,8 @@ class WriteTransaction(LmdbView):
         self._meta = msgspec.structs.replace(self._meta, **what)
 
     def put_rows(
-        self, zone_id: int, tally: rows.Tally, changed: Mapping[WireName, Node | None]
-    ) -> rows.Tally:
+        self, zone_id: int, tally: Tally, changed: Mapping[WireName, Node | None]
+    ) -> Tally:
         """Write the *changed* nodes under *zone_id* (None or empty: delete the node); *tally* is
         the tally before, the result the one afterwards."""
         tallying = Tallying(tally)
@@ -173,9 +173,26 @@ class WriteTransaction(LmdbView):
             self._list_hashes(zone_id, owner, old, node)
         return tallying.result()
 
-    def put_staged_rows(
-        self, stage: rows.StageHeader, nodes: Mapping[WireName, Node]
-    ) -> rows.Tally:
+    def put_layer(
+        self,
+        header: ZoneHeader,
+        layer: Layer,
+        edited: Mapping[WireName, Node],
+        published: Mapping[WireName, Node],
+    ) -> ZoneHeader:
+        """Write *edited* and *published* nodes into *layer*; return *header* with the layer as it
+        is then, or without it if it has no rows left."""
+        layer = Layer(
+            layer.name,
+            layer.zone_id,
+            self.put_rows(layer.zone_id, layer.edited, edited),
+            self.put_rows(layer.published_id, layer.published, published),
+        )
+        layers = [each for each in header.layers if each.name != layer.name]
+        layers += [layer] if layer.edited.names or layer.published.names else []
+        return msgspec.structs.replace(header, layers=tuple(sorted(layers, key=lambda e: e.name)))
+
+    def put_staged_rows(self, stage: rows.StageHeader, nodes: Mapping[WireName, Node]) -> Tally:
         """Write *nodes* under the zone ids of *stage* (empty: delete the node); return the new
         tally."""
         tallying = Tallying(stage.tally)

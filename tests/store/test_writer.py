@@ -12,10 +12,10 @@ from dns_node.dns.dnssec.nsec3 import LIST_BIT, Parameters, hash_name, list_name
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrset import RRset
 from dns_node.dns.wire.rrtypes import NSEC3
-from dns_node.dns.zone.view import ZoneHeader
+from dns_node.dns.zone.view import Tally, ZoneHeader
 from dns_node.store import lmdb_view
 from dns_node.store.reader import LmdbReader
-from dns_node.store.rows import DeadZone, Tally
+from dns_node.store.rows import DeadZone
 from dns_node.store.writer import StoreWriter
 
 APEX = parse_name("z.test")

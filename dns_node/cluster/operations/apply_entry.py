@@ -138,6 +138,8 @@ def _write_zone(transaction: WriteTransaction, change: ZoneChange) -> None:
             wildcards=tally.wildcards,
             digest=tally.digest,
         )
+        for each in change.layers:
+            header = transaction.put_layer(header, each.layer, each.edited, each.published)
     transaction.put_zone(change.apex, header)
 
 

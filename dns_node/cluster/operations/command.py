@@ -20,6 +20,7 @@ import msgspec
 
 from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
+from dns_node.cluster.operations.layers import Hide, InView, PutInLayer, PutPublished
 from dns_node.cluster.operations.members import (
     DropMember,
     DropTokens,
@@ -65,7 +66,7 @@ Operation = (
     | PutSetting
     | FormCluster | PutMember | DropMember | PutToken | DropTokens
     | PutSecret | PutKeyring | PutAccount | NoteExport
-    | PutSigned
+    | PutSigned | InView | Hide | PutInLayer | PutPublished
     | StageSlice | RunStaged | StageRows | PublishRows | Trim | RaiseSchema
 )  # fmt: skip
 
@@ -168,7 +169,10 @@ def derived_id(operation_id: bytes, digest: bytes) -> bytes:
 
 def needed_schema(command: Command) -> int:
     """Return the oldest schema that supports everything in *command*."""
-    return max((each.needed_schema() for each in command.operations), default=1)
+    needed = max((each.needed_schema() for each in command.operations), default=1)
+    for condition in command.preconditions:
+        needed = max(needed, condition.since)
+    return needed
 
 
 def find_malformed_value(command: Command, *, are_operations_sound: bool = False) -> str:

@@ -1,5 +1,7 @@
 """Preconditions: what must hold for a command to be carried out."""
 
+from typing import ClassVar
+
 import msgspec
 
 from dns_node.cluster.operations.well_formed import ID_OCTETS_MAX, is_bad_rrset, is_name, is_record
@@ -16,12 +18,16 @@ from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import SOA_OCTETS_MIN, with_serial
 from dns_node.dns.wire.spelling import without_spelling
 from dns_node.dns.zone.owner import describe_origin
+from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.signed import is_signed
 from dns_node.store.rows import AccountRow, StateView
 
 
 class Condition(msgspec.Struct, frozen=True, array_like=True):
     """One precondition of a command.  The fields and the tag are its encoding in the log."""
+
+    since: ClassVar[int] = 1
+    """The schema that introduced it."""
 
     def find_objection(self, view: StateView) -> str:
         """Return why it does not hold, '' if it does."""
@@ -94,6 +100,29 @@ class RRsetIs(Condition, frozen=True, tag="is"):
 
     def find_read(self) -> tuple[WireName, bool]:
         return self.owner, False
+
+
+class LayerHas(Condition, frozen=True, tag="layer"):
+    """Holds when *rrset* (None: nothing) is what people have put at *owner* for *rrtype* in the
+    *layer* of the zone at *apex*."""
+
+    apex: WireName
+    layer: str
+    owner: WireName
+    rrtype: int
+    rrset: RRset | None
+
+    since = 3
+
+    def find_objection(self, view: StateView) -> str:
+        header = view.zone(self.apex)
+        layer = header and header.layer(self.layer)
+        now = ((layer and view.node(layer.zone_id, self.owner)) or {}).get(self.rrtype)
+        if without_spelling(now) == without_spelling(self.rrset):
+            return ""
+        if self.layer == POOLS:
+            return f"the pool {name_text(self.owner)} has changed since"
+        return f"{name_text(self.owner)} has changed in the view {self.layer} since"
 
 
 class ZoneIs(Condition, frozen=True, tag="zone"):
@@ -220,6 +249,7 @@ Precondition = (
     StoreRevisionIs
     | ZoneSerialIs
     | RRsetIs
+    | LayerHas
     | ZoneIs
     | ZoneIsFrom
     | KeyIs

@@ -9,8 +9,8 @@ from dns_node.dns.wire.names import ancestors, name_text
 from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import NS, SOA
 from dns_node.dns.zone.record_template import ZoneTemplate
-from dns_node.dns.zone.view import AUTO, SourceKey, ZoneHeader
-from dns_node.store.rows import DeadZone, Meta, StateView, Tally
+from dns_node.dns.zone.view import AUTO, Layer, SourceKey, Tally, ZoneHeader
+from dns_node.store.rows import DeadZone, Meta, StateView
 from dns_node.store.tallies import tally_of
 
 
@@ -22,12 +22,15 @@ class DraftZone:
     touched; *originals* are the same nodes before, under the same zone id.  *file_serial* is the
     serial of the zone file that the command imports, if the file states one.  *is_copy*: the zone
     is copied from a primary server, and its SOA has the serial already.
+
+    *layers* stay when the contents are replaced.  *layer_nodes* are the nodes that the command
+    touched there, by layer; *signed_rows* the published rows that it brings along, if any.
     """
 
     __slots__ = (
         "apex", "published", "zone_id", "tally", "flags", "kind", "origin", "nodes", "originals",
         "touched_by", "serial_wish", "serial_floor", "created_from", "is_imported",
-        "file_serial", "is_copy",
+        "file_serial", "is_copy", "layers", "layer_nodes", "signed_rows",
     )  # fmt: skip
 
     def __init__(self, apex: WireName, published: ZoneHeader | None):
@@ -41,6 +44,9 @@ class DraftZone:
         self.file_serial: int | None = None
         self.created_from: ZoneTemplate | None = None
         self.is_imported = self.is_copy = False
+        self.layers = () if published is None else published.layers
+        self.layer_nodes: dict[str, dict[WireName, dict[int, RRset]]] = {}
+        self.signed_rows: dict[str, dict[WireName, Node]] | None = None
         if published is None:
             self._set(0, Tally(), 0, "primary", "")
         else:
@@ -56,6 +62,10 @@ class DraftZone:
         """Whether the zone has other rows than before the command."""
         return self.published is None or self.zone_id != self.published.zone_id
 
+    def layer(self, name: str) -> Layer | None:
+        """Return the layer called *name* as it is stored, None if the zone has none yet."""
+        return next((each for each in self.layers if each.name == name), None)
+
     def create(self, zone_id: int, flags: int, origin: str, tally: Tally | None = None) -> None:
         """Create the zone with the rows under *zone_id*: none yet, or those counted in *tally*."""
         self._forget_nodes()
@@ -66,6 +76,8 @@ class DraftZone:
         self._forget_nodes()
         self._set_header(header)
         self.serial_floor = header.serial
+        if header.layers:
+            self.layers, self.layer_nodes = header.layers, {}
 
     def drop(self) -> None:
         """Remove the zone, and discard what the command has done to its rows so far."""
@@ -207,6 +219,14 @@ class Draft:
             zone.originals[owner] = original
             node = zone.nodes[owner] = dict(original) if original else {}
         return node
+
+    def edit_layer(self, zone: DraftZone, name: str, owner: WireName) -> dict[int, RRset]:
+        """Return the node at *owner* in the layer called *name* for changes in place."""
+        nodes = zone.layer_nodes.setdefault(name, {})
+        if owner not in nodes:
+            layer = zone.layer(name)
+            nodes[owner] = dict((layer and self.view.node(layer.zone_id, owner)) or {})
+        return nodes[owner]
 
     def candidate_for(self, apex: WireName) -> ZoneTemplate | None:
         """Return what the proposer suggests for a new zone at exactly *apex*."""

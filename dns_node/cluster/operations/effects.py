@@ -1,13 +1,13 @@
 """The effects of an accepted command: plain values, decided before the first write."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from dns_node.cluster.operations.staged_rows import ComposedRows
 from dns_node.dns.wire.rrset import Node, WireName
-from dns_node.dns.zone.view import SourceHeader, SourceKey, ZoneHeader
+from dns_node.dns.zone.view import Layer, SourceHeader, SourceKey, Tally, ZoneHeader
 from dns_node.store.history import HistoryRow
-from dns_node.store.rows import AccountRow, DeadZone, Keyring, Member, StageHeader, Tally, TokenRow
+from dns_node.store.rows import AccountRow, DeadZone, Keyring, Member, StageHeader, TokenRow
 
 
 @dataclass(slots=True)
@@ -21,13 +21,23 @@ class RowsChange:
 
 
 @dataclass(slots=True)
+class LayerChange:
+    """The nodes to write into *layer* (empty: delete the node), whose tallies are those before."""
+
+    layer: Layer
+    edited: Mapping[WireName, Node]
+    published: Mapping[WireName, Node]
+
+
+@dataclass(slots=True)
 class ZoneChange:
-    """Publish *header* for the zone at *apex* (its counts and digest follow from *rows*), or remove
-    the zone when *header* is None."""
+    """Publish *header* for the zone at *apex* (its counts and digest follow from *rows*, and what
+    it says of layers from *layers*), or remove the zone when *header* is None."""
 
     apex: WireName
     header: ZoneHeader | None
     rows: RowsChange | None
+    layers: Sequence[LayerChange] = ()
 
 
 @dataclass(slots=True)

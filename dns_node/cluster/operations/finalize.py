@@ -1,11 +1,19 @@
 """Finish a judgement: check the draft, decide the serials, and return the effects."""
 
+from collections.abc import Mapping
+
 import msgspec
 
 from dns_node.cluster.operations.command import Applied, Command, Outcome, Rejected
 from dns_node.cluster.operations.draft import Draft, DraftZone
 from dns_node.cluster.operations.effects import Effects, RowsChange, ZoneChange
 from dns_node.cluster.operations.foreign_zones import check_new_zone
+from dns_node.cluster.operations.layer_changes import (
+    Nodes,
+    change_layers,
+    check_may_have_layers,
+    find_layer_edits,
+)
 from dns_node.cluster.operations.settings import zone_limits
 from dns_node.dns.wire.names import ancestors, is_subdomain, name_text, parent
 from dns_node.dns.wire.rrset import Node, RRset, WireName
@@ -23,24 +31,25 @@ from dns_node.dns.zone.check import ZoneFinding, check_node, node_octets
 from dns_node.dns.zone.copied import is_copied
 from dns_node.dns.zone.node_row import DIGEST_MODULUS, node_hash
 from dns_node.dns.zone.signed import is_signed
-from dns_node.dns.zone.view import AUTO, ZoneHeader
+from dns_node.dns.zone.view import AUTO, View, ZoneHeader
 from dns_node.dns.zone.zone_digest import parse_digests
-from dns_node.store.history import HistoryRow, KeyDiff, RRsetDiff, ZoneDiff
+from dns_node.store.history import HistoryRow, KeyDiff, RRsetDiff, ZoneDiff, rrset_diffs
 
 GONE = -1
 """The "serial" of a zone that no longer exists."""
 
 
-def finalize(draft: Draft, command: Command) -> tuple[Outcome, Effects]:
-    """Return the outcome of the whole command and its effects (none when it is refused)."""
+def finalize(draft: Draft, command: Command, store: View) -> tuple[Outcome, Effects]:
+    """Return the outcome of the whole command and its effects (none when it is refused).  *store*
+    is the view of the draft without its limits."""
     draft.number = 0
     for zone in list(draft.zones.values()):
         if zone.is_there and zone.published is None:
             check_new_zone(draft, zone)
     diffs: list[ZoneDiff] = []
     for zone in draft.zones.values():
-        if zone.nodes or zone.zone_id != _zone_id(zone.published):
-            diff = _finalize_zone(draft, command, zone)
+        if zone.nodes or zone.layer_nodes or zone.zone_id != _zone_id(zone.published):
+            diff = _finalize_zone(draft, command, zone, store)
             if diff is not None:
                 diffs.append(diff)
     if draft.problems:
@@ -92,11 +101,11 @@ def _zone_id(header: ZoneHeader | None) -> int:
     return 0 if header is None else header.zone_id
 
 
-def _finalize_zone(draft: Draft, command: Command, zone: DraftZone) -> ZoneDiff | None:
+def _finalize_zone(draft: Draft, command: Command, zone: DraftZone, store: View) -> ZoneDiff | None:
     """Check one zone, decide its serial and add its effects.  Return the difference, None when
     there is none."""
     changed, diff = _difference(zone)
-    if zone.is_there and zone.flags & AUTO and _is_bare(draft, zone):
+    if zone.is_there and zone.flags & AUTO and not zone.layers and _is_bare(draft, zone):
         if _is_to_vanish(draft, zone, diff):
             if not zone.is_new:
                 draft.note(f"zone {name_text(zone.apex)} vanished with its last record")
@@ -108,14 +117,31 @@ def _finalize_zone(draft: Draft, command: Command, zone: DraftZone) -> ZoneDiff 
     if not zone.is_there:
         return _withdraw(draft, zone)
     _check(draft, command, zone, changed)
-    if draft.problems:
-        return None
+    edits = find_layer_edits(draft, zone) if zone.layer_nodes else {}
     published = zone.published
     wishes_later = published is not None and is_later(zone.serial_wish, published.serial)
-    if not changed and not zone.is_new and not wishes_later:
+    is_changed = changed or edits or zone.is_new or wishes_later
+    if (edits or zone.layers) and (is_changed or is_copied(zone.origin)):
+        check_may_have_layers(draft, zone)
+    if draft.problems:
+        return None
+    if not is_changed:
         _hand_over(draft, zone)
         return None
-    return _publish(draft, command, zone, changed, diff)
+    found = _publish(draft, command, zone, changed, diff, has_edits=bool(edits))
+    return _with_layers(draft, store, zone, edits, found) if edits or zone.layers else found
+
+
+def _with_layers(
+    draft: Draft, store: View, zone: DraftZone, edits: Mapping[str, Nodes], diff: ZoneDiff
+) -> ZoneDiff:
+    """Add the layers of *zone* to the effects that have just been made of it, and to its *diff*."""
+    change = draft.effects.zones[-1]
+    assert change.apex == zone.apex and change.rows is not None
+    changed = {owner: node or {} for owner, node in change.rows.changed.items()}
+    change.layers, layers = change_layers(draft, store, zone, edits, changed)
+    has_others = zone.published is not None and zone.layers != zone.published.layers
+    return msgspec.structs.replace(diff, layers=layers, has_other_layers=has_others)
 
 
 def _hand_over(draft: Draft, zone: DraftZone) -> None:
@@ -129,18 +155,8 @@ def _hand_over(draft: Draft, zone: DraftZone) -> None:
 
 
 def _difference(zone: DraftZone) -> tuple[dict[WireName, dict[int, RRset]], list[RRsetDiff]]:
-    changed = {}
-    diff = []
-    for owner, node in zone.nodes.items():
-        original = zone.originals[owner] or {}
-        if node == original:
-            continue
-        changed[owner] = node
-        for rrtype in sorted({*original, *node}):
-            before, after = original.get(rrtype), node.get(rrtype)
-            if before != after:
-                diff.append(RRsetDiff(owner, rrtype, before, after))
-    return changed, diff
+    changed = {o: node for o, node in zone.nodes.items() if node != (zone.originals[o] or {})}
+    return changed, list(rrset_diffs(changed, zone.originals))
 
 
 def _is_bare(draft: Draft, zone: DraftZone) -> bool:
@@ -263,9 +279,11 @@ def _publish(
     zone: DraftZone,
     changed: dict[WireName, dict[int, RRset]],
     diff: list[RRsetDiff],
+    *,
+    has_edits: bool,
 ) -> ZoneDiff:
     published = zone.published
-    serial = _serial(draft, zone, command, diff)
+    serial = _serial(draft, zone, command, diff, has_edits=has_edits)
     apex_node = draft.edit(zone, zone.apex)
     soa_before = (zone.originals[zone.apex] or {}).get(SOA)
     soa = apex_node[SOA] = with_serial(apex_node[SOA], serial)
@@ -291,12 +309,15 @@ def _publish(
         tally.wildcards,
         tally.digest,
         zone.origin,
+        zone.layers,
     )
     rows = RowsChange(zone.zone_id, tally, changed)
     draft.effects.zones.append(ZoneChange(zone.apex, header, rows))
     if zone.is_new:
         if published is not None:
-            draft.give_up_rows(published.zone_id, zone.apex, published)
+            left = () if zone.layers == published.layers else published.layers
+            former = msgspec.structs.replace(published, layers=left)
+            draft.give_up_rows(published.zone_id, zone.apex, former)
         is_restored = draft.view.dead_zone(zone.zone_id) is not None
         if is_restored:
             draft.effects.dead[zone.zone_id] = None
@@ -317,18 +338,26 @@ def _publish(
     )
 
 
-def _serial(draft: Draft, zone: DraftZone, command: Command, diff: list[RRsetDiff]) -> int:
+def _serial(
+    draft: Draft, zone: DraftZone, command: Command, diff: list[RRsetDiff], *, has_edits: bool
+) -> int:
     """Return the new serial of the zone: that of its primary server, of its file or of its signed
     SOA, if there is one.  Otherwise it is later than every serial that was published at this apex,
-    and not before the floors (that of the proposer, and the SOA that the user wrote)."""
+    and not before the floors (that of the proposer, and the SOA that the user wrote).  *has_edits*:
+    its layers change."""
     apex_node = draft.node(zone, zone.apex)
     assert apex_node is not None
     own = soa_serial(apex_node[SOA].rdatas[0])
     if zone.is_copy:
         return own
     published = zone.published
-    is_whole = zone.is_new and not diff
-    if is_whole and published is not None and published.digest == zone.tally.digest:
+    is_whole = zone.is_new and not diff and not has_edits
+    if (
+        is_whole
+        and published is not None
+        and published.digest == zone.tally.digest
+        and zone.layers == published.layers
+    ):
         return published.serial  # the same contents were loaded again
     if is_signed(apex_node):
         is_respelled = diff and all(

@@ -126,7 +126,7 @@ def _judge(store: StateView, command: Command) -> tuple[Outcome, Effects]:
         )
         for draft.number, operation in enumerate(command.operations, 1):
             operation.carry_out(draft)
-        judged = finalize(draft, command)
+        judged = finalize(draft, command, store)
     if wrong := find_signed_change(view, command, judged[1]):
         return Rejected((wrong,)), Effects()
     return judged

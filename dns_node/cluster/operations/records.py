@@ -1,7 +1,7 @@
 """Add, remove and replace records."""
 
 from bisect import bisect_left
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 from typing import TYPE_CHECKING, ClassVar, Final, Self
 
@@ -129,10 +129,11 @@ def _signing_octets(
     if node is None or not is_signed(node):
         return 0
     is_large = header.names > QUICK_NAMES_MAX
+    is_large = is_large or sum(each.edited.names for each in header.layers) > QUICK_NAMES_MAX
     if is_large and (rrtype == NS or header.cuts or ZONEMD in node):
         return SLOW
     above = len(labels(owner)) - len(labels(apex)) - 1
-    return SIGNING_OCTETS * (max(1, above) if NSEC3PARAM in node else 1)
+    return SIGNING_OCTETS * (max(1, above) if NSEC3PARAM in node else 1) * (1 + len(header.layers))
 
 
 class Add(_RecordOperation, frozen=True, tag="add"):
@@ -206,7 +207,7 @@ class Remove(_RecordOperation, frozen=True, tag="remove"):
 
     def carry_out(self, draft: Draft) -> None:
         owner, rrtype = self.owner, self.rrtype
-        zone = _zone_of(draft, self)
+        zone = zone_of(draft, self)
         here = draft.node(zone, owner) if zone is not None else None
         if zone is None or not here:
             draft.note(f"not there: {name_text(owner)}")
@@ -385,6 +386,22 @@ def add_to(node: dict[int, RRset], added: RRset, ttl_s: int | None) -> RRset:
     return fresh
 
 
+def edit_node(
+    node: dict[int, RRset], edit: Add | Remove | Replace, kept: Collection[int] = ()
+) -> None:
+    """Make *edit* in *node*, whatever zone it is in.  Removing all types leaves those in *kept*."""
+    if isinstance(edit, Remove):
+        types = [each for each in node if each not in kept] if edit.rrtype == ANY else [edit.rrtype]
+        for rrtype in types:
+            remove_from(node, rrtype, None if edit.rrtype == ANY else edit.rdatas)
+        return
+    ttl_s = edit.ttl_s
+    if isinstance(edit, Replace) and (old := node.pop(edit.rrtype, None)) and ttl_s is None:
+        ttl_s = old.ttl_s
+    if edit.rdatas:
+        add_to(node, _records(edit), ttl_s)
+
+
 def holds(rdatas: tuple[bytes, ...], rdata: bytes) -> bool:
     """Return whether *rdata* is in the sorted sequence *rdatas*."""
     at = bisect_left(rdatas, rdata)
@@ -449,7 +466,7 @@ def put_soa(draft: Draft, zone: DraftZone, owner: WireName, rrset: RRset) -> Non
         node[SOA] = with_serial(rrset, soa_serial(old.rdatas[0]))
 
 
-def _zone_of(draft: Draft, change: _RecordOperation) -> DraftZone | None:
+def zone_of(draft: Draft, change: _RecordOperation) -> DraftZone | None:
     """Return the zone that *change* is about, None if there is none; the command is refused then if
     it names one."""
     owner, rrtype = change.owner, change.rrtype
@@ -482,7 +499,7 @@ def _zone_to_write(draft: Draft, change: Add | Replace) -> DraftZone | None:
         why = "a DS record belongs in the parent zone (RFC 4034 section 5)."
         draft.refuse(f"{name_text(owner)} DS: {why}")
         return None
-    zone = _zone_of(draft, change)
+    zone = zone_of(draft, change)
     if zone is not None or change.zone is not None:
         return zone if zone and may_change(draft, zone) else None
     if rrtype == DS and draft.enclosing(owner) is not None:

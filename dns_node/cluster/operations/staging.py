@@ -250,8 +250,9 @@ class PublishRows(LogOperation, frozen=True, tag="publish"):
         yield from grounds.zone_needs(self.apex)
 
     def preparation_octets(self, view: StateView, *, is_judged: bool, is_forced: bool) -> int:
-        # Only new zones need the public suffix list.
-        is_late = not zone_apex.is_ready() and view.zone(self.apex) is None
+        # New zones need the public suffix list, and the rows of layers may have to be signed.
+        header = view.zone(self.apex)
+        is_late = not zone_apex.is_ready() if header is None else bool(header.layers)
         return SLOW if is_late else ITEM_OCTETS
 
     def find_new_zone(self) -> NewZone | None:

@@ -1,10 +1,18 @@
 """Undo a revision: the operations that restore what it changed, and their preconditions."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from dns_node.cluster.operations.command import Operation
-from dns_node.cluster.operations.conditions import KeyIs, Precondition, RRsetIs, SettingIs, ZoneIs
+from dns_node.cluster.operations.conditions import (
+    KeyIs,
+    LayerHas,
+    Precondition,
+    RRsetIs,
+    SettingIs,
+    ZoneIs,
+)
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
+from dns_node.cluster.operations.layers import PutInLayer
 from dns_node.cluster.operations.records import Replace
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.wording import source_text
@@ -12,15 +20,15 @@ from dns_node.cluster.operations.zone_files import ForgetSource, Import
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import name_text
-from dns_node.dns.wire.rrset import RRset, WireName
+from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import with_serial
 from dns_node.dns.wire.spelling import spell_like
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
 from dns_node.dns.zone.signed import is_signed
-from dns_node.store.history import HistoryRow, RRsetDiff, ZoneDiff
+from dns_node.store.history import HistoryRow, LayerDiff, RRsetDiff, ZoneDiff, rrset_diffs
 from dns_node.store.lmdb_view import LmdbView
-from dns_node.store.past_zone import PastZone, search_rows
+from dns_node.store.past_zone import PastZone, find_past_layers, search_rows
 from dns_node.store.rewind import check_reach
 from dns_node.store.rows import StateView
 
@@ -42,6 +50,13 @@ def undo_command_parts(
     for zone in row.zones:
         _undo_zone(view, row, zone, operations, preconditions)
         operations += _undo_in_sources(view, row, zone)
+        if zone.zone_id_before and not zone.has_other_layers:
+            operations += _undo_layers(zone.apex, zone.layers)
+            preconditions += (
+                LayerHas(zone.apex, layer.name, entry.owner, entry.rrtype, entry.after)
+                for layer in zone.layers
+                for entry in layer.edited
+            )
     for key in row.keys:
         put_back = DeleteKey(key.key) if key.before is None else PutKey(key.key, key.before)
         operations.append(put_back)
@@ -70,6 +85,8 @@ def is_undone(view: StateView, revision: int) -> bool:
             before.append(ZoneIs(zone.apex, zone.zone_id_before or None))
         else:
             before += [RRsetIs(zone.apex, e.owner, e.rrtype, e.before) for e in _edited(view, zone)]
+            for put in _undo_layers(zone.apex, zone.layers):
+                before += [LayerHas(put.apex, put.layer, *each) for each in put.rrsets]
     return bool(before) and not any(each.find_objection(view) for each in before)
 
 
@@ -82,12 +99,13 @@ def bring_back_parts(
     Raises InputError if there was no zone, or its contents are not kept any more.
     """
     check_reach(view, revision)
-    past, others = PastZone(view, apex), list[str]()
+    past, others, changes = PastZone(view, apex), list[str](), list[ZoneDiff]()
     for row in search_rows(view, apex, revision):
         if row is not None:
             others += row.others
             for change in row.zones:
                 past.take_back(change)
+                changes.append(change)
     name, now = name_text(apex), view.zone(apex)
     if not past.zone_id:
         what = f"there was no zone {name} at revision {revision}."
@@ -99,12 +117,14 @@ def bring_back_parts(
     since = HistoryRow(revision, 0, "", "", "", (found,), others=tuple(others))
     operations: list[Operation] = []
     preconditions: list[Precondition] = []
+    in_layers = list(_undo_layers(apex, _find_layer_changes(view, apex, past.zone_id, changes)))
     if now is not None and now.zone_id == past.zone_id:
         _undo_zone(view, since, found, operations, preconditions)
         operations += _undo_in_sources(view, since, found)
     else:
         dead = view.dead_zone(past.zone_id)
-        if found.diff and dead is not None and is_signed(view.node(past.zone_id, apex)):
+        is_edited = found.diff or in_layers
+        if is_edited and dead is not None and is_signed(view.node(past.zone_id, apex)):
             what = f"{name} is signed, and was deleted or replaced since."
             cure = f"First write UNDO {name} {dead.revision - 1}, then this line again."
             raise _refusal(what, cure)
@@ -115,7 +135,32 @@ def bring_back_parts(
         operations += [ForgetSource(k, is_kept=True) for k in known if source_text(k) in told]
         is_there = ZoneIs(apex, None) if now is None else ZoneIs(apex, now.zone_id, now.serial)
         preconditions.append(is_there)
-    return tuple(operations), tuple(preconditions)
+    if in_layers and now is not None:
+        preconditions.append(ZoneIs(apex, now.zone_id, now.serial))
+    return (*operations, *in_layers), tuple(preconditions)
+
+
+def _undo_layers(apex: WireName, layers: Iterable[LayerDiff]) -> Iterator[PutInLayer]:
+    for layer in layers:
+        if layer.edited:
+            yield PutInLayer(
+                apex, layer.name, tuple((e.owner, e.rrtype, e.before) for e in layer.edited)
+            )
+
+
+def _find_layer_changes(
+    view: LmdbView, apex: WireName, zone_id: int, changes: Sequence[ZoneDiff]
+) -> Iterator[LayerDiff]:
+    """Yield how the layers that the zone has once the rows of *zone_id* are published differ from
+    those that it had before its *changes*."""
+    dead, now = view.dead_zone(zone_id), view.zone(apex)
+    layers = (dead and dead.header and dead.header.layers) or (now and now.layers) or ()
+    stored = {layer.name: dict(view.walk(layer.zone_id)) for layer in layers}
+    past = find_past_layers(view, apex, changes)
+    for name in sorted({*stored, *past}):
+        before, after = past.get(name, {}), stored.get(name, {})
+        nothing: Mapping[WireName, Node] = {owner: {} for owner in (*before, *after)}
+        yield LayerDiff(name, 0, rrset_diffs({**nothing, **after}, {**nothing, **before}), ())
 
 
 def _undo_zone(

@@ -125,5 +125,11 @@ class PutSigned(LogOperation, frozen=True, tag="signed"):
     def count_items(self) -> int:
         return 1 + SIGNED_ITEMS * len(self.nodes)
 
+    def preparation_octets(self, view: StateView, *, is_judged: bool, is_forced: bool) -> int:
+        header = view.zone(self.apex)
+        if header is not None and header.layers:
+            return SLOW  # Perhaps all of their rows are signed again.
+        return ITEM_OCTETS * (self.count_items() if is_judged else 1)
+
     def needs(self, grounds: Grounds) -> Iterator[Need]:
         yield from grounds.zone_needs(self.apex)

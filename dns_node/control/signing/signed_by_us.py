@@ -9,6 +9,7 @@ import msgspec
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import SecretIs, ZoneIs
 from dns_node.cluster.operations.key_values import PutKey
+from dns_node.cluster.operations.layers import PutPublished
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.note_keys import REPLACING, signing_key
 from dns_node.cluster.operations.zone_files import Import, hand_over
@@ -420,9 +421,12 @@ def plan_renewal(
             last = owner
             break
     retired = view.retired_serial(apex)  # In a restored store, it is later than that of the zone.
-    if not due and (retired is None or not is_later(retired, header.serial)):
+    in_layers = (node for each in header.layers for _, node in view.walk(each.published_id))
+    has_layers_due = last is None and any(is_due(node, lifetime, now_s) for node in in_layers)
+    if not due and not has_layers_due and (retired is None or not is_later(retired, header.serial)):
         return None, last
     due[apex] = {**apex_node, SOA: next_soa(apex_node[SOA], retired)}
     signed = sign_nodes(view, apex, header.zone_id, open_keys(view, apex, keys), due, now_s)
     is_same = ZoneIs(apex, header.zone_id, header.serial)
-    return Edits((signed,), (is_same,), "signatures renewed"), last
+    operations = (signed, PutPublished(apex)) if has_layers_due else (signed,)
+    return Edits(operations, (is_same,), "signatures renewed"), last

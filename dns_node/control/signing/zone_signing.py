@@ -73,10 +73,11 @@ def is_ours(view: StateView, apex: WireName, header: ZoneHeader, keys: Mapping[s
     plain = unseal(sealed, name, keys)
     if plain is None:
         return True
-    return _is_signed_by(apex, node, parse_keys(plain))
+    return is_signed_by(apex, node, parse_keys(plain))
 
 
-def _is_signed_by(apex: WireName, node: Node, zone_keys: ZoneKeys) -> bool:
+def is_signed_by(apex: WireName, node: Node, zone_keys: ZoneKeys) -> bool:
+    """Return whether the signed zone with this *node* at its apex is signed with *zone_keys*."""
     # The keys outlive the zone, which may have been signed elsewhere since, even with one of them.
     # Without the others, a change made here would leave signatures that nobody can check.
     shown = next(each for each in own_rrsets(apex, zone_keys) if each.rrtype == DNSKEY)
@@ -94,7 +95,7 @@ def find_keys(view: StateView, apex: WireName, keys: Mapping[str, bytes]) -> Zon
         return None
     plain = unseal(sealed, name, keys)
     found = None if plain is None else parse_keys(plain)
-    return found if found is not None and _is_signed_by(apex, node, found) else None
+    return found if found is not None and is_signed_by(apex, node, found) else None
 
 
 def knows_delegations(view: StateView) -> bool:
@@ -149,11 +150,12 @@ def sign_nodes(
     if has_digest is None:
         has_digest = ZONEMD in stored
     own = (*own_rrsets(apex, keys), *([NO_DIGEST] if has_digest else []))
-    nodes = _kind_of(keys)(view, zone_id, signer, changed, own, keys.signal_domains, signals).sign()
+    nodes = kind_of(keys)(view, zone_id, signer, changed, own, keys.signal_domains, signals).sign()
     return PutSigned.of(apex, add_digest(view, zone_id, signer, nodes) if has_digest else nodes)
 
 
-def _kind_of(keys: ZoneKeys) -> type[SignedZone]:
+def kind_of(keys: ZoneKeys) -> type[SignedZone]:
+    """Return the class that signs a zone with *keys*, by how it denies names."""
     if not keys.is_hashed:
         return SignedZone
     return OptOutZone if keys.has_opt_out else HashedZone
@@ -164,7 +166,7 @@ def concerns_many(
 ) -> bool:
     """Return whether `sign_nodes` would have more to do than one command may, which all nodes have
     to write while other changes wait."""
-    zone = _kind_of(keys)(view, zone_id, idle_signer(apex), changed, ())
+    zone = kind_of(keys)(view, zone_id, idle_signer(apex), changed, ())
     concerned: set[WireName] = set()
     for name in zone.find_concerned():
         concerned.add(name)

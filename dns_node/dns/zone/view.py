@@ -11,6 +11,36 @@ AUTO = 1
 """Zone flag: the zone was created because a name was added, and disappears with its last record."""
 
 
+class Tally(msgspec.Struct, frozen=True, array_like=True):
+    """The number and the digest of the rows under one zone id; *digest* is the sum of their hashes,
+    32 octets."""
+
+    names: int = 0
+    records: int = 0
+    cuts: int = 0
+    dnames: int = 0
+    wildcards: int = 0
+    digest: bytes = bytes(32)
+
+
+class Layer(msgspec.Struct, frozen=True, array_like=True):
+    """Rows beside those of a zone, for the view called *name* or for its pools.
+
+    People edit the rows under *zone_id* (`differences`, `pool_choices`).  Those under the next id
+    are derived from them and from the zone, and are published (`overlay`).
+    """
+
+    name: str
+    zone_id: int
+    edited: Tally = Tally()
+    published: Tally = Tally()
+
+    @property
+    def published_id(self) -> int:
+        """The zone id of the published rows."""
+        return self.zone_id + 1
+
+
 class ZoneHeader(msgspec.Struct, frozen=True):
     """One published zone.
 
@@ -18,7 +48,8 @@ class ZoneHeader(msgspec.Struct, frozen=True):
     (RFC 2308 section 3).  *names*, *records*, *cuts*, *dnames* and *wildcards* count the contents,
     so that lookups don't search in vain.  *digest* is the 32-octet set digest of the zone's rows
     without the zone id, so equal contents have equal digests.  *origin* says where the zone came
-    from (the path of a file, a door).
+    from (the path of a file, a door).  *layers* are in the order of their names; they share the
+    zone's serial.
     """
 
     zone_id: int
@@ -33,6 +64,11 @@ class ZoneHeader(msgspec.Struct, frozen=True):
     wildcards: int
     digest: bytes
     origin: str
+    layers: tuple[Layer, ...] = ()
+
+    def layer(self, name: str) -> Layer | None:
+        """Return the layer called *name*, None if the zone has none."""
+        return next((each for each in self.layers if each.name == name), None)
 
 
 class SourceKey(msgspec.Struct, frozen=True, array_like=True, order=True):

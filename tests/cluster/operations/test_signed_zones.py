@@ -15,8 +15,8 @@ from dns_node.dns.wire.rrset import RRset
 from dns_node.dns.wire.rrtypes import DS, NS, SOA, A
 from dns_node.dns.wire.soa import negative_ttl_s, soa_serial
 from dns_node.dns.zone.signed import is_signed
-from dns_node.dns.zone.view import SourceKey, ZoneHeader
-from dns_node.store.rows import Member, Tally
+from dns_node.dns.zone.view import SourceKey, Tally, ZoneHeader
+from dns_node.store.rows import Member
 from tests.cluster.operations.commands import Store, add, candidates, command, remove, replace
 from tests.cluster.operations.keyrings import first_keyring, first_keys
 from tests.resolver.signed_zone import SignedZone

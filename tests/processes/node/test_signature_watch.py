@@ -3,10 +3,9 @@
 import pytest
 
 from dns_node.control.alarms import Alarms
-from dns_node.dns.zone.view import ZoneHeader
+from dns_node.dns.zone.view import Tally, ZoneHeader
 from dns_node.processes.node import signature_watch
 from dns_node.processes.node.signature_watch import ROUND_S, SignatureWatch
-from dns_node.store.rows import Tally
 from dns_node.store.writer import StoreWriter
 from tests.resolver.signed_zone import SignedZone, UnsignedZone
 from tests.resolver.signing import DAY_S, NOW_S

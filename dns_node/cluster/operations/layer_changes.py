@@ -1,0 +1,151 @@
+"""Finish the layers of a zone: check what a command has edited there, and derive what is published.
+
+Apply derives the rows of a zone without signatures.  Those of a signed zone come with the command
+(`PutPublished`).
+"""
+
+from collections.abc import Iterable, Mapping
+from typing import Final
+
+from dns_node.cluster.operations.draft import Draft, DraftZone
+from dns_node.cluster.operations.effects import LayerChange
+from dns_node.cluster.operations.settings import zone_limits
+from dns_node.dns.wire.names import is_subdomain, name_text
+from dns_node.dns.wire.rrset import Node, WireName
+from dns_node.dns.wire.rrtypes import DNAME, SOA
+from dns_node.dns.zone.check import check_node
+from dns_node.dns.zone.copied import is_copied
+from dns_node.dns.zone.differences import merge, own_records
+from dns_node.dns.zone.nsec_chain import without_signing
+from dns_node.dns.zone.overlay import published_row
+from dns_node.dns.zone.pool_choices import POOLS, compose_choices
+from dns_node.dns.zone.signed import is_signed
+from dns_node.dns.zone.view import Layer, View
+from dns_node.store.history import LayerDiff, rrset_diffs
+
+LAYERS_MAX: Final = 65
+"""Those of 64 views, and the pools."""
+NAMES_MAX: Final = 20_000
+"""In all layers of a zone together: one command derives them all when the zone is loaded again, or
+gets another key."""
+
+Nodes = Mapping[WireName, Node]
+
+
+def find_layer_edits(draft: Draft, zone: DraftZone) -> dict[str, Nodes]:
+    """Return the nodes that the command has changed in the layers of *zone*, and refuse it if they
+    break a rule."""
+    found: dict[str, Nodes] = {}
+    names = sum(layer.edited.names for layer in zone.layers)
+    growth = 0
+    for name, nodes in zone.layer_nodes.items():
+        layer, changed = zone.layer(name), {}
+        for owner, node in nodes.items():
+            before = (layer and draft.view.node(layer.zone_id, owner)) or {}
+            if node != before:
+                changed[owner] = node
+                growth += bool(node) - bool(before)
+                if name != POOLS and own_records(node):
+                    _check(draft, zone, name, owner, node)
+        if changed:
+            found[name] = changed
+    apex = name_text(zone.apex)
+    if growth > 0 and names + growth > NAMES_MAX:
+        draft.refuse(
+            f"the views and pools of {apex} may differ from it in {NAMES_MAX:,} names together. "
+            "Put the names into a zone that only their view may ask."
+        )
+    if len({*found, *(layer.name for layer in zone.layers)}) > LAYERS_MAX:
+        draft.refuse(f"{apex} may have records for {LAYERS_MAX - 1} views at most.")
+    return found
+
+
+def _check(draft: Draft, zone: DraftZone, name: str, owner: WireName, own: Node) -> None:
+    node = merge(without_signing(draft.node(zone, owner)), own)
+    for finding in check_node(owner, node, owner == zone.apex, zone_limits(draft)):
+        if not finding.is_warning and (finding.rrtype in own or SOA in node):
+            draft.refuse(f"in the view {name}, {finding.text}")
+    below = draft.view.successor(zone.zone_id, owner) if DNAME in own else None
+    if below is not None and is_subdomain(below, owner):
+        draft.refuse(
+            f"in the view {name}, {name_text(below)} would lie below the DNAME at "
+            f"{name_text(owner)}, where nothing may be (RFC 6672 section 2.4)."
+        )
+
+
+def check_may_have_layers(draft: Draft, zone: DraftZone) -> None:
+    """Refuse the command if *zone*, which has layers or gets some, can't publish them."""
+    name = name_text(zone.apex)
+    if is_copied(zone.origin):
+        why = "is copied from another server"
+    elif zone.signed_rows is None and is_signed(draft.node(zone, zone.apex)):
+        why = "is signed elsewhere"
+    else:
+        return
+    if zone.layers:
+        draft.refuse(
+            f"{name} has pools, or records for views, which a zone that {why} can't have. Remove "
+            "them first."
+        )
+    else:
+        draft.refuse(f"{name} {why}, so it can have neither pools nor records for views.")
+
+
+def change_layers(
+    draft: Draft, store: View, zone: DraftZone, edits: Mapping[str, Nodes], changed: Nodes
+) -> tuple[list[LayerChange], tuple[LayerDiff, ...]]:
+    """Return how the layers of *zone* change by their *edits* and by the nodes that have *changed*
+    in the zone itself, with its new SOA.  All of *store* that the layers have may be read."""
+    changes, diffs = [], []
+    for name in sorted({*edits, *(layer.name for layer in zone.layers)}):
+        layer = zone.layer(name)
+        if layer is None:
+            layer = Layer(name, draft.new_zone_id())
+            draft.new_zone_id()  # That of the published rows.
+        edited = edits.get(name, {})
+        if zone.signed_rows is not None:
+            rows: Nodes = zone.signed_rows.get(name, {})
+        else:
+            rows = _derive(store, zone, layer, edited, changed)
+        published = {
+            owner: row
+            for owner, row in rows.items()
+            if row != (store.node(layer.published_id, owner) or {})
+        }
+        changes.append(LayerChange(layer, edited, published))
+        if edited or published:
+            own = rrset_diffs(edited, _nodes_at(store, layer.zone_id, edited))
+            derived = rrset_diffs(published, _nodes_at(store, layer.published_id, published))
+            diffs.append(LayerDiff(name, layer.zone_id, own, derived))
+    return changes, tuple(diffs)
+
+
+def _nodes_at(store: View, zone_id: int, owners: Iterable[WireName]) -> dict[WireName, Node]:
+    return {owner: store.node(zone_id, owner) or {} for owner in owners}
+
+
+def stays(store: View, layer: Layer, edited: Nodes) -> bool:
+    """Return whether *layer* has anything left after its *edited* nodes are written."""
+    before = _nodes_at(store, layer.zone_id, edited)
+    return bool(layer.edited.names + sum(bool(edited[o]) - bool(before[o]) for o in edited))
+
+
+def _derive(store: View, zone: DraftZone, layer: Layer, edited: Nodes, changed: Nodes) -> Nodes:
+    """Return the published rows of *layer* that may be others now."""
+    owners = dict.fromkeys((*changed, *edited))
+    if zone.is_new or is_signed(zone.originals.get(zone.apex)):
+        for zone_id in (layer.zone_id, layer.published_id):
+            owners.update((owner, None) for owner, _ in store.walk(zone_id))
+    is_kept = stays(store, layer, edited)
+    rows: dict[WireName, Node] = {}
+    for owner in owners:
+        own = edited[owner] if owner in edited else store.node(layer.zone_id, owner) or {}
+        if not own and (owner != zone.apex or not is_kept):
+            rows[owner] = {}
+            continue
+        base = changed[owner] if owner in changed else store.node(zone.zone_id, owner) or {}
+        if layer.name == POOLS:
+            rows[owner] = compose_choices(base, own)
+        else:
+            rows[owner] = published_row(base, merge(base, own))
+    return rows

@@ -1,0 +1,102 @@
+"""`views`: groups of clients that get answers of their own."""
+
+import re
+from dataclasses import dataclass
+from typing import Any
+
+from dns_node.config.block_lists import allowed_name, block_list
+from dns_node.config.recursion import RouteSection
+from dns_node.config.section import section_shape
+from dns_node.config.typed_values import (
+    Networks,
+    Reading,
+    Shape,
+    boolean,
+    choice,
+    list_of,
+    network,
+    optional,
+    setting,
+    shown_json,
+    text,
+)
+from dns_node.config.upstream import Upstream, domain_name, upstream
+
+VIEW_NAME = "[a-z0-9_][a-z0-9_-]{0,62}"
+"""What a view can be called.  Apply checks it too, so another rule needs another schema."""
+
+
+def _matching(pattern: str, expected: str) -> Shape:
+    def read(value: Any, path: str, reading: Reading) -> Any:
+        if isinstance(value, str) and re.fullmatch(pattern, value):
+            return value
+        return reading.refuse(path, f"expected {expected}, found {shown_json(value)}.")
+
+    return Shape(expected, read)
+
+
+@dataclass(frozen=True, slots=True)
+class ViewSection:
+    """One of `views`."""
+
+    name: str = setting(
+        _matching(VIEW_NAME, 'a name like "office", in lower case'),
+        "What the view is called.",
+        is_live=True,
+    )
+    networks: Networks = setting(list_of(network()), "Its clients.", [], is_live=True)
+    countries: tuple[str, ...] = setting(
+        list_of(_matching("[A-Z]{2}", 'the code of a country, like "NZ"')),
+        "Countries whose clients belong to it.",
+        [],
+        is_live=True,
+    )
+    continents: tuple[str, ...] = setting(
+        list_of(choice("AF", "AN", "AS", "EU", "NA", "OC", "SA")),
+        "Continents whose clients belong to it.",
+        [],
+        is_live=True,
+    )
+    keys: tuple[str, ...] = setting(
+        list_of(text("the name of a TSIG key")),
+        "Requests that are signed with one of these keys belong to it, wherever they come from.",
+        [],
+        is_live=True,
+    )
+    zones: tuple[str, ...] = setting(
+        list_of(domain_name()),
+        "Zones that exist only for the views that list them.",
+        [],
+        is_live=True,
+    )
+    recursion: bool | None = setting(
+        optional(boolean()),
+        "Whether other names are resolved for its clients; null: `access.recursion` decides.",
+        None,
+        is_live=True,
+    )
+    block_lists: tuple[str, ...] | None = setting(
+        optional(list_of(block_list())),
+        "Its lists, in place of `recursion.policy.block_lists`; null: those.",
+        None,
+        is_live=True,
+    )
+    allowed_names: tuple[str, ...] = setting(
+        list_of(allowed_name()),
+        "Its exceptions, besides `recursion.policy.allowed_names`.",
+        [],
+        is_live=True,
+    )
+    routes: tuple[RouteSection, ...] | None = setting(
+        optional(list_of(section_shape(RouteSection))),
+        "Its routes, in place of `recursion.routes`; null: those.",
+        None,
+        is_live=True,
+    )
+    upstreams: tuple[Upstream, ...] | None = setting(
+        optional(list_of(upstream())),
+        "The resolvers to which its questions are forwarded; with none, they are resolved from "
+        "the root. null: as `recursion` says.",
+        None,
+        is_live=True,
+    )

@@ -1,0 +1,149 @@
+"""Zones as the clients of one view see them: the published rows of its layer over those of the base
+zone.  Pure.
+
+A row of the layer takes the place of the whole row of the base zone.  `NO_NAME` says that the view
+does not have the name.
+"""
+
+from collections.abc import Callable, Collection, Iterator
+from heapq import merge
+from itertools import groupby
+from typing import Final
+
+from msgspec.structs import replace
+
+from dns_node.dns.dnssec.nsec3 import LIST_BIT
+from dns_node.dns.wire.names import ROOT, canonical_key, parent
+from dns_node.dns.wire.rrset import Node, WireName
+from dns_node.dns.wire.rrtypes import ANY, NSEC3
+from dns_node.dns.zone.differences import HIDDEN, with_hidden
+from dns_node.dns.zone.view import SourceHeader, SourceKey, View, ZoneHeader
+
+NO_NAME: Final[Node] = with_hidden({}, [ANY])
+_HASH_OCTETS: Final = 33
+
+
+def published_row(base: Node, seen: Node) -> Node:
+    """Return the row of a layer with which a view has *seen* where the base zone has *base*; it is
+    empty if none is needed."""
+    return {} if seen == base else seen or NO_NAME
+
+
+def seen_node(base: Node | None, row: Node | None) -> Node | None:
+    """Return the RRsets that a view has where the base zone has *base*, and its layer this
+    *row*."""
+    if not row:
+        return base
+    return None if HIDDEN in row else row
+
+
+class Overlay:
+    """*view* for the clients of the view called *name* ('': of none), who can't see the zones at
+    the apexes in *hidden*.
+
+    The header of a zone that differs for them has the zone id of the layer's published rows, and
+    its counts are upper bounds.  That id works only with the object that returned it.
+    """
+
+    def __init__(self, view: View, name: str, hidden: Collection[WireName] = ()):
+        self._view, self._name, self._hidden = view, name, hidden
+        self._bases: dict[int, tuple[int, WireName]] = {}
+
+    def _seen(self, apex: WireName, header: ZoneHeader) -> ZoneHeader:
+        layer = header.layer(self._name)
+        if layer is None or not layer.published.names:
+            return header
+        self._bases[layer.published_id] = header.zone_id, apex
+        more = layer.published
+        return replace(
+            header,
+            zone_id=layer.published_id,
+            names=header.names + more.names,
+            records=header.records + more.records,
+            cuts=header.cuts + more.cuts,
+            dnames=header.dnames + more.dnames,
+            wildcards=header.wildcards + more.wildcards,
+        )
+
+    def revision(self) -> int:
+        """Return the number of the last change."""
+        return self._view.revision()
+
+    def zone(self, apex: WireName) -> ZoneHeader | None:
+        """Return the header of the zone whose apex is exactly *apex*."""
+        header = None if apex in self._hidden else self._view.zone(apex)
+        return None if header is None else self._seen(apex, header)
+
+    def enclosing_zone(self, owner: WireName) -> tuple[WireName, ZoneHeader] | None:
+        """Return the zone with the longest apex that is *owner* or an ancestor of it."""
+        found = self._view.enclosing_zone(owner)
+        while found is not None and found[0] in self._hidden:
+            found = None if found[0] == ROOT else self._view.enclosing_zone(parent(found[0]))
+        return None if found is None else (found[0], self._seen(*found))
+
+    def zones(self) -> Iterator[tuple[WireName, ZoneHeader]]:
+        """Yield every zone in canonical order of the apexes."""
+        for apex, header in self._view.zones():
+            if apex not in self._hidden:
+                yield apex, self._seen(apex, header)
+
+    def node(self, zone_id: int, owner: WireName) -> Node | None:
+        """Return the RRsets at *owner*, None when it has no records."""
+        row = self._view.node(zone_id, owner)
+        if zone_id not in self._bases:
+            return row
+        return seen_node(None if row else self._view.node(self._bases[zone_id][0], owner), row)
+
+    def successor(self, zone_id: int, owner: WireName) -> WireName | None:
+        """Return the first owner name with records after *owner* in canonical order."""
+        return self._neighbour(zone_id, owner, self._view.successor, is_forward=True)
+
+    def predecessor(self, zone_id: int, owner: WireName) -> WireName | None:
+        """Return the last owner name with records before *owner* in canonical order."""
+        return self._neighbour(zone_id, owner, self._view.predecessor, is_forward=False)
+
+    def _neighbour(
+        self,
+        zone_id: int,
+        owner: WireName,
+        step: Callable[[int, WireName], WireName | None],
+        *,
+        is_forward: bool,
+    ) -> WireName | None:
+        """Return the next name in one direction, in the zone or in its list of NSEC3 hashes."""
+        list_bit = zone_id & LIST_BIT
+        rows_id = zone_id ^ list_bit
+        if rows_id not in self._bases:
+            return step(zone_id, owner)
+        base_id, apex = self._bases[rows_id]
+        nearest = min if is_forward else max
+        while found := [*filter(None, (step(zone_id, owner), step(base_id | list_bit, owner)))]:
+            owner = nearest(found, key=canonical_key)
+            row = self._view.node(rows_id, owner[:_HASH_OCTETS] + apex if list_bit else owner)
+            if row is None or (NSEC3 in row if list_bit else HIDDEN not in row):
+                return owner
+        return None
+
+    def walk(self, zone_id: int) -> Iterator[tuple[WireName, Node]]:
+        """Yield every owner name of the zone with its RRsets, in canonical order."""
+        if zone_id not in self._bases:
+            yield from self._view.walk(zone_id)
+            return
+        rows = self._view.walk(zone_id), self._view.walk(self._bases[zone_id][0])
+        together = merge(*rows, key=lambda row: canonical_key(row[0]))
+        for owner, same in groupby(together, key=lambda row: row[0]):
+            _, node = next(same)  # Of two, that of the layer is first.
+            if HIDDEN not in node:
+                yield owner, node
+
+    def source(self, key: SourceKey) -> SourceHeader | None:
+        """Return the header of a managed zone file."""
+        return self._view.source(key)
+
+    def sources(self) -> Iterator[tuple[SourceKey, SourceHeader]]:
+        """Yield the managed zone files with their headers."""
+        return self._view.sources()
+
+    def value(self, key: str) -> str | None:
+        """Return a value of the key-value store."""
+        return self._view.value(key)
