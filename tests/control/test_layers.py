@@ -210,7 +210,7 @@ def test_a_backup_without_its_key_brings_views_and_pools_back(node, tmp_path, or
         layers = view.zone(APEX).layers
     node.close()
     write_keys(tmp_path, KEYS)
-    restore(backup_of(tmp_path, tmp_path / "backup"), place(tmp_path / "new"), None, keys={})
+    restore(backup_of(tmp_path, tmp_path / "backup"), place(tmp_path / "new"), None, keys=None)
     with reading(tmp_path / "new") as view:
         assert audit(view) == []
         header, seen = view.zone(APEX), Overlay(view, "office")
