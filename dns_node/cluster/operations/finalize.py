@@ -199,7 +199,8 @@ def _check(
             # A zone may exceed a limit that was lowered; removing some of its records must still
             # work.
             is_old = not _has_grown(finding, zone.originals[owner] or {}, node)
-            if not finding.is_warning and not is_legacy and not is_old:
+            is_of_copy = finding.is_root_server and zone.is_copy and draft.meta.schema > 2
+            if not (finding.is_warning or is_legacy or is_old or is_of_copy):
                 draft.refuse(finding.text, zone.touched_by[owner])
     if zone.tally.dnames or any(DNAME in node for node in changed.values()):
         _check_dnames(draft, zone, changed)

@@ -172,7 +172,8 @@ class StageRows(LogOperation, frozen=True, tag="rows"):
                 draft.refuse(f"{name_text(owner)}: a type without records")
             for finding in check_node(owner, node, SOA in node, limits):
                 # The rows are from a file; its door has checked for CNAMEs beside other data.
-                if not finding.is_warning and not finding.is_cname_clash:
+                is_of_copy = finding.is_root_server and draft.meta.schema > 2
+                if not finding.is_warning and not finding.is_cname_clash and not is_of_copy:
                     draft.refuse(finding.text)
         keys = [owner_key(owner) for owner in nodes]
         first, last = min([*keys, stage.first or b"\xff"]), max([*keys, stage.last])

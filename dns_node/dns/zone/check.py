@@ -72,7 +72,8 @@ class ZoneFinding:
     A warning does not keep the zone from loading.  *is_cname_clash* marks a CNAME beside other
     data, which the legacy format loads with a warning; *is_outside* an owner outside the zone,
     which a file may contain and a zone may not; *is_over_limit* more records or types than
-    `ZoneLimits` allows; *is_oversized* more octets at one name than `NODE_OCTETS_MAX`.
+    `ZoneLimits` allows; *is_oversized* more octets at one name than `NODE_OCTETS_MAX`;
+    *is_root_server* ``NS .``, which a copy keeps from schema 3 on: feeds of policy zones have it.
     """
 
     owner: WireName
@@ -83,6 +84,7 @@ class ZoneFinding:
     is_outside: bool = False
     is_over_limit: bool = False
     is_oversized: bool = False
+    is_root_server: bool = False
 
 
 def node_octets(node: Node) -> int:
@@ -172,7 +174,8 @@ def _rrset_findings(
             text = f"{where}: {name_text(target)[:-1]} is an address; a host name is required here"
             yield ZoneFinding(owner, rrtype, f"{text} (RFC 1035 section 3.3).")
         elif target == ROOT and rrtype == NS:
-            yield ZoneFinding(owner, rrtype, f"{where}: the root is not a server; name a host")
+            text = f"{where}: the root is not a server; name a host"
+            yield ZoneFinding(owner, rrtype, text, is_root_server=True)
 
 
 def _to_raise(setting: ClusterSetting) -> str:

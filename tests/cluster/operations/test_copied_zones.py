@@ -9,7 +9,7 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrset import RRset
-from dns_node.dns.wire.rrtypes import SOA, A
+from dns_node.dns.wire.rrtypes import NS, SOA, A
 from dns_node.dns.zone.copied import RELEASED, copy_origin, describe_copy, is_copied
 from dns_node.dns.zone.owner import describe_origin
 from dns_node.dns.zone.view import SourceKey
@@ -38,6 +38,14 @@ def test_a_copy_has_the_serial_of_its_primary_even_a_lower_one(store):
     copy(store, 7, "www A 192.0.2.2")
     assert serial(store) == 7
     assert store.rrset("www.example.com A").rdatas == (bytes([192, 0, 2, 2]),)
+
+
+def test_a_copy_may_name_the_root_as_its_server_as_feeds_do(store):
+    copy(store, 1, "www A 192.0.2.1")
+    soa = store.rrset("example.com SOA")
+    later = RRset(SOA, 60, (soa.rdatas[0][:-20] + (2).to_bytes(4) + soa.rdatas[0][-16:],))
+    assert store.do(change("follow", [(APEX, later), (APEX, RRset(NS, 60, (b"\0",)))])).changed
+    assert store.rrset("example.com NS").rdatas == (b"\0",)
 
 
 def test_single_rrsets_are_exchanged_whole_with_ttl_and_signatures(store):
