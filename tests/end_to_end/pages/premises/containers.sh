@@ -58,9 +58,14 @@ has_what_the_page_names() {
     kubectl -n dns-node get statefulset/dns-node -o yaml | grep 'image: registry.example.com/dns-node:0.1.0'
 }
 
-# The API server refuses fields that the resource doesn't have.
+# The API server keeps fields that it doesn't know, so each is looked for in the operator too.
 change_the_sample() {
-    kubectl patch dnscluster example --type merge --patch-file /dev/stdin --warnings-as-errors
+    local field change=$(cat)
+    kubectl patch dnscluster example --type merge --patch "$change"
+    for field in $(grep -oP '\w+(?=:)' <<<$change); do
+        grep -rqE "[\".]$field[\".]" $CHECKOUT/deploy/operator/dns_node_operator --include '*.py' ||
+            { echo "the operator does not read $field"; return 1; }
+    done
 }
 
 # A StatefulSet makes the pod, and the pod has the port.
