@@ -1,4 +1,4 @@
-"""What nearly all lines of a block list look like.  Consecutive lines of one form are read
+"""The forms of nearly all lines in block lists.  Consecutive lines of one form are read
 together, which takes a fraction of the time."""
 
 import re
