@@ -3,6 +3,7 @@ answer, and those of all nodes follow FLUSH and NTA."""
 
 import time
 from collections.abc import Iterator, Mapping
+from ipaddress import IPv6Address, ip_address
 from typing import Any
 
 from dns_node.dns.wire.names import BadText, name_text, parse_name, reverse_name
@@ -17,7 +18,7 @@ from dns_node.doors.console.requests import AskWorkers, Request
 FLUSH_USAGE = "FLUSH all | name NAME | subtree NAME | type TYPE"
 CACHE_USAGE = "CACHE [dump|load]"
 NTA_USAGE = "NTA [add name [ttl] | remove name]"
-WHY_USAGE = "WHY name [type] [fresh]"
+WHY_USAGE = "WHY name [type] [fresh] [from=ADDRESS|view=NAME]"
 
 NTA_TTL_S = 86_400
 NTA_TTL_S_MAX = 604_800
@@ -89,15 +90,39 @@ def read_upstreams(text: str, default_ttl_s: int) -> AskWorkers:
 
 
 def read_why(text: str, default_ttl_s: int) -> AskWorkers:
-    """Read ``name [type] [fresh]``."""
-    words = text.split()
+    """Read ``name [type] [fresh] [from=ADDRESS|view=NAME]``."""
+    options = [word for word in text.split() if word.lower().startswith(("from=", "view="))]
+    words = [word for word in text.split() if word not in options]
     is_fresh = len(words) > 1 and words[-1].lower() == "fresh"
     words = words[: -1 if is_fresh else None]
     if not 1 <= len(words) <= 2:
         raise bad_line(f"usage: {WHY_USAGE}.")
     rrtype = _type(words[1]) if len(words) == 2 else PTR if reverse_name(words[0]) else A
     name = _name(words[0])
-    return AskWorkers({"verb": "why", "name": name, "type": rrtype, "is_fresh": is_fresh}, name)
+    message = {"verb": "why", "name": name, "type": rrtype, "is_fresh": is_fresh}
+    return AskWorkers(message | _read_client(options), name)
+
+
+def _read_client(options: list[str]) -> dict[str, str]:
+    """Return who asks according to the *options* of WHY."""
+    if len(options) > 1:
+        raise bad_line("give one from= or one view=: the address decides the view.")
+    if not options:
+        return {}
+    key, _, value = options[0].lower().partition("=")
+    try:
+        return {key: client_address(value) if key == "from" else value}
+    except BadText as error:
+        raise bad_line(f"{error}.") from None
+
+
+def client_address(text: str) -> str:
+    """Return an address as a socket writes it; raises BadText."""
+    try:
+        address = ip_address(text.partition("%")[0])
+    except ValueError:
+        raise BadText(f"{text[:60]!r} is not an IP address, such as 192.0.2.7") from None
+    return str(isinstance(address, IPv6Address) and address.ipv4_mapped or address)
 
 
 async def flush(talk: Conversation, request: Request) -> VerbReply:
@@ -164,7 +189,7 @@ async def policy(talk: Conversation, request: Request) -> VerbReply:
     if objection := _objection("POLICY", replies):
         return objection
     lines = [
-        f"{row['name']}  {_rules(row)}; {_followed(row['hits'], row['is_applied'])}"
+        f"{row['name']}  {_rules(row)}; {_followed(row['hits'], row['is_applied'])}{_users(row)}"
         for row in merge_policy_zones(replies)
     ]
     return VerbReply(tuple(lines) or ("there are no policy zones",))
@@ -191,6 +216,14 @@ def _rules(row: Mapping[str, Any]) -> str:
     # A worker of the release before gives no example.
     example = row.get("example") or "the log says why"
     return f"{rules}, {row['left_out']} left out ({example})"
+
+
+def _users(row: Mapping[str, Any]) -> str:
+    """Return for whom a policy zone holds, '' on a node without views."""
+    if "views" not in row:
+        return ""
+    users = ["clients in no view"] * row["is_default"] + [f"view {name}" for name in row["views"]]
+    return f"; for {', '.join(users)}"
 
 
 def _followed(hits: Mapping[str, int], is_applied: bool) -> str:

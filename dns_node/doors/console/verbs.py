@@ -256,7 +256,8 @@ _ALL = (
          requests.read_undo, write_verbs.undo, True, (*NAMES, FORCE), places="zone"),
     Verb("WHY", resolver_verbs.WHY_USAGE, "explain how a query is answered",
          "Our zones or the cache, the servers that are asked, validation, policy, and what of the\n"
-         "limits it costs. With fresh, what the cache holds for the question itself is not used.",
+         "limits it costs. With fresh, what the cache holds for the question itself is not used.\n"
+         "With from= or view=, it is the answer for that client; else for one that is in no view.",
          resolver_verbs.read_why, resolver_verbs.why, places="name type fresh"),
     Verb("FLUSH", resolver_verbs.FLUSH_USAGE, "remove entries from the caches of all resolvers",
          "At one name, at and below a name, of one type, or everything; on all nodes, at once or\n"

@@ -203,7 +203,9 @@ def _find_resolver_endpoint(message: Mapping[str, Any]) -> Asked | None:
     name = message.get("name")
     match message["verb"], message.get("what"):
         case "why", _:
-            question = resolver.Question(str(name), type_text(message["type"]), message["is_fresh"])
+            client = message.get("from"), message.get("view")
+            qtype = type_text(message["type"])
+            question = resolver.Question(str(name), qtype, message["is_fresh"], *client)
             return resolver.explain, {"query": question}
         case "flush", _:
             rrtype = type_text(message["type"]) if "type" in message else None

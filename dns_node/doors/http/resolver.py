@@ -5,7 +5,7 @@ import time
 from collections.abc import Mapping
 from typing import Annotated, Any, Literal
 
-from msgspec import Meta, Struct
+from msgspec import Meta, Struct, field
 
 from dns_node.control.access.rules import Need
 from dns_node.dns.wire.names import BadText, name_text, parse_name
@@ -14,6 +14,7 @@ from dns_node.doors.console.resolver_verbs import (
     NTA_TTL_S,
     NTA_TTL_S_MAX,
     WHY_TIMEOUT_S,
+    client_address,
     merge_policy_zones,
     merge_servers,
 )
@@ -25,17 +26,25 @@ RIGHT = Need("resolver")
 
 
 class Question(Struct, forbid_unknown_fields=True):
-    """The question to explain; *fresh*: without using a cached answer to it."""
+    """The question to explain; *fresh*: without using a cached answer to it.  It is asked
+    *from* an address, or by a client of a *view*; with neither, by a client that is in no view."""
 
     name: str
     type: str = "A"
     fresh: bool = False
+    address: str | None = field(default=None, name="from")
+    view: str | None = None
 
 
 class Explanation(Struct):
-    """How the question is answered: one step per line."""
+    """How the question is answered: one step per line.  The client is in the *view* (null: in
+    none) for the reason *view_reason*.  *blocked_by* is the block list that replaces the answer, as
+    the settings name it, or the policy zone."""
 
     lines: list[str]
+    view: str | None = None
+    view_reason: str | None = None
+    blocked_by: str | None = None
 
 
 class Flush(Struct, forbid_unknown_fields=True):
@@ -102,7 +111,8 @@ class NewAnchor(Struct, forbid_unknown_fields=True):
 class PolicyZone(Struct):
     """A policy zone: its serial (null: it was never loaded), its number of rules, and how often
     they were followed, by action.  *url*: it was made from this list of names.  Of the rules that
-    were *left_out*, there is one *example* with the reason."""
+    were *left_out*, there is one *example* with the reason.  It holds for the clients of these
+    *views*, and if it *is_default*, for clients in no view."""
 
     name: str
     serial: int | None
@@ -111,6 +121,8 @@ class PolicyZone(Struct):
     url: str | None = None
     left_out: int = 0
     example: str | None = None
+    views: list[str] = []
+    is_default: bool = True
 
 
 class Policy(Struct):
@@ -126,8 +138,20 @@ async def explain(call: Call) -> Explanation:
         "verb": "why", "name": _name(question.name), "type": _type(question.type),
         "is_fresh": question.fresh,
     }  # fmt: skip
+    if question.address is not None and question.view is not None:
+        raise HttpError.of(422, "Give from or view, not both: the address decides the view.")
+    if question.address is not None:
+        message["from"] = _address(question.address)
+    if question.view is not None:
+        message["view"] = question.view
     replies = await _ask(call, message, WHY_TIMEOUT_S, only=0)
-    return Explanation(list(map(str, replies[min(replies)]["lines"])))
+    reply = replies[min(replies)]
+    return Explanation(
+        list(map(str, reply["lines"])),
+        reply.get("view"),
+        reply.get("view_reason"),
+        reply.get("blocked_by"),
+    )
 
 
 async def flush(call: Call) -> Flushed:
@@ -202,6 +226,8 @@ async def show_policy(call: Call) -> Policy:
             lists.get(row["name"]),
             row.get("left_out", 0),
             row.get("example") or None,
+            row.get("views", []),
+            row.get("is_default", True),
         )
         for row in merge_policy_zones(replies)
     ])  # fmt: skip
@@ -236,6 +262,13 @@ def _checked(replies: Mapping[int, dict[str, Any]]) -> Mapping[int, dict[str, An
 def _name(text: str) -> str:
     try:
         return name_text(parse_name(text))
+    except BadText as error:
+        raise HttpError.of(422, f"{error}.") from None
+
+
+def _address(text: str) -> str:
+    try:
+        return client_address(text)
     except BadText as error:
         raise HttpError.of(422, f"{error}.") from None
 
