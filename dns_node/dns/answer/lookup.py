@@ -5,11 +5,12 @@ from typing import Final
 from dns_node.dns.answer.additional import TARGET_AT, put_additional, put_glue
 from dns_node.dns.answer.closest_zone import NO_ROUTES, Routes, closest_zone_for
 from dns_node.dns.answer.denial import Prover, prover_of
+from dns_node.dns.answer.pool_answer import ANYBODY, Asker, choose
 from dns_node.dns.answer.sections import ANSWER, AUTHORITY, Sections
 from dns_node.dns.wire.codes import NXDOMAIN, REFUSED, YXDOMAIN
 from dns_node.dns.wire.names import NAME_OCTETS_MAX
 from dns_node.dns.wire.rrset import RRset, WireName
-from dns_node.dns.wire.rrtypes import ANY, CNAME, DS, NS, SOA
+from dns_node.dns.wire.rrtypes import AAAA, ANY, CNAME, DS, NS, SOA, A
 from dns_node.dns.wire.spelling import alias_by_dname
 from dns_node.dns.zone.find import (
     Alias,
@@ -21,6 +22,7 @@ from dns_node.dns.zone.find import (
     Referral,
     find,
 )
+from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.view import View, ZoneHeader
 
 ALIASES_MAX: Final = 8
@@ -34,12 +36,13 @@ def look_up(
     is_do: bool,
     leads_onward: bool = False,
     routes: Routes = NO_ROUTES,
+    asker: Asker = ANYBODY,
 ) -> Sections:
     """Return the sections that answer *qname* and *qtype*; with *is_do* they hold proofs too.
 
     REFUSED when no zone encloses *qname*.  A chain of aliases is followed through all zones of
     the view; the rcode is that of its end (RFC 6604 section 3), and AA speaks of its beginning
-    (RFC 2181 section 5.4.1).
+    (RFC 2181 section 5.4.1).  A pool at its end chooses addresses for *asker*.
 
     With *leads_onward*, *onward* of the sections is the name that is left to be resolved: one below
     one of our zone cuts, outside our zones, below one of *routes* that is closer than they are, or
@@ -59,7 +62,7 @@ def look_up(
             if name is qname:
                 sections.rcode, sections.is_authoritative = REFUSED, False
             return sections
-        step = _Step(view, zone[0], zone[1], sections, is_do, leads_onward, routes)
+        step = _Step(view, zone[0], zone[1], sections, is_do, leads_onward, routes, asker)
         target = step.take(name, qtype)
         # A loop ends with the first name that comes again; what was found so far is the answer.
         if target is None or target in visited:
@@ -89,18 +92,23 @@ class _Step:
         is_do: bool,
         leads_onward: bool,
         routes: Routes,
+        asker: Asker,
     ):
         self.view, self.apex, self.header = view, apex, header
         self.sections, self.is_do = sections, is_do
-        self.leads_onward, self.routes = leads_onward, routes
+        self.leads_onward, self.routes, self.asker = leads_onward, routes, asker
 
     def take(self, name: WireName, qtype: int) -> WireName | None:
         """Put what the zone holds for *name* into the sections; return the name to go on with."""
         found = find(self.view, self.apex, self.header, name, qtype)
         if self.sections.subject is None:
             self.sections.subject = name if _is_of_this_name(found) else self.apex
+        if layers := self.header.layers:
+            self.sections.depends_on_view |= any(layer.name != POOLS for layer in layers)
         match found:
             case Match(rrset, wildcard):
+                if layers and rrset.rrtype in (A, AAAA):
+                    rrset = self._choose(wildcard or name, rrset)
                 self._put_answer(name, rrset, wildcard)
                 if rrset.rrtype in TARGET_AT:
                     put_additional(self.view, name, rrset, self.sections, self.routes)
@@ -120,6 +128,12 @@ class _Step:
             case NxDomain(closest_encloser):
                 self._deny_name(name, qtype, closest_encloser)
         return None
+
+    def _choose(self, owner: WireName, found: RRset) -> RRset:
+        """Return the addresses among *found* that the client gets, if they are those of a pool."""
+        pools = self.header.layer(POOLS)
+        row = pools and self.view.node(pools.published_id, owner)
+        return choose(row, found, self.asker, self.sections) if row else found
 
     def _put_answer(self, name: WireName, rrset: RRset, wildcard: WireName | None) -> None:
         self.sections.put(ANSWER, name, rrset)

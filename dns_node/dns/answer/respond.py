@@ -25,6 +25,7 @@ from dns_node.dns.answer.designation import OWNER, designate, find_designated
 from dns_node.dns.answer.dns64 import Prefix, Prefixes, rewrite
 from dns_node.dns.answer.edns import compose_opt, reply_size_octets_max
 from dns_node.dns.answer.lookup import look_up
+from dns_node.dns.answer.pool_answer import Asker
 from dns_node.dns.answer.query import Query, parse
 from dns_node.dns.answer.rate_limit import Kind
 from dns_node.dns.answer.sections import ANSWER, AUTHORITY, Sections, compose
@@ -265,10 +266,11 @@ def respond(
         if zone is not None and zone[0] in settings.expired:
             return exchange.error(SERVFAIL, INVALID_DATA)  # RFC 1035 section 3.3.13, EXPIRE.
     is_do = edns is not None and edns.is_do
+    asker = Asker("", query.message_id, client.port)
     try:
-        sections = look_up(view, qname, qtype, is_do, leads_onward, routes)
+        sections = look_up(view, qname, qtype, is_do, leads_onward, routes, asker)
         if settings.dns64 and leads_onward and qtype in (AAAA, PTR):
-            sections = _with_dns64(sections, view, query, is_do, settings)
+            sections = _with_dns64(sections, view, query, is_do, settings, asker)
     except HashCollisionError:
         return exchange.error(SERVFAIL, OTHER_ERROR)
     if sections.onward == OWNER and query.qtype == SVCB and settings.designated:
@@ -280,13 +282,13 @@ def respond(
 
 
 def _with_dns64(
-    found: Sections, view: View, query: Query, is_do: bool, settings: AnswerSettings
+    found: Sections, view: View, query: Query, is_do: bool, settings: AnswerSettings, asker: Asker
 ) -> Sections:
     if is_do and query.flags & CD:
         return found  # The client validates, and needs the original data (RFC 6147 section 5.5).
 
     def ask(name: WireName, rrtype: int) -> Sections:
-        return look_up(view, name, rrtype, is_do, True, settings.routes)
+        return look_up(view, name, rrtype, is_do, True, settings.routes, asker)
 
     return rewrite(found, query.qname, query.qtype, settings.dns64, ask, is_do)
 

@@ -47,15 +47,20 @@ class Sections:
     *entries* are the RRsets of answer, authority and additional.  *subject* is the name that the
     answer is about when replies are counted (`rate_limit`): the name that was asked, or the zone's
     for names that can be made up at will; None outside our zones.  *onward* is the name whose
-    answer lies elsewhere, when the client may have that resolved.
+    answer lies elsewhere, when the client may have that resolved.  *depends_on_view* and
+    *depends_on_location*: clients of another view, or at another location, may get another answer.
     """
 
-    __slots__ = ("_held", "aliases", "entries", "is_authoritative", "onward", "rcode", "subject")
+    __slots__ = (
+        "_held", "aliases", "depends_on_location", "depends_on_view", "entries", "is_authoritative",
+        "onward", "rcode", "subject",
+    )  # fmt: skip
 
     def __init__(self) -> None:
         self.rcode = NOERROR
         self.is_authoritative = True
         self.aliases = 0
+        self.depends_on_view = self.depends_on_location = False
         self.subject: WireName | None = None
         self.onward: WireName | None = None
         self.entries: tuple[list[Entry], list[Entry], list[Entry]] = ([], [], [])

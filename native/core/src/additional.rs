@@ -4,10 +4,11 @@ use crate::closest_zone::closest_zone;
 use crate::data_file::Damage;
 use crate::find::find_cut;
 use crate::name::{is_at_or_below, name_size, Owner};
+use crate::overlay::Overlay;
 use crate::rows::{Node, RRset};
 use crate::rrtypes::{target_at, A, AAAA, HTTPS, NS, SVCB};
 use crate::sections::{Place, Sections, ADDITIONAL};
-use crate::snapshot::Snapshot;
+use crate::snapshot::Zone;
 
 /// Names of one answer whose addresses are looked for.
 const TARGETS_MAX: usize = 16;
@@ -17,8 +18,8 @@ const NO_NAME: Damage = Damage("a name in an rdata");
 /// Put the addresses of the name servers at the cut into the additional section: all that are at
 /// or below the cut, which are required (RFC 9471 section 3), and others that our zones have.
 pub fn put_glue<'a>(
-    view: &Snapshot<'a>,
-    zone_id: u32,
+    view: &Overlay<'_, 'a>,
+    zone: &Zone,
     cut: &[u8],
     node: &Node<'a>,
     target: &mut Owner,
@@ -33,7 +34,7 @@ pub fn put_glue<'a>(
             return Err(NO_NAME);
         }
         if is_at_or_below(rdata, cut) {
-            put_addresses(view, zone_id, target, None, sections, true)?;
+            put_addresses(view, zone, target, None, sections, true)?;
         } else if count < TARGETS_MAX {
             others[count] = rdata;
             count += 1;
@@ -44,7 +45,7 @@ pub fn put_glue<'a>(
             return Err(NO_NAME);
         }
         if let Some(zone) = view.enclosing_zone(target, target.depth())? {
-            put_addresses(view, zone.header.zone_id, target, None, sections, false)?;
+            put_addresses(view, &zone, target, None, sections, false)?;
         }
     }
     Ok(())
@@ -53,7 +54,7 @@ pub fn put_glue<'a>(
 /// Put what a client asks next after *rrset* at *owner* into the additional section, unless one of
 /// *routes* leads to it.
 pub fn put_additional<'a>(
-    view: &Snapshot<'a>,
+    view: &Overlay<'_, 'a>,
     owner: &[u8],
     rrset: &RRset<'a>,
     routes: &[Vec<u8>],
@@ -104,7 +105,7 @@ fn set_target(
 }
 
 fn put_target<'a>(
-    view: &Snapshot<'a>,
+    view: &Overlay<'_, 'a>,
     also: Option<u16>,
     routes: &[Vec<u8>],
     target: &mut Owner,
@@ -113,7 +114,7 @@ fn put_target<'a>(
     let depth = target.depth();
     match closest_zone(view, target, depth, routes)? {
         Some(zone) if find_cut(view, &zone, target, depth)?.is_none() => {
-            put_addresses(view, zone.header.zone_id, target, also, sections, false)
+            put_addresses(view, &zone, target, also, sections, false)
         }
         _ => Ok(()),
     }
@@ -121,14 +122,14 @@ fn put_target<'a>(
 
 /// Put the RRset of type *also*, if any, and the addresses of *target* into the section.
 fn put_addresses<'a>(
-    view: &Snapshot<'a>,
-    zone_id: u32,
+    view: &Overlay<'_, 'a>,
+    zone: &Zone,
     target: &mut Owner,
     also: Option<u16>,
     sections: &mut Sections<'a, '_>,
     is_required: bool,
 ) -> Result<(), Damage> {
-    let Some(node) = view.node(zone_id, target, target.depth())? else { return Ok(()) };
+    let Some(node) = view.node(zone, target, target.depth())? else { return Ok(()) };
     let mut owner: Option<Place> = None;
     for rrtype in also.into_iter().chain([A, AAAA]) {
         if let Some(rrset) = node.get(rrtype)? {

@@ -4,14 +4,15 @@
 use crate::data_file::Damage;
 use crate::find::find_cut;
 use crate::name::Owner;
+use crate::overlay::Overlay;
 use crate::rrtypes::DS;
-use crate::snapshot::{Snapshot, Zone};
+use crate::snapshot::Zone;
 
 /// Return our zone that answers for the name at *depth* of *owner*; None when there is none, or one
 /// of *routes*, which are sorted suffixes, is closer.
 #[inline]
 pub fn closest_zone(
-    view: &Snapshot<'_>,
+    view: &Overlay<'_, '_>,
     owner: &mut Owner,
     depth: usize,
     routes: &[Vec<u8>],
@@ -29,7 +30,7 @@ pub fn closest_zone(
 /// section 3.1.4.1).  Unless it *leads_onward*, our zone answers if its parent is elsewhere.
 #[inline]
 pub fn closest_zone_for(
-    view: &Snapshot<'_>,
+    view: &Overlay<'_, '_>,
     owner: &mut Owner,
     qtype: u16,
     routes: &[Vec<u8>],
@@ -48,7 +49,7 @@ pub fn closest_zone_for(
 /// Whether a route is closer to the name at *depth* than *zone*, which encloses it, and than the
 /// delegations there.
 fn has_closer_route(
-    view: &Snapshot<'_>,
+    view: &Overlay<'_, '_>,
     zone: &Zone,
     owner: &mut Owner,
     depth: usize,

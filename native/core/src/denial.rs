@@ -4,10 +4,11 @@
 use crate::data_file::Damage;
 use crate::name::{append_name, Owner, KEY_ROOM};
 use crate::nsec3::Chain;
+use crate::overlay::Overlay;
 use crate::rows::Node;
 use crate::rrtypes::NSEC;
 use crate::sections::{Sections, AUTHORITY};
-use crate::snapshot::{Snapshot, Zone};
+use crate::snapshot::Zone;
 
 /// The label of a wildcard.
 const WILDCARD: &[u8] = b"\x01*";
@@ -25,7 +26,7 @@ enum Kind<'a> {
 /// Puts the proofs of one zone into the authority section; of an unsigned one there are none.
 /// The names are that of *owner* and those above it, told by their depth.
 pub struct Prover<'v, 'a, 'o> {
-    view: &'v Snapshot<'a>,
+    view: &'v Overlay<'v, 'a>,
     zone: &'v Zone,
     owner: &'o mut Owner,
     kind: Kind<'a>,
@@ -34,7 +35,7 @@ pub struct Prover<'v, 'a, 'o> {
 impl<'v, 'a, 'o> Prover<'v, 'a, 'o> {
     /// Return what proves absence in *zone*, in which *owner* is, by what its apex says.
     pub fn new(
-        view: &'v Snapshot<'a>,
+        view: &'v Overlay<'v, 'a>,
         zone: &'v Zone,
         owner: &'o mut Owner,
     ) -> Result<Self, Damage> {
@@ -62,7 +63,7 @@ impl<'v, 'a, 'o> Prover<'v, 'a, 'o> {
             Kind::Unsigned => Ok(()),
             Kind::Nsec(apex) => {
                 let key = self.owner.name_key(self.zone.header.zone_id, depth);
-                put_nsec(self.view, sections, key, node, apex)
+                put_nsec(self.view, self.zone, sections, key, node, apex)
             }
             Kind::Nsec3(_) => {
                 if !self.put_at(sections, b"", depth)? && depth > self.zone.depth {
@@ -88,7 +89,7 @@ impl<'v, 'a, 'o> Prover<'v, 'a, 'o> {
                 if self.owner.name_at(closest).len() <= 253 {
                     let mut room = [0; KEY_ROOM];
                     let key = self.owner.wildcard_key(self.zone.header.zone_id, closest, &mut room);
-                    put_across(self.view, sections, key, apex)?;
+                    put_across(self.view, self.zone, sections, key, apex)?;
                 }
             }
             Kind::Nsec3(_) => {
@@ -114,7 +115,7 @@ impl<'v, 'a, 'o> Prover<'v, 'a, 'o> {
             Kind::Nsec(apex) => {
                 let mut room = [0; KEY_ROOM];
                 let key = self.owner.wildcard_key(self.zone.header.zone_id, closest, &mut room);
-                put_nsec(self.view, sections, key, node, apex)?;
+                put_nsec(self.view, self.zone, sections, key, node, apex)?;
                 self.put_across_owner(sections, apex)?;
             }
             Kind::Nsec3(_) => {
@@ -145,7 +146,7 @@ impl<'v, 'a, 'o> Prover<'v, 'a, 'o> {
     ) -> Result<(), Damage> {
         let depth = self.owner.depth();
         let key = self.owner.name_key(self.zone.header.zone_id, depth);
-        put_across(self.view, sections, key, apex)
+        put_across(self.view, self.zone, sections, key, apex)
     }
 
     /// Put the proof of section 7.2.1 for the name at *depth*; return the depth of the closest
@@ -203,7 +204,8 @@ impl<'v, 'a, 'o> Prover<'v, 'a, 'o> {
 
 /// Put the NSEC record at *key*, or the one across an empty non-terminal there.
 fn put_nsec<'a>(
-    view: &Snapshot<'a>,
+    view: &Overlay<'_, 'a>,
+    zone: &Zone,
     sections: &mut Sections<'a, '_>,
     key: &[u8],
     node: Option<Node<'a>>,
@@ -214,17 +216,18 @@ fn put_nsec<'a>(
             return Ok(());
         }
     }
-    put_across(view, sections, key, apex_key_octets)
+    put_across(view, zone, sections, key, apex_key_octets)
 }
 
 /// Put the NSEC record that goes across the name at *key*: it does not exist, or holds no record.
 fn put_across<'a>(
-    view: &Snapshot<'a>,
+    view: &Overlay<'_, 'a>,
+    zone: &Zone,
     sections: &mut Sections<'a, '_>,
     key: &[u8],
     apex_key_octets: usize,
 ) -> Result<(), Damage> {
-    let Some(preceding) = view.preceding(key)? else { return Ok(()) };
+    let Some(preceding) = view.preceding(zone, key)? else { return Ok(()) };
     let mut place = [0; KEY_ROOM];
     let mut end = 4 + preceding.len();
     if end > place.len() {
@@ -233,7 +236,7 @@ fn put_across<'a>(
     place[..4].copy_from_slice(&key[..4]);
     place[4..end].copy_from_slice(preceding);
     loop {
-        if let Some(node) = view.node_at(&place[..end])? {
+        if let Some(node) = view.node_at(zone, &place[..end])? {
             if put(sections, &place[..end], node)? {
                 return Ok(());
             }

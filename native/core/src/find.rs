@@ -2,9 +2,10 @@
 
 use crate::data_file::Damage;
 use crate::name::Owner;
+use crate::overlay::Overlay;
 use crate::rows::{Node, RRset};
 use crate::rrtypes::{ANY, CNAME, DNAME, DS, KEY, NS, NSEC, NSEC3, RRSIG};
-use crate::snapshot::{Snapshot, Zone};
+use crate::snapshot::Zone;
 
 /// The result of a search.  A name is given by its depth in the owner that was sought, a wildcard by
 /// the depth of its parent, the closest encloser.
@@ -27,7 +28,7 @@ pub enum Found<'a> {
 
 /// Return what *zone* holds for *owner*, which is at or below its apex, and *qtype*.
 pub fn find<'a>(
-    view: &Snapshot<'a>,
+    view: &Overlay<'_, 'a>,
     zone: &Zone,
     owner: &mut Owner,
     qtype: u16,
@@ -40,9 +41,9 @@ pub fn find<'a>(
         }
     }
     let key = owner.name_key(header.zone_id, depth);
-    let neighbours = match view.node_or_neighbours(key)? {
+    let neighbours = match view.node_or_neighbours(zone, key)? {
         // The owner of an NSEC3 record does not exist by that (RFC 5155 section 7.2.8).
-        Ok(node) if node.has_only(NSEC3) => view.neighbours(key)?,
+        Ok(node) if node.has_only(NSEC3) => view.neighbours(zone, key)?,
         Ok(node) => return within(node, qtype, None),
         Err(neighbours) => neighbours,
     };
@@ -55,7 +56,7 @@ pub fn find<'a>(
     if preceding > zone.depth && owner.name_at(preceding)[0] == 32 {
         let key = owner.name_key(header.zone_id, preceding);
         let is_above = neighbours.preceding == Some(&key[4..]);
-        if is_above && view.node_at(key)?.is_some_and(|node| node.has_only(NSEC3)) {
+        if is_above && view.node_at(zone, key)?.is_some_and(|node| node.has_only(NSEC3)) {
             preceding -= 1;
         }
     }
@@ -72,12 +73,11 @@ pub fn find<'a>(
 }
 
 fn on_the_way_down<'a>(
-    view: &Snapshot<'a>,
+    view: &Overlay<'_, 'a>,
     zone: &Zone,
     owner: &mut Owner,
     qtype: u16,
 ) -> Result<Option<Found<'a>>, Damage> {
-    let zone_id = zone.header.zone_id;
     if zone.header.dnames != 0 {
         if let Some(node) = view.apex(zone, owner)? {
             if let Some(rrset) = node.get(DNAME)? {
@@ -86,7 +86,7 @@ fn on_the_way_down<'a>(
         }
     }
     for depth in zone.depth + 1..=owner.depth() {
-        let Some(node) = view.node(zone_id, owner, depth)? else { continue };
+        let Some(node) = view.node(zone, owner, depth)? else { continue };
         if node.has(NS)? {
             let is_asked_here = depth == owner.depth() && qtype == DS;
             return Ok((!is_asked_here).then_some(Found::Referral(depth, node)));
@@ -102,7 +102,7 @@ fn on_the_way_down<'a>(
 
 /// Return the depth of the topmost zone cut at or above the name at *depth* of *owner* in *zone*.
 pub fn find_cut(
-    view: &Snapshot<'_>,
+    view: &Overlay<'_, '_>,
     zone: &Zone,
     owner: &mut Owner,
     depth: usize,
@@ -111,7 +111,7 @@ pub fn find_cut(
         return Ok(None);
     }
     for at in zone.depth + 1..=depth {
-        if let Some(node) = view.node(zone.header.zone_id, owner, at)? {
+        if let Some(node) = view.node(zone, owner, at)? {
             if node.has(NS)? {
                 return Ok(Some(at));
             }

@@ -5,11 +5,13 @@ use crate::closest_zone::closest_zone_for;
 use crate::data_file::Damage;
 use crate::denial::Prover;
 use crate::find::{find, Found};
-use crate::name::Owner;
+use crate::name::{Owner, KEY_ROOM};
+use crate::overlay::Overlay;
+use crate::pool_answer::{choose, Asker};
 use crate::rows::{Node, RRset};
-use crate::rrtypes::{target_at, ANY, CNAME, DS, NS, SOA};
+use crate::rrtypes::{target_at, A, AAAA, ANY, CNAME, DS, NS, SOA};
 use crate::sections::{Data, Entry, Place, Sections, ANSWER, AUTHORITY};
-use crate::snapshot::{Snapshot, Zone};
+use crate::snapshot::Zone;
 
 /// CNAMEs of one answer, synthesised ones included; the client asks on from the last.
 const ALIASES_MAX: usize = 8;
@@ -34,7 +36,7 @@ impl Owners {
 }
 
 /// What is to be put into sections beside what answers.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy)]
 pub struct Wishes<'r> {
     /// Proofs.
     pub is_do: bool,
@@ -42,11 +44,13 @@ pub struct Wishes<'r> {
     pub leads_onward: bool,
     /// The suffixes that others answer for, sorted; none unless it leads onward.
     pub routes: &'r [Vec<u8>],
+    /// What pools choose by.
+    pub asker: &'r Asker<'r>,
 }
 
 /// Put into *sections* what answers *qname*, which is there already, and *qtype*.
 pub fn look_up<'a>(
-    view: &Snapshot<'a>,
+    view: &Overlay<'_, 'a>,
     qname: Place,
     qtype: u16,
     wishes: Wishes<'_>,
@@ -60,7 +64,7 @@ pub fn look_up<'a>(
         if !owners.name.set(sections.names.get(name)) {
             return Err(Damage("a name in an rdata"));
         }
-        let Wishes { is_do, leads_onward, routes } = wishes;
+        let Wishes { is_do, leads_onward, routes, asker } = wishes;
         let zone = closest_zone_for(view, &mut owners.name, qtype, routes, leads_onward)?;
         let Some(zone) = zone else {
             if leads_onward {
@@ -71,7 +75,8 @@ pub fn look_up<'a>(
             }
             return Ok(());
         };
-        let mut step = Step { view, zone, is_do, leads_onward, routes, owners, sections };
+        sections.depends_on_view |= zone.header.has_views;
+        let mut step = Step { view, zone, is_do, leads_onward, routes, asker, owners, sections };
         let Some(target) = step.take(name, qtype)? else { return Ok(()) };
         // A loop ends with the first name that comes again.
         let octets = sections.names.get(target);
@@ -86,11 +91,12 @@ pub fn look_up<'a>(
 
 /// One name of the aliases that are followed, within one zone.
 struct Step<'x, 'a, 's> {
-    view: &'x Snapshot<'a>,
+    view: &'x Overlay<'x, 'a>,
     zone: Zone,
     is_do: bool,
     leads_onward: bool,
     routes: &'x [Vec<u8>],
+    asker: &'x Asker<'x>,
     owners: &'x mut Owners,
     sections: &'x mut Sections<'a, 's>,
 }
@@ -107,7 +113,10 @@ impl<'a> Step<'_, 'a, '_> {
             });
         }
         match found {
-            Found::Match(rrset, wildcard) => {
+            Found::Match(mut rrset, wildcard) => {
+                if let (Some(pools_id), A | AAAA) = (self.zone.header.pools_id, rrset.rrtype) {
+                    rrset = self.choose(pools_id.get(), rrset, wildcard)?;
+                }
                 self.put_answer(name, rrset, wildcard)?;
                 if target_at(rrset.rrtype).is_some() {
                     let Owners { name, target } = &mut *self.owners;
@@ -129,6 +138,25 @@ impl<'a> Step<'_, 'a, '_> {
             Found::NxDomain(closest) => self.deny_name(qtype, closest)?,
         }
         Ok(None)
+    }
+
+    /// Return the addresses among *found* that the client gets, if they are those of a pool.
+    #[inline(never)]
+    fn choose(
+        &mut self,
+        pools_id: u32,
+        found: RRset<'a>,
+        wildcard: Option<usize>,
+    ) -> Result<RRset<'a>, Damage> {
+        let (owner, mut room) = (&mut self.owners.name, [0; KEY_ROOM]);
+        let key = match wildcard {
+            Some(closest) => owner.wildcard_key(pools_id, closest, &mut room),
+            None => owner.name_key(pools_id, owner.depth()),
+        };
+        match self.view.row_under(pools_id, key)? {
+            Some(row) => choose(row, found, self.asker, self.sections),
+            None => Ok(found),
+        }
     }
 
     /// Keep the name at *depth* of the owner that is sought.
@@ -207,7 +235,6 @@ impl<'a> Step<'_, 'a, '_> {
         let servers = node.get(NS)?.ok_or(Damage("a zone cut"))?;
         // The NS RRset of a cut is the child's: the parent never signs it (RFC 4035 section 2.2).
         self.sections.put(AUTHORITY, place, RRset { signatures: 0, ..servers }, true);
-        let zone_id = self.zone.header.zone_id;
         if self.is_do {
             if let Some(rrset) = node.get(DS)? {
                 self.sections.put(AUTHORITY, place, rrset, true);
@@ -218,7 +245,7 @@ impl<'a> Step<'_, 'a, '_> {
             }
         }
         let Owners { name, target } = &mut *self.owners;
-        put_glue(self.view, zone_id, name.name_at(cut), &node, target, self.sections)
+        put_glue(self.view, &self.zone, name.name_at(cut), &node, target, self.sections)
     }
 
     fn deny_type(&mut self, node: Option<Node<'a>>, wildcard: Option<usize>) -> Result<(), Damage> {

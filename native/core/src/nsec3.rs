@@ -5,15 +5,13 @@ use sha1_smol::Sha1;
 
 use crate::data_file::Damage;
 use crate::name::{Owner, KEY_ROOM};
+use crate::overlay::{Overlay, LIST_BIT};
 use crate::rows::Node;
 use crate::rrtypes::{NSEC3, NSEC3PARAM};
 use crate::sections::{Sections, AUTHORITY};
-use crate::snapshot::{Snapshot, Zone};
+use crate::snapshot::Zone;
 
 const SHA1: u8 = 1;
-
-/// The list of the hashes of a zone lies under its zone id with this bit.
-const LIST_BIT: u32 = 1 << 31;
 
 /// The letters of a hash.
 pub type Label = [u8; 32];
@@ -43,7 +41,7 @@ impl<'a> Chain<'a> {
     /// there is one.
     pub fn put_at(
         &self,
-        view: &Snapshot<'a>,
+        view: &Overlay<'_, 'a>,
         zone: &Zone,
         owner: &mut Owner,
         prefix: &[u8],
@@ -58,7 +56,7 @@ impl<'a> Chain<'a> {
     /// whether it is the name's own.
     pub fn put_covering(
         &self,
-        view: &Snapshot<'a>,
+        view: &Overlay<'_, 'a>,
         zone: &Zone,
         owner: &mut Owner,
         prefix: &[u8],
@@ -73,10 +71,11 @@ impl<'a> Chain<'a> {
         key[37..69].copy_from_slice(&label);
         // The last hash up to this one; where there is none, the last of the zone goes around.
         key[69..].copy_from_slice(&[1, 1, 0]);
-        let mut found = listed(view.preceding(&key)?, &list);
+        let apex_key = owner.name_key(zone.header.zone_id, zone.depth);
+        let mut found = listed(view.preceding_hash(zone, apex_key, &key)?, &list);
         if found.is_none() {
             key[37..39].copy_from_slice(b"w\0");
-            found = listed(view.preceding(&key[..39])?, &list);
+            found = listed(view.preceding_hash(zone, apex_key, &key[..39])?, &list);
         }
         let Some(found) = found else { return Ok(false) };
         put(view, zone, owner, &found, sections)?;
@@ -105,7 +104,7 @@ fn listed(key: Option<&[u8]>, list: &Label) -> Option<Label> {
 }
 
 fn put<'a>(
-    view: &Snapshot<'a>,
+    view: &Overlay<'_, 'a>,
     zone: &Zone,
     owner: &mut Owner,
     label: &Label,
@@ -120,7 +119,7 @@ fn put<'a>(
     let end = apex_key.len() + 33;
     key[..end - 33].copy_from_slice(apex_key);
     key[end - 33..end - 1].copy_from_slice(label);
-    let Some(node) = view.node_at(&key[..end])? else { return Ok(false) };
+    let Some(node) = view.node_at(zone, &key[..end])? else { return Ok(false) };
     let Some(rrset) = node.get(NSEC3)? else { return Ok(false) };
     let place = sections.names.put_with(|octets| {
         octets.push(32);

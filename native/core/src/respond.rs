@@ -12,6 +12,8 @@ use crate::exchange::{Exchange, AA, RD, TC};
 use crate::lookup::{look_up, Wishes, REFUSED};
 use crate::message::{finish, Message};
 use crate::name::Owner;
+use crate::overlay::Overlay;
+use crate::pool_answer::Asker;
 use crate::query::{Query, FORMERR, HEADER_SIZE_OCTETS, NOERROR, QUERY};
 use crate::rate::Kind;
 use crate::rrtypes::{ANY, AXFR, IXFR, TXT};
@@ -125,7 +127,7 @@ impl Exchange<'_> {
         let Some(view) = view else {
             return Ok(self.error(REFUSED, Some(NOT_READY), 0, out));
         };
-        self.answer_from(view, scratch, out)
+        self.answer_from(&view.seen_by(b"", &[]), scratch, out)
     }
 
     /// NOTIFY and UPDATE: NOTAUTH where the zone is not ours (RFC 2136 section 3.1.2).
@@ -181,7 +183,7 @@ impl Exchange<'_> {
 
     fn answer_from(
         &self,
-        view: &Snapshot<'_>,
+        view: &Overlay<'_, '_>,
         scratch: &mut Scratch,
         out: &mut [u8],
     ) -> Result<Decision, Damage> {
@@ -201,7 +203,9 @@ impl Exchange<'_> {
         let mut sections = Sections::new(&mut scratch.names, entries);
         let leads_onward = self.may_recurse && query.flags & RD != 0;
         let routes = if leads_onward { self.settings.routes.as_slice() } else { &[] };
-        let wishes = Wishes { is_do, leads_onward, routes };
+        let (message_id, port) = (u16::from_be_bytes(query.message_id), self.client.port);
+        let asker = Asker { view_name: b"", message_id, port, locate: &|| None };
+        let wishes = Wishes { is_do, leads_onward, routes, asker: &asker };
         let found = look_up(view, qname, query.qtype, wishes, &mut scratch.owners, &mut sections);
         let Sections { rcode, is_authoritative, subject, onward, mut entries, .. } = sections;
         if found.is_ok() && onward.is_some() {
@@ -251,7 +255,7 @@ impl Exchange<'_> {
     }
 }
 
-fn has_zone(view: &Snapshot<'_>, owner: &mut Owner) -> Result<bool, Damage> {
+fn has_zone(view: &Overlay<'_, '_>, owner: &mut Owner) -> Result<bool, Damage> {
     let depth = owner.depth();
     Ok(view.enclosing_zone(owner, depth)?.is_some())
 }

@@ -1,5 +1,7 @@
 //! The values of the store's rows, read in place (`dns_node.store.layout`).
 
+use std::num::NonZeroU32;
+
 use crate::data_file::Damage;
 
 const NODE_HEADER_OCTETS: usize = 8;
@@ -7,6 +9,10 @@ const RRSET_HEADER_OCTETS: usize = 14;
 /// A flag of a row: the spelling of its names follows the records.
 pub const SPELLED: u8 = 32;
 const ZONE_OCTETS: usize = 72;
+/// What follows the name of a layer: its zone id and two tallies.
+const LAYER_OCTETS: usize = 4 + 2 * 56;
+/// The name of the layer of a zone's pools.
+const POOLS: &[u8] = b"/pools";
 
 const SHORT: Damage = Damage("the size of a row");
 
@@ -39,6 +45,12 @@ pub struct ZoneHeader {
     pub dnames: u32,
     /// How many wildcards there are.
     pub wildcards: u32,
+    /// The number of the rows that the client's view has over those of the zone, if it has any.
+    pub layer_id: Option<NonZeroU32>,
+    /// The number of the rows with the choices of pools, if there are any.
+    pub pools_id: Option<NonZeroU32>,
+    /// Whether any view has a layer.
+    pub has_views: bool,
 }
 
 impl ZoneHeader {
@@ -53,7 +65,64 @@ impl ZoneHeader {
             cuts: u32_at(value, 26)?,
             dnames: u32_at(value, 30)?,
             wildcards: u32_at(value, 34)?,
+            layer_id: None,
+            pools_id: None,
+            has_views: false,
         })
+    }
+
+    /// Return the header for the clients of the view called *view_name*; its counts are upper
+    /// bounds.
+    pub fn seen_by(mut self, view_name: &[u8], layers: Layers<'_>) -> Result<ZoneHeader, Damage> {
+        let mut rest = layers.0;
+        while let [size, after @ ..] = rest {
+            let (name, after) = after.split_at_checked(usize::from(*size)).ok_or(SHORT)?;
+            let (layer, after) = after.split_first_chunk::<LAYER_OCTETS>().ok_or(SHORT)?;
+            rest = after;
+            self.has_views |= name != POOLS;
+            if (name != POOLS && name != view_name) || u32_at(layer, 4)? == 0 {
+                continue;
+            }
+            let published_id = NonZeroU32::new(u32_at(layer, 0)?.wrapping_add(1));
+            if name == POOLS {
+                self.pools_id = published_id;
+            } else {
+                self.layer_id = published_id;
+                self.cuts = self.cuts.saturating_add(u32_at(layer, 16)?);
+                self.dnames = self.dnames.saturating_add(u32_at(layer, 20)?);
+                self.wildcards = self.wildcards.saturating_add(u32_at(layer, 24)?);
+            }
+        }
+        Ok(self)
+    }
+
+    /// A number that stands for the contents that the client sees, within one revision.
+    #[inline]
+    pub fn seen_id(&self) -> u32 {
+        self.layer_id.map_or(self.zone_id, u32::from)
+    }
+}
+
+/// The layers in the header of a zone, in place.
+#[derive(Clone, Copy)]
+pub struct Layers<'a>(&'a [u8]);
+
+impl<'a> Layers<'a> {
+    /// Return the layers in a value of table `zones`.
+    #[inline]
+    pub fn of(value: &'a [u8]) -> Result<Layers<'a>, Damage> {
+        if u16_at(value, 38)? == 0 {
+            return Ok(Layers(&[]));
+        }
+        let kind_end = ZONE_OCTETS + 1 + usize::from(*value.get(ZONE_OCTETS).ok_or(SHORT)?);
+        let origin_end = kind_end + 2 + usize::from(u16_at(value, kind_end)?);
+        value.get(origin_end..).filter(|rest| !rest.is_empty()).map(Layers).ok_or(SHORT)
+    }
+
+    /// Say whether the zone has none.
+    #[inline]
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
 }
 

@@ -125,6 +125,10 @@ pub struct Sections<'a, 's> {
     pub subject: Option<Place>,
     /// The name whose answer lies elsewhere, when the client may have that resolved.
     pub onward: Option<Place>,
+    /// The clients of another view may get another answer.
+    pub depends_on_view: bool,
+    /// Clients at another location may get another answer.
+    pub depends_on_location: bool,
     /// The names.
     pub names: &'s mut Names,
     /// The RRsets, in the order in which they were put.
@@ -142,6 +146,8 @@ impl<'a, 's> Sections<'a, 's> {
             aliases: 0,
             subject: None,
             onward: None,
+            depends_on_view: false,
+            depends_on_location: false,
             names,
             entries,
             counts: [0; 3],

@@ -5,9 +5,9 @@ use std::cell::Cell;
 use crate::ahead::Ahead;
 use crate::data_file::{Damage, Pages};
 use crate::guess::Guess;
-use crate::name::{Owner, KEY_ROOM};
+use crate::name::Owner;
 use crate::page::{count, key_at, value, Row};
-use crate::rows::{Node, ZoneHeader};
+use crate::rows::{Layers, Node, ZoneHeader};
 use crate::tree::{Seat, Tree};
 
 /// A zone that encloses a name, whose last *depth* labels are the apex.
@@ -24,6 +24,7 @@ pub struct Zone {
 struct Known<'a> {
     key: &'a [u8],
     zone: Zone,
+    layers: Layers<'a>,
 }
 
 /// A stretch of table `names` without rows: the keys before and behind it, None at the table's ends.
@@ -58,8 +59,9 @@ pub struct Snapshot<'a> {
     names: Tree,
     zones: Tree,
     known: Cell<Option<Known<'a>>>,
-    apex: Cell<Option<(u32, Option<Node<'a>>)>>,
-    wildcard: Cell<Option<(u32, Below<'a>)>>,
+    /// The apex and the wildcard below it that `Overlay` found last, by `ZoneHeader::seen_id`.
+    pub(crate) apex: Cell<Option<(u32, Option<Node<'a>>)>>,
+    pub(crate) wildcard: Cell<Option<(u32, Below<'a>)>>,
     guess: Cell<Option<Guess<'a>>>,
     gap: Cell<Option<Gap<'a>>>,
 }
@@ -119,17 +121,30 @@ impl<'a> Snapshot<'a> {
         Ok(self.zones.get(self.pages, owner.zone_key(depth))?.is_some())
     }
 
-    /// Return the zone with the longest apex that is at or above the name at *depth* of *owner*.
+    /// Return the zone with the longest apex that is at or above the name at *depth* of *owner*,
+    /// whoever may see it, and its layers.
     ///
     /// The keys of all names above a name are prefixes of its own.  So the last apex that is not
     /// behind the name is the one sought, or has what both have in common below it.
-    pub fn enclosing_zone(&self, owner: &mut Owner, depth: usize) -> Result<Option<Zone>, Damage> {
+    #[inline]
+    pub fn enclosing_zone(
+        &self,
+        owner: &mut Owner,
+        depth: usize,
+    ) -> Result<Option<(Zone, Layers<'a>)>, Damage> {
         if let Some(known) = self.known.get() {
             if depth >= known.zone.depth && owner.zone_key(depth).starts_with(known.key) {
-                return Ok(Some(known.zone));
+                return Ok(Some((known.zone, known.layers)));
             }
         }
-        let mut depth = depth;
+        self.seek_zone(owner, depth)
+    }
+
+    fn seek_zone(
+        &self,
+        owner: &mut Owner,
+        mut depth: usize,
+    ) -> Result<Option<(Zone, Layers<'a>)>, Damage> {
         loop {
             let mut seat = self.zones.seek(self.pages, owner.zone_key(depth))?;
             let row = if seat.is_exact { seat.row()? } else { seat.previous()? };
@@ -140,8 +155,9 @@ impl<'a> Snapshot<'a> {
             let common = owner.common_depth(&key[1..]).min(depth);
             if owner.zone_key(common) == key {
                 let zone = Zone { depth: common, header: ZoneHeader::parse(value)? };
-                self.remember(key, zone, seat)?;
-                return Ok(Some(zone));
+                let layers = Layers::of(value)?;
+                self.remember(Known { key, zone, layers }, seat)?;
+                return Ok(Some((zone, layers)));
             }
             if depth == 0 {
                 return Ok(None);
@@ -151,24 +167,18 @@ impl<'a> Snapshot<'a> {
         }
     }
 
-    fn remember(&self, key: &'a [u8], zone: Zone, mut seat: Seat<'a>) -> Result<(), Damage> {
+    fn remember(&self, known: Known<'a>, mut seat: Seat<'a>) -> Result<(), Damage> {
         seat.next()?;
-        let has_zone_below = seat.row()?.is_some_and(|row| row.key.starts_with(key));
+        let has_zone_below = seat.row()?.is_some_and(|row| row.key.starts_with(known.key));
         if !has_zone_below {
-            self.known.set(Some(Known { key, zone }));
+            self.known.set(Some(known));
         }
         Ok(())
     }
 
-    /// Return the RRsets at *depth* of *owner* in a zone, None when no record is there.
-    #[inline]
-    pub fn node(
-        &self,
-        zone_id: u32,
-        owner: &mut Owner,
-        depth: usize,
-    ) -> Result<Option<Node<'a>>, Damage> {
-        self.node_at(owner.name_key(zone_id, depth))
+    /// Return the place of *key* in table `names`.
+    pub fn seek_name(&self, key: &[u8]) -> Result<Seat<'a>, Damage> {
+        self.names.seek(self.pages, key)
     }
 
     /// Return the RRsets of the row of table `names` with this key.
@@ -238,56 +248,14 @@ impl<'a> Snapshot<'a> {
         Ok((preceding < key && key < following).then_some(Err(neighbours)))
     }
 
-    /// Return what is next to the row of table `names` with this key.
-    pub fn neighbours(&self, key: &[u8]) -> Result<Neighbours<'a>, Damage> {
-        let mut seat = self.names.seek(self.pages, key)?;
-        seat.next()?;
-        let following = seat.row()?.and_then(|row| row.key.strip_prefix(&key[..4]));
-        Ok(Neighbours { preceding: self.preceding(key)?, following })
-    }
-
     /// Return the owner key of the last row before *key* in the same zone.
     pub fn preceding(&self, key: &[u8]) -> Result<Option<&'a [u8]>, Damage> {
         let row = self.names.seek(self.pages, key)?.previous()?;
         Ok(row.and_then(|row| row.key.strip_prefix(&key[..4])))
     }
 
-    /// Return the RRsets at the apex of *zone*, in which *owner* is.  Most negative answers need
-    /// it, so the last one is kept.
-    pub fn apex(&self, zone: &Zone, owner: &mut Owner) -> Result<Option<Node<'a>>, Damage> {
-        let zone_id = zone.header.zone_id;
-        match self.apex.get() {
-            Some((known, node)) if known == zone_id => Ok(node),
-            _ => {
-                let node = self.node(zone_id, owner, zone.depth)?;
-                self.apex.set(Some((zone_id, node)));
-                Ok(node)
-            }
-        }
-    }
-
-    /// Return what is at the wildcard below the name at *depth* of *owner*.  Most names that do not
-    /// exist would be just below the apex, so the last wildcard there is kept.
-    pub fn wildcard(
-        &self,
-        zone: &Zone,
-        owner: &mut Owner,
-        depth: usize,
-    ) -> Result<Below<'a>, Damage> {
-        let zone_id = zone.header.zone_id;
-        match self.wildcard.get() {
-            Some((known, found)) if known == zone_id && depth == zone.depth => return Ok(found),
-            _ => {}
-        }
-        let mut room = [0; KEY_ROOM];
-        let found = self.node_or_any_below(owner.wildcard_key(zone_id, depth, &mut room))?;
-        if depth == zone.depth {
-            self.wildcard.set(Some((zone_id, found)));
-        }
-        Ok(found)
-    }
-
-    fn node_or_any_below(&self, key: &[u8]) -> Result<Below<'a>, Damage> {
+    /// Return the RRsets of the row with this key, or whether names below it have rows.
+    pub fn node_or_any_below(&self, key: &[u8]) -> Result<Below<'a>, Damage> {
         let seat = self.names.seek(self.pages, key)?;
         let row = seat.row()?;
         Ok(match row {

@@ -1,0 +1,86 @@
+"""Which addresses of a pool a client gets.
+
+The candidates are the choices for the client's view, if there are any; else those nearest to its
+location, if that is known and some have one; else all.  If they have weights, one is drawn.
+Otherwise the client gets the first, or all addresses if neither view nor location has selected any.
+"""
+
+from collections.abc import Callable, Sequence
+from math import cos, radians, sin
+from typing import Final
+
+import msgspec
+
+from dns_node.dns.answer.sections import Sections
+from dns_node.dns.wire.rrset import Node, RRset
+from dns_node.dns.zone.pool_choices import Choice, Location, parse_choices
+
+_GOLDEN_RATIO: Final = 0x9E37_79B9_7F4A_7C15
+"""Its multiples spread consecutive numbers evenly over 64 bits."""
+
+
+class Asker(msgspec.Struct, frozen=True):
+    """What a pool chooses by: the name of the client's view ('': it has none), and the id and the
+    source port of the query.  *locate* returns where the client is; it is called only for a pool
+    with locations."""
+
+    view_name: str = ""
+    message_id: int = 0
+    port: int = 0
+    locate: Callable[[], Location | None] = lambda: None
+
+    def draw(self, total: int) -> int:
+        """Return a number below *total*, or 0; it is the same if the query is sent again."""
+        seed = self.port << 16 | self.message_id
+        return (seed * _GOLDEN_RATIO >> 32 & 0xFFFF_FFFF) * total >> 32
+
+
+ANYBODY: Final = Asker()
+
+
+def choose(row: Node, found: RRset, asker: Asker, sections: Sections) -> RRset:
+    """Return what *asker* gets in place of *found*, at a name whose pool has the published *row*,
+    and note in *sections* what that depends on.
+
+    That is *found* itself if a view has other addresses there, or if only *found* has signatures.
+    """
+    whole = row.get(found.rrtype)
+    if whole is None or (whole.ttl_s, whole.rdatas) != (found.ttl_s, found.rdatas):
+        return found
+    choices = [each for each in parse_choices(row) if each.rrset.rrtype == found.rrtype]
+    chosen = _pick(choices, asker, sections)
+    if chosen is None or (found.signatures and not chosen.rrset.signatures):
+        return found
+    rdatas, signatures = chosen.rrset.rdatas, chosen.rrset.signatures
+    return msgspec.structs.replace(found, rdatas=rdatas, signatures=signatures)
+
+
+def _pick(choices: Sequence[Choice], asker: Asker, sections: Sections) -> Choice | None:
+    """Return the choice for *asker*; None stands for all addresses."""
+    for_views = [each for each in choices if each.view]
+    sections.depends_on_view |= bool(for_views)
+    if own := [each for each in for_views if each.view == asker.view_name]:
+        return _draw(own, asker) or own[0]
+    if located := [(each, each.location) for each in choices if each.location is not None]:
+        sections.depends_on_location = True
+        if (here := asker.locate()) is not None:
+            least = min(_haversine(here, there) for _, there in located)
+            nearest = [each for each, there in located if _haversine(here, there) == least]
+            return _draw(nearest, asker) or nearest[0]
+    return _draw(choices, asker)
+
+
+def _draw(choices: Sequence[Choice], asker: Asker) -> Choice | None:
+    """Return one of *choices* by their weights, None if they have none."""
+    drawn = asker.draw(sum(each.weight for each in choices))
+    for each in choices:
+        drawn -= each.weight
+        if drawn < 0:
+            return each
+    return None
+
+
+def _haversine(one: Location, other: Location) -> float:
+    """Return a number that grows with the distance on the globe."""
+    north, east = sin(radians(one[0] - other[0]) / 2), sin(radians(one[1] - other[1]) / 2)
+    return north * north + cos(radians(one[0])) * cos(radians(other[0])) * east * east
