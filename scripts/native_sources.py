@@ -23,6 +23,7 @@ HEAD = """\
 use serde::Deserialize;
 
 use crate::access::Networks;
+use crate::views::Views;
 """
 
 PLAIN = {bool: "bool", int: "u32", str: "String"}

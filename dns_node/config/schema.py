@@ -187,6 +187,13 @@ class General:
         [],
         is_live=True,
     )
+    geo_database: str | None = setting(
+        optional(file_path("a file")),
+        "A database in MaxMind's format with the countries and locations of addresses, for views "
+        "and pools. It is read again when it changes.",
+        None,
+        is_live=True,
+    )
     access: Access = setting(section_shape(Access), "Access control.", {})
     limits: ResourceLimits = setting(section_shape(ResourceLimits), "Resource limits.", {})
     rate_limit: RateLimit = setting(

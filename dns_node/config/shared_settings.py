@@ -22,7 +22,7 @@ _OF_ONE_MACHINE = (
     "zone_files", "zone_dir", "cluster", "http", "recursion.root_hints",
     "logging.query_log", "logging.query_log_mib", "logging.dnstap",
     "recursion.trust_anchors", "recursion.policy.zones", "recursion.shared_cache",
-    "limits.disk_reserve_mib",
+    "limits.disk_reserve_mib", "geo_database",
     "encrypted_dns.certificate", "encrypted_dns.key",
     "backups.directory", "backends.directory", "backends.rndc", "backends.nsd_control",
 )  # fmt: skip

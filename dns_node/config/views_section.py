@@ -18,7 +18,6 @@ from dns_node.config.typed_values import (
     optional,
     setting,
     shown_json,
-    text,
 )
 from dns_node.config.upstream import Upstream, domain_name, upstream
 
@@ -58,7 +57,7 @@ class ViewSection:
         is_live=True,
     )
     keys: tuple[str, ...] = setting(
-        list_of(text("the name of a TSIG key")),
+        list_of(domain_name()),
         "Requests that are signed with one of these keys belong to it, wherever they come from.",
         [],
         is_live=True,

@@ -5,6 +5,7 @@ and the native core in `native/core/src/config.rs`, which `scripts/generate` wri
 """
 
 from dataclasses import dataclass, field
+from typing import Annotated
 
 from dns_node.config.encrypted_dns_section import EncryptedDns
 from dns_node.config.limits_section import ResourceLimits
@@ -21,6 +22,7 @@ from dns_node.config.typed_values import (
     text,
     whole,
 )
+from dns_node.config.views_section import ViewSection
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +44,13 @@ class Access:
     proxy: Networks = setting(
         list_of(network()),
         "Proxies that put a PROXYv2 header before each query; headers from others are not trusted.",
+        [],
+        is_live=True,
+    )
+    client_subnet: Networks = setting(
+        list_of(network()),
+        "Resolvers whose EDNS Client Subnet option (RFC 7871) chooses the view's records and the "
+        "nearest member of a pool. From others, the option is ignored.",
         [],
         is_live=True,
     )
@@ -119,4 +128,6 @@ class WorkerSettings:
     logging: Logging = field(default_factory=Logging)
     encrypted_dns: EncryptedDns = field(default_factory=EncryptedDns)
     identity: Identity = field(default_factory=Identity)
+    views: Annotated[tuple[ViewSection, ...], "Views"] = ()
+    geo_database: str | None = None
     ports: dict[str, tuple[tuple[str, int], ...]] = field(default_factory=dict)

@@ -27,6 +27,7 @@ from dns_node.dns.answer.respond import (
 from dns_node.dns.answer.shared_block import SharedBlock, changes_s, secrets_at
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.transport import UDP, Transport
+from dns_node.dns.wire.tsig import find_tsig
 from dns_node.dns.zone.view import View
 from dns_node.transports.events import Event, Sink
 from dns_node.transports.native import NativeFaultError, configure_core, configure_exchange
@@ -173,7 +174,8 @@ class Answering:
         def finish(message: bytes | None) -> None:
             if message is not None and len(message) == SIZE_OCTETS:
                 size = int.from_bytes(message, "big")
-                checked = msgspec.structs.replace(client, signature_octets=size)
+                key_name = find_tsig(octets).key_name
+                checked = msgspec.structs.replace(client, signature_octets=size, key_name=key_name)
                 self._answer_signed(checked, octets, local, send)
             else:
                 reply = Reply(message) if message else self.servfail(octets, client)

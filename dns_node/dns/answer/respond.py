@@ -30,6 +30,7 @@ from dns_node.dns.answer.query import Query, parse
 from dns_node.dns.answer.rate_limit import Kind
 from dns_node.dns.answer.sections import ANSWER, AUTHORITY, Sections, compose
 from dns_node.dns.answer.signatures import BadSignature, check_signature
+from dns_node.dns.answer.views import NO_VIEWS, FindPlace, Views, find_no_place
 from dns_node.dns.wire.codes import (
     AA,
     BADCOOKIE,
@@ -80,6 +81,7 @@ from dns_node.dns.wire.rrtypes import (
     TXT,
 )
 from dns_node.dns.wire.transport import UDP, Transport
+from dns_node.dns.zone.overlay import Overlay
 from dns_node.dns.zone.view import View
 
 _COPIED: Final = OPCODE_MASK | RD | CD
@@ -107,6 +109,9 @@ class Client(msgspec.Struct, frozen=True, gc=False):
 
     *signature_octets* is the size of the TSIG record that the reply will get; it is 0 until the
     query's was found good.  *is_weak_tls*: the connection has TLS, but not as transfers need it.
+    *key_name* is the key of a signature that was found good.  *view_name* is the view of that key
+    or of the address, which decides on private zones and resolving; `respond` fills it in for the
+    client in its decision.
     """
 
     address: str
@@ -114,6 +119,8 @@ class Client(msgspec.Struct, frozen=True, gc=False):
     transport: Transport = UDP
     signature_octets: int = 0
     is_weak_tls: bool = False
+    key_name: WireName | None = None
+    view_name: str = ""
 
     def find_room(self, edns: Edns | None) -> int:
         """Return the size that the reply to a query with *edns* may have before it is signed."""
@@ -139,6 +146,7 @@ class AnswerSettings(msgspec.Struct, frozen=True):
     expired: frozenset[WireName] = frozenset()
     routes: Routes = NO_ROUTES
     dns64: Prefixes = ()
+    views: Views = NO_VIEWS
 
     @property
     def identity(self) -> bytes:
@@ -151,8 +159,10 @@ class AnswerSettings(msgspec.Struct, frozen=True):
         return (self.config.identity.version or "").encode()
 
 
-def answer_settings(config: WorkerSettings) -> AnswerSettings:
-    """Return how to answer by *config*."""
+def answer_settings(
+    config: WorkerSettings, find_place: FindPlace = find_no_place
+) -> AnswerSettings:
+    """Return how to answer by *config*; *find_place* asks the geo database."""
     return AnswerSettings(
         config=config,
         query=Networks(config.access.query),
@@ -160,6 +170,7 @@ def answer_settings(config: WorkerSettings) -> AnswerSettings:
         routes=frozenset(parse_name(route.suffix) for route in config.recursion.routes),
         designated=find_designated(config.encrypted_dns.name, config.ports),
         dns64=tuple(map(Prefix, config.recursion.policy.dns64)),
+        views=Views(config.views, find_place),
     )
 
 
@@ -238,7 +249,7 @@ def respond(
     exchange = _begin(octets, client, now_s, settings)
     if not isinstance(exchange, _Exchange):
         return exchange
-    query = exchange.query
+    query, client = exchange.query, exchange.client
     refusal = _find_refusal(exchange)
     if query.has_tsig and not client.signature_octets:
         if not settings.has_relay:
@@ -249,6 +260,8 @@ def respond(
         return refusal
     if settings.has_relay and _is_relayed(query) and not client.signature_octets:
         return Relay(client)
+    if view is not None and settings.views:
+        view = exchange.zones_of(view)
     if query.opcode != QUERY:
         return exchange.error(_rcode_of_opcode(query, view))
     if query.qclass != IN:
@@ -395,15 +408,23 @@ _CHAOS_TEXTS: Final = {
 
 
 class _Exchange:
-    """One readable query and what its reply has whatever the answer is."""
+    """One readable query and what its reply has whatever the answer is.
+
+    *records_of* is the view whose records are answered, and *origin* the address that the nearest
+    member of a pool is chosen for.  Client Subnet may make them other than the client's own.
+    """
 
     __slots__ = (
-        "client", "cookie", "has_bad_cookie", "has_good_cookie", "may_recurse", "nsid", "query",
-        "settings",
+        "client", "cookie", "has_bad_cookie", "has_good_cookie", "may_recurse", "nsid", "origin",
+        "query", "records_of", "settings",
     )  # fmt: skip
 
     def __init__(self, query: Query, client: Client, now_s: float, settings: AnswerSettings):
+        if settings.views:
+            view_name = settings.views.name_of(client.address, client.key_name)
+            client = msgspec.structs.replace(client, view_name=view_name)
         self.query, self.client, self.settings = query, client, settings
+        self.records_of, self.origin = client.view_name, client.address
         self.may_recurse = settings.recursion.lists(client.address)
         self.nsid = settings.identity[:IDENTITY_SIZE_OCTETS_MAX]
         self.cookie = b""
@@ -416,6 +437,15 @@ class _Exchange:
         address = address_octets(client.address)
         self.cookie, self.has_good_cookie = answer_cookie(option, address, int(now_s), secrets)
         self.has_bad_cookie = len(option) > 8 and not self.has_good_cookie
+
+    def zones_of(self, view: View) -> View:
+        """Return the zones of *view* that the client is answered from."""
+        hidden = self.settings.views.hidden_from(self.client.view_name)
+        return Overlay(view, self.records_of, hidden) if self.records_of or hidden else view
+
+    def location(self) -> tuple[float, float] | None:
+        """Return latitude and longitude of the client; None if they are unknown."""
+        return self.settings.views.location_of(self.origin)
 
     def reply(self, sections: Sections, info: int | None) -> Reply:
         """Return the reply with *sections*; *info* is the code of an extended error."""

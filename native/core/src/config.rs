@@ -5,6 +5,7 @@
 use serde::Deserialize;
 
 use crate::access::Networks;
+use crate::views::Views;
 
 /// The settings of one node's workers.
 #[derive(Clone, Debug, Deserialize)]
@@ -26,6 +27,10 @@ pub struct WorkerSettings {
     pub encrypted_dns: EncryptedDns,
     /// `identity`.
     pub identity: Identity,
+    /// `views`.
+    pub views: Views,
+    /// `geo_database`.
+    pub geo_database: Option<String>,
 }
 
 impl Default for WorkerSettings {
@@ -39,6 +44,8 @@ impl Default for WorkerSettings {
             logging: Logging::default(),
             encrypted_dns: EncryptedDns::default(),
             identity: Identity::default(),
+            views: Views::of(&[]),
+            geo_database: None,
         }
     }
 }
@@ -55,6 +62,9 @@ pub struct Access {
     pub recursion: Networks,
     /// Proxies that put a PROXYv2 header before each query; headers from others are not trusted.
     pub proxy: Networks,
+    /// Resolvers whose EDNS Client Subnet option (RFC 7871) chooses the view's records and the
+    /// nearest member of a pool. From others, the option is ignored.
+    pub client_subnet: Networks,
     /// Clients that may use the key-value protocol; null: only loopback.
     pub kv: Option<Networks>,
 }
@@ -65,6 +75,7 @@ impl Default for Access {
             query: Networks::of(&["any"]),
             recursion: Networks::of(&["127.0.0.0/8", "::1/128"]),
             proxy: Networks::of(&[]),
+            client_subnet: Networks::of(&[]),
             kv: None,
         }
     }

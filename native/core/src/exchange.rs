@@ -1,5 +1,7 @@
 //! One readable query, and what its reply has whatever the answer is.
 
+use std::net::IpAddr;
+
 use crate::client::Client;
 use crate::cookies::{answer_cookie, CookieSecrets, COOKIES_SIZE_OCTETS};
 use crate::decision::{Decision, ERROR};
@@ -8,6 +10,7 @@ use crate::message::finish;
 use crate::query::{is_cookie, Query, FORMERR, HEADER_SIZE_OCTETS};
 use crate::scratch::Scratch;
 use crate::settings::Settings;
+use crate::views::View;
 
 /// QR.
 pub const QR: u16 = 0x8000;
@@ -74,6 +77,12 @@ pub struct Exchange<'x> {
     pub may_recurse: bool,
     /// The data of the NSID option of the reply.
     pub nsid: &'x [u8],
+    /// The view of the client, which decides on private zones and resolving.
+    pub view: &'x View,
+    /// The name of the view whose records are answered; Client Subnet may choose another one.
+    pub records_of: &'x str,
+    /// The address that the nearest member of a pool is chosen for.
+    pub origin: IpAddr,
 }
 
 impl<'x> Exchange<'x> {
@@ -104,8 +113,24 @@ impl<'x> Exchange<'x> {
         let cookie = Cookie::answer(&query, client, now_s, &settings.cookie_secrets);
         scratch.facts.has_cookie = cookie.is_there();
         scratch.facts.has_good_cookie = cookie.is_good;
+        let view = settings.config.views.view_of(client.address, &settings.geo);
         let may_recurse = settings.config.access.recursion.lists(client.address);
-        Ok(Exchange { query, client, settings, cookie, may_recurse, nsid: settings.server_id() })
+        Ok(Exchange {
+            query,
+            client,
+            settings,
+            cookie,
+            may_recurse,
+            nsid: settings.server_id(),
+            view,
+            records_of: &view.name,
+            origin: client.address,
+        })
+    }
+
+    /// Latitude and longitude of the client, if they are known.
+    pub fn location(&self) -> Option<(f64, f64)> {
+        self.settings.geo.location(self.origin)
     }
 
     /// The flags of a reply, without AA and TC.

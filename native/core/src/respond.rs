@@ -113,6 +113,9 @@ impl Exchange<'_> {
         if self.settings.has_relay && is_relayed(query) {
             return Ok(Decision::Punt);
         }
+        if !self.records_of.is_empty() || !self.view.hidden.is_empty() {
+            return Ok(Decision::Punt);
+        }
         if query.opcode != QUERY {
             let rcode = self.rcode_of_opcode(view, scratch)?;
             return Ok(self.error(rcode, None, 0, out));

@@ -2,6 +2,7 @@
 
 use crate::config::{Identity, WorkerSettings};
 use crate::cookies::CookieSecrets;
+use crate::geo::Geo;
 
 /// The settings that answers depend on (`AnswerSettings` of `dns_node.dns.answer.respond`).
 #[derive(Clone, Debug)]
@@ -16,6 +17,8 @@ pub struct Settings {
     pub routes: Vec<Vec<u8>>,
     /// The secrets of server cookies; without any, COOKIE options are ignored.
     pub cookie_secrets: CookieSecrets,
+    /// Where addresses are.
+    pub geo: Geo,
 }
 
 impl Settings {
@@ -41,6 +44,7 @@ impl Default for Settings {
             expired: Vec::new(),
             routes: Vec::new(),
             cookie_secrets: CookieSecrets::default(),
+            geo: Geo::default(),
         }
     }
 }

@@ -1,0 +1,113 @@
+"""Which view a client belongs to, which zones it can't see, and where it is.  Pure.
+
+The first view that fits wins, and a key goes before any address.  The clients of no view have the
+view name ''.
+"""
+
+from bisect import bisect_right
+from collections.abc import Callable, Sequence
+from typing import Final
+
+import msgspec
+
+from dns_node.config.network_ranges import BITS, first_owners
+from dns_node.config.views_section import ViewSection
+from dns_node.dns.wire.names import parse_name
+from dns_node.dns.wire.netblock import address_octets
+from dns_node.dns.wire.rrset import WireName
+from dns_node.dns.zone.overlay import Overlay
+from dns_node.dns.zone.view import View
+
+
+class Place(msgspec.Struct, frozen=True, gc=False):
+    """What the geo database says about an address, and about all that share its first *prefix*
+    bits.  *location* is latitude and longitude in degrees."""
+
+    country: str = ""
+    continent: str = ""
+    location: tuple[float, float] | None = None
+    prefix: int = 0
+
+
+NOWHERE: Final = Place()
+
+FindPlace = Callable[[bytes], Place]
+"""Returns the place of an address of 4 or 16 octets; raises nothing."""
+
+
+def find_no_place(address: bytes) -> Place:
+    """Return the place of *address* on a node without a geo database."""
+    return NOWHERE
+
+
+class Views:
+    """The views in *sections*; false if there are none.  *find_place* asks the geo database."""
+
+    def __init__(self, sections: Sequence[ViewSection] = (), find_place: FindPlace = find_no_place):
+        self.sections, self.find_place = tuple(sections), find_place
+        self._names = (*(each.name for each in sections), "")
+        self._ranges = first_owners([each.networks for each in sections])
+        self._keys: dict[WireName, str] = {}
+        self._countries: dict[str, int] = {}
+        self._continents: dict[str, int] = {}
+        for number, section in reversed(list(enumerate(sections))):
+            self._keys |= dict.fromkeys(map(parse_name, section.keys), section.name)
+            self._countries |= dict.fromkeys(section.countries, number)
+            self._continents |= dict.fromkeys(section.continents, number)
+        by_place = [*self._countries.values(), *self._continents.values()]
+        self._first_by_place = min(by_place, default=len(sections))
+        own = {each.name: frozenset(map(parse_name, each.zones)) for each in sections}
+        self.private: frozenset[WireName] = frozenset().union(*own.values())
+        """The apexes of the zones that exist only for some views."""
+        self._hidden = {name: self.private - zones for name, zones in own.items()}
+
+    def __bool__(self) -> bool:
+        return bool(self.sections)
+
+    def name_of(self, address: str, key_name: WireName | None = None) -> str:
+        """Return the view of a client at *address* (as a socket writes it) whose request has a good
+        signature of the key *key_name*, if any."""
+        if not self.sections:
+            return ""
+        return self.name_of_key(key_name) or self.find(address_octets(address))[0]
+
+    def name_of_key(self, key_name: WireName | None) -> str:
+        """Return the view that lists the key *key_name*."""
+        return "" if key_name is None else self._keys.get(key_name, "")
+
+    def find(self, address: bytes) -> tuple[str, int]:
+        """Return the view of an *address* of 4 or 16 octets, and the length of a prefix of it in
+        which all addresses have that view."""
+        starts, owners = self._ranges[len(address)]
+        number, bits = int.from_bytes(address, "big"), BITS[len(address)]
+        at = bisect_right(starts, number)
+        outside = [starts[at - 1] - 1] if at > 1 else []
+        outside += starts[at : at + 1]
+        prefix = max((bits + 1 - (number ^ other).bit_length() for other in outside), default=0)
+        first = owners[at - 1]
+        if self._first_by_place < first:
+            place = self.find_place(address)
+            first = min(first, self._countries.get(place.country, first))
+            first = min(first, self._continents.get(place.continent, first))
+            prefix = max(prefix, place.prefix)
+        return self._names[first], prefix
+
+    def section(self, view_name: str) -> ViewSection | None:
+        """Return the settings of the view *view_name*; None if there is no such view."""
+        return next((each for each in self.sections if each.name == view_name), None)
+
+    def hidden_from(self, view_name: str) -> frozenset[WireName]:
+        """Return the apexes of the zones that don't exist for the clients of *view_name*."""
+        return self._hidden.get(view_name, self.private)
+
+    def zones_for(self, view: View, view_name: str) -> View:
+        """Return the zones of *view* as the clients of *view_name* see them."""
+        hidden = self.hidden_from(view_name)
+        return Overlay(view, view_name, hidden) if view_name or hidden else view
+
+    def location_of(self, address: str) -> tuple[float, float] | None:
+        """Return latitude and longitude of *address*; None if they are unknown."""
+        return self.find_place(address_octets(address)).location
+
+
+NO_VIEWS: Final = Views()

@@ -1,0 +1,147 @@
+"""The node's own copy of the geo database, which all its processes map.
+
+Operators overwrite their file in place, and a mapped file that shrinks ends the process.  So the
+node copies it when it has changed and is whole.  The copy is also the last good one after a
+restart.
+"""
+
+import contextlib
+import ipaddress
+import os
+from functools import lru_cache
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+from dns_node.dns.answer.views import NOWHERE, Place
+from dns_node.store.generation import GEO_COPY
+from dns_node.store.private_files import new_file
+
+if TYPE_CHECKING:
+    from maxminddb import Reader
+
+Stamp = tuple[int, int, int, int]
+"""What differs when a file has been written to or replaced."""
+
+SIZE_OCTETS_MAX: Final = 2 << 30
+_SAMPLES: Final = 4096
+
+
+class GeoCopy:
+    """Looks addresses up in the copy in *data_directory*, after `follow` has found one."""
+
+    def __init__(self, data_directory: Path):
+        self._path = data_directory / GEO_COPY
+        self._stamp: Stamp | None = None
+        self._reader: Reader | None = None
+        self.find_place = lru_cache(4096)(self._look_up)
+        """Returns the place of an address of 4 or 16 octets (`views.FindPlace`)."""
+
+    @property
+    def path(self) -> str | None:
+        """The file that is in use; None if there is none."""
+        return None if self._reader is None else str(self._path)
+
+    def follow(self, *, is_wanted: bool = True) -> bool:
+        """Use the copy that is there now, if it *is_wanted*; return whether that is a change.
+        Raises OSError and ValueError, once for each copy, and the one before stays in use."""
+        stamp = None
+        with contextlib.suppress(FileNotFoundError):
+            stamp = stamp_of(self._path) if is_wanted else None
+        if stamp == self._stamp:
+            return False
+        self._stamp = stamp
+        self._reader = None if stamp is None else _open(self._path)
+        self.find_place.cache_clear()
+        return True
+
+    def _look_up(self, address: bytes) -> Place:
+        if self._reader is None:
+            return NOWHERE
+        try:
+            return _read_place(self._reader, address)
+        except ValueError:
+            return NOWHERE
+
+
+def stamp_of(path: Path) -> Stamp:
+    """Return the stamp of the file at *path*; raises OSError."""
+    status = path.stat()
+    return status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
+
+
+def take_copy(source: Path, data_directory: Path) -> str:
+    """Make the database at *source* the copy in *data_directory*; return its kind, as it names it.
+
+    Raises OSError, and ValueError if it is no whole database with places; the old copy stays then.
+    """
+    stamp, fresh = stamp_of(source), data_directory / f"{GEO_COPY}.new"
+    if not source.is_file() or stamp[1] > SIZE_OCTETS_MAX:
+        raise ValueError(f"it is not a file of up to {SIZE_OCTETS_MAX >> 30} GiB")
+    try:
+        with open(source, "rb") as old, new_file(fresh) as new:
+            while part := old.read(1 << 20):
+                new.write(part)
+            new.flush()
+            os.fsync(new.fileno())
+        if stamp_of(source) != stamp:
+            raise ValueError("it is being written")
+        with _open(fresh) as reader:
+            kind = _check(reader)
+        fresh.replace(data_directory / GEO_COPY)
+    finally:
+        fresh.unlink(missing_ok=True)
+    return kind
+
+
+def _open(path: Path) -> "Reader":
+    import maxminddb  # Few nodes need it.
+
+    try:
+        return maxminddb.open_database(path)
+    except (maxminddb.InvalidDatabaseError, ValueError):
+        raise ValueError("it is not a whole database in MaxMind's format") from None
+
+
+def _check(reader: "Reader") -> str:
+    """Return the kind of a database, or raise ValueError.  A large one has millions of networks, so
+    only the first ones and some from all over IPv4 are read."""
+    from maxminddb import InvalidDatabaseError
+
+    spread = (ipaddress.IPv4Address((number << 32) // _SAMPLES + 1) for number in range(_SAMPLES))
+    try:
+        records = [record for (_, record), _ in zip(reader, range(_SAMPLES), strict=False)]
+        records += filter(None, map(reader.get, spread))
+        kind = reader.metadata().database_type
+    except (InvalidDatabaseError, ValueError, TypeError):
+        raise ValueError("it is damaged") from None
+    if all(_place_in(record, 0) == NOWHERE for record in records):
+        raise ValueError("it has neither countries nor locations")
+    return kind
+
+
+def _read_place(reader: "Reader", address: bytes) -> Place:
+    """Raises ValueError for damage, and for IPv6 in a database of IPv4."""
+    from maxminddb import InvalidDatabaseError
+
+    try:
+        return _place_in(*reader.get_with_prefix_len(ipaddress.ip_address(address)))
+    except (InvalidDatabaseError, TypeError) as error:
+        raise ValueError(str(error)) from None
+
+
+def _place_in(record: Any, prefix: int) -> Place:
+    """Return what a *record* in the layout of GeoIP2 says."""
+
+    def field(outer: str, inner: str) -> Any:
+        part = record.get(outer) if isinstance(record, dict) else None
+        return part.get(inner) if isinstance(part, dict) else None
+
+    country, continent = field("country", "iso_code"), field("continent", "code")
+    north, east = field("location", "latitude"), field("location", "longitude")
+    is_located = isinstance(north, float) and isinstance(east, float)
+    return Place(
+        country if isinstance(country, str) else "",
+        continent if isinstance(continent, str) else "",
+        (north, east) if is_located and abs(north) <= 90 and abs(east) <= 180 else None,
+        prefix,
+    )
