@@ -31,8 +31,9 @@ SHELLS = {
     "resolver/service": "*",
     "transfers/service": "*",
     "transfers": "client",
-    "store": "audit backup_file cut_file garbage generation lmdb_view outcomes private_files "
-    "reader reseed rewind schema shared_store space tallies transaction write_buffer writer",
+    "store": "audit backup_file cut_file garbage generation geo_copy lmdb_view outcomes "
+    "private_files reader reseed rewind schema shared_store space tallies transaction "
+    "write_buffer writer",
     "cluster/replication": "applier cluster_log executor journal journal_disk peer_faults proposer "
     "raft recovery_journal replica staging",
     "cluster/members": "any_address dialer founding_secret identity join join_options "

@@ -10,6 +10,9 @@ from pathlib import Path
 from dns_node.diagnostics.errors import StoreError
 from dns_node.store.private_files import replace_file, sync_directory
 
+GEO_COPY = "geo.mmdb"
+"""Beside the store: the node's copy of the geo database (`geo_copy`)."""
+
 
 def store_directory(data_directory: Path) -> Path:
     """Return the directory that contains the generations."""

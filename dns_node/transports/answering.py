@@ -236,6 +236,14 @@ class Answering:
             except (ValueError, OverflowError) as error:
                 self._lose_core(error)
 
+    def use_geo(self, path: str | None) -> None:
+        """Have the core look addresses up in the copy of the geo database at *path*, if any."""
+        if self.native is not None:
+            try:
+                self.native.configure_geo(path)
+            except ValueError as error:
+                self._lose_core(error)
+
     def follow(self, *, has_relay: bool, expired: frozenset[WireName]) -> None:
         """Hand transfers, updates and the like to `relaying` from now on, or don't, and answer
         nothing from the zones that have *expired*."""

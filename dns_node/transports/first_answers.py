@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from dns_node.diagnostics.errors import StoreError
-from dns_node.store.generation import current_generation, generation_path
+from dns_node.store.generation import GEO_COPY, current_generation, generation_path
 from dns_node.transports.native_core import plain
 
 if TYPE_CHECKING:
@@ -45,6 +45,9 @@ class FirstAnswers:
 
             core.configure_routes([parse_name(route["suffix"]) for route in routes])
         data_directory = Path(start["store"]).parent
+        if settings.get("geo_database"):
+            # If there is no copy yet, this raises, and the rest of the worker answers.
+            core.configure_geo(str(data_directory / GEO_COPY))
         generation = current_generation(data_directory)
         if generation is None:
             raise StoreError(f"there is no store in {data_directory} yet.")

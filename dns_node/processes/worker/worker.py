@@ -44,6 +44,7 @@ from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.native_module import why_not_built
 from dns_node.processes.supervisor.process import allow_descriptors
 from dns_node.resolver.service.deferred_start import DRAIN_S, DeferredResolving
+from dns_node.store.geo_copy import GeoCopy
 from dns_node.store.reader import LmdbReader
 from dns_node.transfers.service.expired_zones import ExpiredZones
 from dns_node.transfers.service.link import ExchangeLink
@@ -107,6 +108,7 @@ class Worker:
         self._exchange = ExchangeLink(reactor, self._data_directory)
         self._answering.relaying.link = self._answering.signing.link = self._exchange
         self._expired = ExpiredZones(self._data_directory)
+        self._geo = GeoCopy(self._data_directory)
         self._awaits_core = False
         self._data_path = self._take_core(core)
         self._resolving = DeferredResolving(
@@ -194,6 +196,7 @@ class Worker:
         if reactor.running:
             self._streams.refresh()
         self._follow_exchange()
+        self._follow_geo()
         if self._awaits_core:
             self._look_for_core()
         if reactor.running and self._data_path == NATIVE and self._answering.native is None:
@@ -204,6 +207,14 @@ class Worker:
     def _follow_exchange(self) -> None:
         has_relay, expired = self._exchange.is_there(), self._expired.read()
         self._answering.follow(has_relay=has_relay, expired=expired)
+
+    def _follow_geo(self) -> None:
+        is_wanted = self._answering.settings.config.geo_database is not None
+        try:
+            if self._geo.follow(is_wanted=is_wanted):
+                self._answering.use_geo(self._geo.path)
+        except (OSError, ValueError) as error:
+            self._report("the copy of the geo database can't be read", error)
 
     def _look_for_core(self) -> None:
         """Switch to the native core if it has been built by now; otherwise say why there is
@@ -226,6 +237,7 @@ class Worker:
                 # Two LMDB libraries must not open the same environment in one process.
                 reader.close()
             answering.configure(answering.settings)
+            answering.use_geo(self._geo.path)
             self.follow_generation()
             self._resolving.load().core_changed()
         self.say_ready()
@@ -255,13 +267,14 @@ class Worker:
         """Use *settings* from now on."""
         self._begin_logging(settings.logging)
         answers = msgspec.structs.replace(
-            answer_settings(settings),
+            answer_settings(settings, self._geo.find_place),
             has_relay=self._exchange.is_there(),
             expired=self._expired.read(),
         )
         if answers.designated != self._answering.settings.designated:
             self._resolving.forget(OWNER)
         self._answering.configure(answers)
+        self._follow_geo()
         # Without the settings above, this worker would not know whom to answer.  Any of the others
         # may fail without the rest.
         parts: dict[str, Callable[[], None]] = {

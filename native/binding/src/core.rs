@@ -8,6 +8,7 @@ use dns_node_core::cached_reply::Prefetch;
 use dns_node_core::clock::Now;
 use dns_node_core::cookies::CookieSecrets;
 use dns_node_core::counters::Places;
+use dns_node_core::geo::Geo;
 use dns_node_core::mapping::map_numbers;
 use dns_node_core::message_cache::MessageCache;
 use dns_node_core::serve::Server;
@@ -119,6 +120,13 @@ impl Core {
     fn configure_routes(&mut self, mut suffixes: Vec<Vec<u8>>) {
         suffixes.sort_unstable();
         self.server.settings.routes = suffixes;
+    }
+
+    /// The node's copy of the geo database; None: there is none.
+    fn configure_geo(&mut self, path: Option<PathBuf>) -> PyResult<()> {
+        let geo = path.map_or_else(|| Ok(Geo::default()), |path| Geo::open(&path));
+        self.server.settings.geo = geo.map_err(PyValueError::new_err)?;
+        Ok(())
     }
 
     /// Who may have what is in the message cache, which holds at most *cache_octets_max*, and what
