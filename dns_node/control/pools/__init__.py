@@ -1,0 +1,1 @@
+"""Pools: addresses that the nodes check, and of which those that are up are answered."""
