@@ -22,9 +22,9 @@ from dns_node.store.generation import current_generation, generation_path
 from dns_node.store.reader import LmdbReader
 from tests.dns.answer.ask import TCP, UDP
 from tests.examples import examples
+from tests.model.layered_zones import fill_layered
 from tests.model.native import NativeCore
 from tests.model.zones_and_queries import a_query, an_odd_query, some_zones
-from tests.transports.worker_process import fill
 
 pytestmark = pytest.mark.needs("native")
 
@@ -47,7 +47,7 @@ def stores(*zones):
     libraries may not have the same one open in one process."""
     path = Path(tempfile.mkdtemp(prefix="native-"))
     try:
-        fill(path, *zones)
+        fill_layered(path, *zones)
         shutil.copytree(path / "store", path / "copy" / "store")
         reader = LmdbReader(path)
         core = NativeCore(generation_path(path / "copy", current_generation(path)))

@@ -167,10 +167,11 @@ def add_capitals(random, rows):
             )
 
 
-def add_chain(random, apex, rows):
+def add_chain(random, apex, rows, hashing=None):
     """Add NSEC3 records for the names of *rows* and those between; now and then one is missing, as
-    opt-out leaves them out, or is there for a name that does not exist."""
-    salt, iterations = random.choice([(b"", 0), (b"\xab", 1), (b"s" * 255, 2)])
+    opt-out leaves them out, or is there for a name that does not exist.  *hashing* is salt and
+    iterations."""
+    salt, iterations = hashing or random.choice([(b"", 0), (b"\xab", 1), (b"s" * 255, 2)])
     fixed = iterations.to_bytes(2, "big") + bytes([len(salt)]) + salt
     parameters = sorted({b"\1\0" + fixed, random.choice([b"\1\1", b"\2\0", b"\1\0"]) + fixed})
     rows[apex][NSEC3PARAM] = RRset(NSEC3PARAM, 0, tuple(parameters))

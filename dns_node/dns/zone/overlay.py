@@ -5,7 +5,8 @@ A row of the layer takes the place of the whole row of the base zone.  `NO_NAME`
 does not have the name.
 """
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Hashable, Iterator
+from functools import lru_cache
 from heapq import merge
 from itertools import groupby
 from typing import Final
@@ -21,6 +22,10 @@ from dns_node.dns.zone.view import SourceHeader, SourceKey, View, ZoneHeader
 
 NO_NAME: Final[Node] = with_hidden({}, [ANY])
 _HASH_OCTETS: Final = 33
+_STRIDE: Final = 8
+"""Every so many names of a long run, its end is noted."""
+_RUNS_KEPT: Final = 64
+"""For so many versions of zones and directions."""
 
 
 def published_row(base: Node, seen: Node) -> Node:
@@ -37,24 +42,41 @@ def seen_node(base: Node | None, row: Node | None) -> Node | None:
     return None if HIDDEN in row else row
 
 
+class HiddenRuns:
+    """Remembers where long runs of hidden names end, so that only the first search passes all of
+    their names.  `ends` returns, for a version of a zone and a direction, the name behind the run
+    by some of the names in it."""
+
+    def __init__(self) -> None:
+        self.ends: Callable[[Hashable], dict[WireName, WireName | None]]
+        self.ends = lru_cache(_RUNS_KEPT)(lambda _: {})
+
+
 class Overlay:
     """*view* for the clients of the view called *name* ('': of none), who can't see the zones at
     the apexes in *hidden*.
 
     The header of a zone that differs for them has the zone id of the layer's published rows, and
-    its counts are upper bounds.  That id works only with the object that returned it.
+    its counts are upper bounds.  That id works only with the object that returned it.  *runs* may
+    be shared by all overlays of committed revisions.
     """
 
-    def __init__(self, view: View, name: str, hidden: Collection[WireName] = ()):
-        self._view, self._name, self._hidden = view, name, hidden
-        self._bases: dict[int, tuple[int, WireName]] = {}
+    def __init__(
+        self,
+        view: View,
+        name: str,
+        hidden: Collection[WireName] = (),
+        runs: HiddenRuns | None = None,
+    ):
+        self._view, self._name, self._hidden, self._runs = view, name, hidden, runs
+        self._bases: dict[int, tuple[int, WireName, Hashable]] = {}
 
     def _seen(self, apex: WireName, header: ZoneHeader) -> ZoneHeader:
         layer = header.layer(self._name)
         if layer is None or not layer.published.names:
             return header
-        self._bases[layer.published_id] = header.zone_id, apex
         more = layer.published
+        self._bases[layer.published_id] = header.zone_id, apex, (header.digest, more.digest)
         return replace(
             header,
             zone_id=layer.published_id,
@@ -115,14 +137,26 @@ class Overlay:
         rows_id = zone_id ^ list_bit
         if rows_id not in self._bases:
             return step(zone_id, owner)
-        base_id, apex = self._bases[rows_id]
+        base_id, apex, version = self._bases[rows_id]
         nearest = min if is_forward else max
+        passed: list[WireName] = []
+        ends: dict[WireName, WireName | None] = {}
+        end = None
         while found := [*filter(None, (step(zone_id, owner), step(base_id | list_bit, owner)))]:
-            owner = nearest(found, key=canonical_key)
+            owner = found[0] if found[0] == found[-1] else nearest(found, key=canonical_key)
             row = self._view.node(rows_id, owner[:_HASH_OCTETS] + apex if list_bit else owner)
             if row is None or (NSEC3 in row if list_bit else HIDDEN not in row):
-                return owner
-        return None
+                end = owner
+                break
+            if not passed:
+                self._runs = self._runs or HiddenRuns()
+                ends = self._runs.ends((version, list_bit, is_forward))
+            if owner in ends:
+                end = ends[owner]
+                break
+            passed.append(owner)
+        ends.update(dict.fromkeys(passed[-_STRIDE::-_STRIDE], end))
+        return end
 
     def walk(self, zone_id: int) -> Iterator[tuple[WireName, Node]]:
         """Yield every owner name of the zone with its RRsets, in canonical order."""
