@@ -9,14 +9,19 @@ from typing import Final
 
 from dns_node.cluster.operations.effects import Effects
 from dns_node.cluster.operations.wording import rrset_text, shortened
+from dns_node.control.pools.wording import describe_pool_change
+from dns_node.control.view_wording import describe_hiding, in_view
 from dns_node.dns.wire.names import ROOT, name_text
 from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import SOA
+from dns_node.dns.zone.differences import HIDDEN
 from dns_node.dns.zone.node_row import owner_key, parse_node, parse_owner_key
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
+from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.view import ZoneHeader
 from dns_node.store.history import RRsetDiff, ZoneDiff
 from dns_node.store.lmdb_view import LmdbView
+from dns_node.store.past_view import compare_contents
 
 FIRST_MAX: Final = 10
 """So many records that go are shown, and so many that come."""
@@ -39,6 +44,9 @@ class Extent:
     *records_changed* of those that go have another of the same name and type in their place;
     *records_created* are those of new zones.  *first* shows the first records, with ``-`` before
     those that go and ``+`` before those that come.
+
+    The own records of views count too.  *hidden* and *unhidden* count the names and types that
+    views begin and cease to hide, *pools* those that come, go or change.
     """
 
     zones_created: int = 0
@@ -48,11 +56,15 @@ class Extent:
     records_changed: int = 0
     records_created: int = 0
     first: tuple[str, ...] = ()
+    hidden: int = 0
+    unhidden: int = 0
+    pools: int = 0
 
     @property
     def has_more(self) -> bool:
         """Whether there are more records than the *first*."""
-        return max(self.records_removed, self.records_added + self.records_created) > FIRST_MAX
+        come = self.records_added + self.records_created + self.unhidden
+        return max(self.records_removed + self.hidden, come) + self.pools > FIRST_MAX
 
     def __add__(self, other: "Extent") -> "Extent":
         """Return the extent of both changes together."""
@@ -68,6 +80,9 @@ class Extent:
                 line for sign in "-+"
                 for line in islice((each for each in first if each[0] == sign), FIRST_MAX)
             ),
+            self.hidden + other.hidden,
+            self.unhidden + other.unhidden,
+            self.pools + other.pools,
         )  # fmt: skip
 
 
@@ -78,7 +93,12 @@ class _Count:
     added: int = 0
     removed: int = 0
     changed: int = 0
+    hidden: int = 0
+    unhidden: int = 0
+    pools: int = 0
     is_shown: bool = True
+    end: str = ""
+    """What the lines end with: the view that they are about."""
     lines: Mapping[str, list[str]] = field(default_factory=lambda: {"-": [], "+": []})
 
     def take(self, entry: RRsetDiff) -> None:
@@ -106,6 +126,26 @@ class _Count:
             if entry.rrtype != SOA and entry.rrtype not in OF_SIGNER:
                 self.take(entry)
 
+    def take_layer(self, name: str, entries: Iterable[RRsetDiff]) -> None:
+        """Count what differs in the layer called *name*."""
+        self.end = "" if name == POOLS else in_view(name)
+        for entry in entries:
+            if name == POOLS:
+                self.pools += 1
+                self._add_line("-" if entry.after is None else "+", describe_pool_change(entry))
+            elif entry.rrtype == HIDDEN:
+                for sign, text in describe_hiding(entry):
+                    self.hidden += sign == "-"
+                    self.unhidden += sign == "+"
+                    self._add_line(sign, text)
+            else:
+                self.take(entry)
+        self.end = ""
+
+    def _add_line(self, sign: str, text: str) -> None:
+        if self._has_room(sign):
+            self.lines[sign].append(shortened(f"{sign} {text}", _LINE_CHARACTERS_MAX) + self.end)
+
     def _has_room(self, sign: str) -> bool:
         return self.is_shown and len(self.lines[sign]) < FIRST_MAX
 
@@ -120,7 +160,7 @@ class _Count:
         shown = (rdata for rdata in rrset.written_rdatas if (*head, rdata) in wanted)
         for rdata in islice(shown, FIRST_MAX - len(lines)):
             text = rrset_text(RRset(rrset.rrtype, rrset.ttl_s, (rdata,)))
-            lines.append(shortened(f"{sign} {name} {text}", _LINE_CHARACTERS_MAX))
+            self._add_line(sign, f"{name} {text}")
 
 
 @lru_cache(maxsize=16)
@@ -166,9 +206,11 @@ def find_extent(
         else:
             deleted, of_deleted = deleted + 1, of_deleted + store.records(diff, before)
             _show_zone(count, "-", store.rows(before))
+        for name, entries in store.compare_layers(diff):
+            count.take_layer(name, entries)
     return Extent(
         created, deleted, count.added, count.removed + of_deleted, count.changed, records_created,
-        (*count.lines["-"], *count.lines["+"]),
+        (*count.lines["-"], *count.lines["+"]), count.hidden, count.unhidden, count.pools,
     )  # fmt: skip
 
 
@@ -194,11 +236,35 @@ class _Store:
             stored = (self._view.node(zone_id, owner) or {} for owner in rows.changed)
             growth = sum(_size(node or {}) for node in rows.changed.values())
             return rows.tally.records + growth - sum(map(_size, stored))
-        header: ZoneHeader | None = self._headers.get(zone_id) or self._view.zone(diff.apex)
-        if header is None or header.zone_id != zone_id:
-            dead = self._view.dead_zone(zone_id)
-            header = None if dead is None else dead.header
+        header = self._header(diff.apex, zone_id)
         return 0 if header is None else header.records
+
+    def _header(self, apex: WireName, zone_id: int) -> ZoneHeader | None:
+        header = self._headers.get(zone_id) or self._view.zone(apex)
+        if header is not None and header.zone_id == zone_id:
+            return header
+        dead = self._view.dead_zone(zone_id)
+        return None if dead is None else dead.header
+
+    def compare_layers(self, diff: ZoneDiff) -> Iterator[tuple[str, Iterable[RRsetDiff]]]:
+        """Yield the names of the layers that *diff* changes, each with what differs in it.  Layers
+        go and come with a zone that is deleted or restored."""
+        ids = diff.zone_id_before, diff.zone_id_after
+        if all(ids) and not diff.has_other_layers:
+            yield from ((layer.name, layer.edited) for layer in diff.layers)
+            return
+        old, new = (self._layers(diff.apex, zone_id) for zone_id in ids)
+        for layer in diff.layers:
+            nodes = new.setdefault(layer.name, {})
+            for entry in layer.edited:
+                node = {**nodes.get(entry.owner, {}), entry.rrtype: entry.after}
+                nodes[entry.owner] = {rrtype: rrset for rrtype, rrset in node.items() if rrset}
+        yield from ((layer.name, layer.edited) for layer in compare_contents(old, new))
+
+    def _layers(self, apex: WireName, zone_id: int) -> dict[str, dict[WireName, Node]]:
+        header = self._header(apex, zone_id)
+        layers = header.layers if header else ()
+        return {layer.name: dict(self._view.walk(layer.zone_id)) for layer in layers}
 
     def rows(self, zone_id: int) -> Iterator[tuple[WireName, Node]]:
         """Yield names with their RRsets."""

@@ -9,7 +9,7 @@ from dns_node.config.shared_settings import ALL, is_in_file
 from dns_node.control.status import MemberStatus
 from dns_node.dns.wire.names import ROOT, parent
 from dns_node.dns.wire.rrset import Node, RRset, WireName
-from dns_node.dns.wire.rrtypes import AXFR, DS, RRSIG, SOA
+from dns_node.dns.wire.rrtypes import DS, RRSIG, SOA
 from dns_node.dns.zone.view import View, ZoneHeader
 from dns_node.store.rows import StateView
 
@@ -22,15 +22,6 @@ class ZoneSummary:
     serial: int
     records: int
     source: str
-
-
-@dataclass(frozen=True, slots=True)
-class FoundRecords:
-    """The zone that holds a name, and the (owner, RRset) that were asked for.  Read *rrsets* while
-    the view is open."""
-
-    apex: WireName
-    rrsets: Iterable[tuple[WireName, RRset]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,26 +59,6 @@ def find_holder(
     if rrtype == DS and found is not None and found[0] == owner != ROOT:
         return view.enclosing_zone(parent(owner)) or found
     return found
-
-
-def find_records(view: StateView, owner: WireName, rrtype: int | None) -> FoundRecords | None:
-    """Return the RRsets at *owner*: of *rrtype*, with None of every type, with AXFR all of the zone
-    that holds the name.  None: no zone here holds it."""
-    found = find_holder(view, owner, rrtype)
-    if found is None:
-        return None
-    apex, header = found
-    if rrtype == AXFR:
-        nodes, rrtype = view.walk(header.zone_id), None
-    else:
-        nodes = iter([(owner, view.node(header.zone_id, owner) or {})])
-    rrsets = (
-        (name, rrset)
-        for name, node in nodes
-        for rrset in rrsets_of(node)
-        if rrtype in (None, rrset.rrtype)
-    )
-    return FoundRecords(apex, rrsets)
 
 
 def rrsets_of(node: Node) -> Iterator[RRset]:

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from dns_node.cluster.operations.command import Operation
-from dns_node.cluster.operations.layers import find_filled_views
+from dns_node.cluster.operations.layers import InView, find_filled_views
 from dns_node.cluster.operations.settings import changed_settings
 from dns_node.config.cluster_settings import parse_setting
 from dns_node.config.schema import Settings
@@ -52,6 +52,12 @@ def check_views(view: StateView, operations: Sequence[Operation], settings: Sett
     """Return if the views exist for which *operations* have records; otherwise raise InputError.
     *settings* are those in force, which may be a moment behind the store."""
     wanted = dict.fromkeys(find_filled_views(operations))
+    for each in operations:
+        # What is left of a view that is gone can be removed.
+        if isinstance(each, InView) and each.view_name not in wanted:
+            zone = each.find_edited_zone(view, set())
+            if zone is None or zone[1].layer(each.view_name) is None:
+                wanted[each.view_name] = None
     if not wanted or wanted.keys() <= {each.name for each in settings.views}:
         return
     shared = {name: value for name, value in changed_settings(operations).items() if value}

@@ -2,6 +2,8 @@
 
 from collections.abc import Iterator, Sequence
 
+from msgspec.structs import replace
+
 from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import with_serial
@@ -39,11 +41,14 @@ class PastZone:
         self.zone_id = 0 if header is None else header.zone_id
         self.serial = -1 if header is None else header.serial
         self._is_past = False
+        self._changes: list[ZoneDiff] = []
         # The history does not list changes of the serial alone: the apex is always looked at.
         self._before: dict[WireName, dict[int, RRset | None]] = {apex: {}}
 
     def take_back(self, change: ZoneDiff) -> None:
         """Go back to before *change*.  Changes come in the order in which they were made."""
+        if change.layers or change.zone_id_before != change.zone_id_after:
+            self._changes.append(replace(change, diff=()))
         if not self._is_past:
             self._is_past = True
             self.zone_id, self.serial = change.zone_id_before, change.serial_before
@@ -73,6 +78,10 @@ class PastZone:
         for owner in self._before:
             is_still_there = self._view.node_row_octets(self.zone_id, owner)
             yield owner, {} if is_still_there else self.node(owner)
+
+    def layers(self) -> dict[str, dict[WireName, Node]]:
+        """Return what people had put into the layers of the zone, by their names."""
+        return find_past_layers(self._view, self._apex, self._changes) if self.zone_id else {}
 
     def changes_since(self) -> Iterator[RRsetDiff]:
         """Yield how the RRsets under this zone id, which may not be published any more, differ from

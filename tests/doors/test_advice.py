@@ -192,7 +192,7 @@ def test_one_name_shows_a_part_of_very_much_and_a_type_all_of_it(
 ) -> None:
     for number in range(9):
         ask(console, f"ADD: www.example.com A 192.0.2.{number}")
-    monkeypatch.setattr("dns_node.doors.console.read_verbs.SHOWN_OCTETS_MAX", 100)
+    monkeypatch.setattr("dns_node.doors.console.record_verbs.SHOWN_OCTETS_MAX", 100)
     cut = ask(console, "SHOW www.example.com").lines
     assert len(cut) < 9 and "SHOW www.example.com. TYPE" in cut[-1]
     assert len(ask(console, "SHOW www.example.com A").lines) == 9

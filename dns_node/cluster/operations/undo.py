@@ -1,6 +1,6 @@
 """Undo a revision: the operations that restore what it changed, and their preconditions."""
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import (
@@ -20,15 +20,16 @@ from dns_node.cluster.operations.zone_files import ForgetSource, Import
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import name_text
-from dns_node.dns.wire.rrset import Node, RRset, WireName
+from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import with_serial
 from dns_node.dns.wire.spelling import spell_like
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
 from dns_node.dns.zone.signed import is_signed
-from dns_node.store.history import HistoryRow, LayerDiff, RRsetDiff, ZoneDiff, rrset_diffs
+from dns_node.store.history import HistoryRow, LayerDiff, RRsetDiff, ZoneDiff
 from dns_node.store.lmdb_view import LmdbView
-from dns_node.store.past_zone import PastZone, find_past_layers, search_rows
+from dns_node.store.past_view import compare_contents
+from dns_node.store.past_zone import PastZone, search_rows
 from dns_node.store.rewind import check_reach
 from dns_node.store.rows import StateView
 
@@ -99,13 +100,12 @@ def bring_back_parts(
     Raises InputError if there was no zone, or its contents are not kept any more.
     """
     check_reach(view, revision)
-    past, others, changes = PastZone(view, apex), list[str](), list[ZoneDiff]()
+    past, others = PastZone(view, apex), list[str]()
     for row in search_rows(view, apex, revision):
         if row is not None:
             others += row.others
             for change in row.zones:
                 past.take_back(change)
-                changes.append(change)
     name, now = name_text(apex), view.zone(apex)
     if not past.zone_id:
         what = f"there was no zone {name} at revision {revision}."
@@ -117,7 +117,7 @@ def bring_back_parts(
     since = HistoryRow(revision, 0, "", "", "", (found,), others=tuple(others))
     operations: list[Operation] = []
     preconditions: list[Precondition] = []
-    in_layers = list(_undo_layers(apex, _find_layer_changes(view, apex, past.zone_id, changes)))
+    in_layers = list(_undo_layers(apex, _find_layer_changes(view, apex, past)))
     if now is not None and now.zone_id == past.zone_id:
         _undo_zone(view, since, found, operations, preconditions)
         operations += _undo_in_sources(view, since, found)
@@ -148,19 +148,13 @@ def _undo_layers(apex: WireName, layers: Iterable[LayerDiff]) -> Iterator[PutInL
             )
 
 
-def _find_layer_changes(
-    view: LmdbView, apex: WireName, zone_id: int, changes: Sequence[ZoneDiff]
-) -> Iterator[LayerDiff]:
-    """Yield how the layers that the zone has once the rows of *zone_id* are published differ from
-    those that it had before its *changes*."""
-    dead, now = view.dead_zone(zone_id), view.zone(apex)
+def _find_layer_changes(view: LmdbView, apex: WireName, past: PastZone) -> Iterator[LayerDiff]:
+    """Return how the layers that the zone has once the rows of *past* are published differ from
+    those that it had then."""
+    dead, now = view.dead_zone(past.zone_id), view.zone(apex)
     layers = (dead and dead.header and dead.header.layers) or (now and now.layers) or ()
     stored = {layer.name: dict(view.walk(layer.zone_id)) for layer in layers}
-    past = find_past_layers(view, apex, changes)
-    for name in sorted({*stored, *past}):
-        before, after = past.get(name, {}), stored.get(name, {})
-        nothing: Mapping[WireName, Node] = {owner: {} for owner in (*before, *after)}
-        yield LayerDiff(name, 0, rrset_diffs({**nothing, **after}, {**nothing, **before}), ())
+    return compare_contents(past.layers(), stored)
 
 
 def _undo_zone(

@@ -4,12 +4,15 @@ from collections.abc import Iterable, Iterator
 from itertools import chain, islice
 
 from dns_node.control.api import NodeApi
+from dns_node.control.known_views import find_sections
 from dns_node.control.request import FORCE, NAME_ONLY
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.dns.wire.names import BadText, name_text, parse_name, reverse_name
 from dns_node.dns.wire.rdata import type_text
 from dns_node.dns.wire.rrtypes import TYPES
 from dns_node.dns.zone.record_line import is_ttl
+from dns_node.doors.console.options import VIEW, ZONE
+from dns_node.doors.console.requests import DIFFERENCES
 from dns_node.doors.console.verbs import VERBS
 from dns_node.store.rows import StateView
 
@@ -32,18 +35,29 @@ def complete(api: NodeApi, line: str, door: str) -> list[str]:
         return _matching(word, (verb.name for verb in VERBS.values() if door in verb.doors))
     verb = VERBS.get(words[0].rstrip(":").upper())
     kinds = verb.places.split() if verb else []
+    heads = tuple(f"{name}=" for name in verb.scope) if verb else ()
+    words = [part for part in words if not part.lower().startswith(heads)]
     # TTL and class are optional, and have no place of their own.
     words = words[:2] + [part for part in words[2:] if not is_ttl(part) and part.upper() != "IN"]
     kind = kinds[len(words) - 1] if len(words) <= len(kinds) else ""
     try:
         with api.store.view() as view:
+            if word.lower().startswith(heads):
+                return _matching(word, _scopes(view, api, word))
             found = _matching(word, _things(view, kind, words, word))
     except DnsNodeError:
         found = []
     if verb and word and not found:
         options = (name if name in _WORDS else f"{name}=" for name in verb.options)
-        found = _matching(word, options)
+        only = [DIFFERENCES] if verb.name == "SHOW" else []
+        found = _matching(word, (*options, *heads, *only))
     return found
+
+
+def _scopes(view: StateView, api: NodeApi, word: str) -> Iterable[str]:
+    if word.lower().startswith(VIEW):
+        return (f"{VIEW}={each.name}" for each in find_sections(view, api.settings))
+    return (f"{ZONE}={name}" for name in _zones(view))
 
 
 def _matching(word: str, candidates: Iterable[str]) -> list[str]:

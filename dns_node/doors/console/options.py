@@ -1,20 +1,24 @@
 """The options of a change as they are typed, at the head or at the tail of its line.  Pure."""
 
 import re
+from collections.abc import Collection
 from dataclasses import replace
 from typing import Any
 
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
+from dns_node.config.views_section import VIEW_NAME
 from dns_node.control.request import FORCE, NAME_ONLY, NO_OPTIONS, WAITS, Options
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.utf8 import describe_octet
 
 _ONE = (
-    r'(?:wait=[^\s"]*|if-revision=[^\s"]*|operation=[^\s"]*|dry-run|force|name-only'
+    r'(?:view=[^\s"]*|zone=[^\s"]+|wait=[^\s"]*|if-revision=[^\s"]*|operation=[^\s"]*|dry-run|force|name-only'
     r'|reason=(?:"(?:\\.|[^"\\])*"|[^\s"]*))'
 )
 _HEAD = re.compile(rf"\s*({_ONE})(?=\s|$)", re.IGNORECASE)
 _TAIL = re.compile(rf"(?:^|(?<=\s))({_ONE})\s*$", re.IGNORECASE)
+_SCOPE = re.compile(r'\s*(view|zone)=([^\s"]*)(?=\s|$)', re.IGNORECASE)
+VIEW, ZONE = "view", "zone"
 NAMES = ("wait", "if-revision", "dry-run", "reason", "operation")
 REASON_OCTETS_MAX = 1000
 REVISION_MAX = 2**63 - 1
@@ -26,27 +30,57 @@ def bad_line(what: str, cure: str = "") -> InputError:
 
 
 def split_options(
-    text: str, *, may_force: bool = False, may_add: bool = False
+    text: str, *, may_force: bool = False, may_add: bool = False, scope: Collection[str] = ()
 ) -> tuple[str, Options, tuple[str, ...]]:
     """Return *text* without its options, the options, and the names of those that were written;
     InputError for a wrong one.  ``force`` and ``name-only`` are options if the verb *may_force* and
     *may_add* names.
 
+    ``view=`` and ``zone=`` say what is changed, not how.  If they are in the *scope* of the verb,
+    they are moved to the head of the text, for `split_scope`.
+
     Inside quotes nothing is an option: a record with the data ``dry-run`` is written with quotes.
     """
     found: dict[str, dict[str, Any]] = {}
     data = {word for word, is_option in ((FORCE, may_force), (NAME_ONLY, may_add)) if not is_option}
-    while (match := _HEAD.match(text)) and match[1].lower() not in data:
-        _add(found, match[1])
+    data |= {VIEW, ZONE}.difference(scope)
+    kept: list[str] = []
+
+    def take(word: str) -> bool:
+        name = word.partition("=")[0].lower()
+        if name in data:
+            return False
+        if name not in scope:
+            _add(found, word)
+        elif len(kept) < len(scope):
+            kept.append(word)
+        else:
+            raise bad_line(f"{name} is given twice.")
+        return True
+
+    while (match := _HEAD.match(text)) and take(match[1]):
         text = text[match.end() :]
-    # One scan from the end per option; a line holds seven at most, since each may be given once.
-    while (match := _find_tail(text)) is not None and match[1].lower() not in data:
-        _add(found, match[1])
+    data.add(ZONE)  # At the tail, it has always been the data of a TXT record.
+    # One scan from the end per option; a line holds nine at most, since each may be given once.
+    while (match := _find_tail(text)) is not None and take(match[1]):
         text = text[: match.start()]
     options = NO_OPTIONS
     for fields in found.values():
         options = replace(options, **fields)
-    return text.strip(), options, tuple(found)
+    return " ".join((*kept, text.strip())).strip(), options, tuple(found)
+
+
+def split_scope(text: str, *names: str) -> tuple[dict[str, str], str]:
+    """Return those of ``view=`` and ``zone=`` that are among *names* and at the head of *text*, and
+    the rest; InputError for a wrong one."""
+    found: dict[str, str] = {}
+    while (match := _SCOPE.match(text)) and (name := match[1].lower()) in names:
+        if name in found:
+            raise bad_line(f"{name} is given twice.")
+        found[name], text = match[2].lower(), text[match.end() :].lstrip()
+    if VIEW in found and not re.fullmatch(VIEW_NAME, found[VIEW]):
+        raise bad_line(f'view="{found[VIEW][:70]}" is not the name of a view.', "VIEWS lists them.")
+    return found, text
 
 
 def _find_tail(text: str) -> re.Match[str] | None:

@@ -6,102 +6,55 @@ from itertools import chain
 
 from dns_node.config.cluster_settings import PRIVATE
 from dns_node.config.consistency import advise_voters
-from dns_node.control.reading import find_records, list_members, list_zones, rrsets_of
-from dns_node.control.signing.zone_signing import is_ours
+from dns_node.control.known_views import find_private, find_sections
+from dns_node.control.pools.wording import describe_pool_change
+from dns_node.control.reading import list_members, list_zones
 from dns_node.control.slices import Slices
+from dns_node.control.view_wording import describe_hiding, in_view
 from dns_node.dns.wire.names import name_text
-from dns_node.dns.wire.rdata import type_text
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import with_serial
 from dns_node.dns.wire.spelling import written_otherwise
 from dns_node.dns.zone.copied import shown_source
-from dns_node.dns.zone.nsec_chain import OF_SIGNER, without_signing
+from dns_node.dns.zone.differences import HIDDEN
+from dns_node.dns.zone.nsec_chain import OF_SIGNER
+from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.record_line import rrset_lines
-from dns_node.dns.zone.zone_text import zone_file_lines
 from dns_node.doors.console.conversation import Conversation
 from dns_node.doors.console.replies import DONE, REFUSED, VerbReply
 from dns_node.doors.console.requests import (
-    ExportZone,
     GetKey,
     Request,
-    Show,
     ShowHistory,
     ShowStatus,
 )
 from dns_node.doors.console.status_lines import describe_member, status_lines
-from dns_node.store.history import HistoryRow, RRsetDiff, ZoneDiff
+from dns_node.store.history import HistoryRow, LayerDiff, RRsetDiff, ZoneDiff
 
 DIFF_LINES_MAX = 20
 HISTORY_LINES_MAX = 5000
 TEXT_MAX = 200
 """From here on HISTORY shortens a record or a value."""
-SHOWN_OCTETS_MAX = 512 * 1024
-"""About so much SHOW prints of one name, unless a type is asked for."""
 
 
 async def zones(talk: Conversation, request: Request) -> VerbReply:
-    """List the zones: name, serial, number of records, where from."""
+    """List the zones: name, serial, number of records, where from, and for whom if not for all."""
     heads = ("zone", "serial", "records", "source")
     widths = list(map(len, heads))
     with talk.api.store.view() as view:
         rows, slices = [], Slices()
+        private = find_private(find_sections(view, talk.api.settings))
         for zone in list_zones(view):
             await slices.rest()
             name, source = name_text(zone.apex), shown_source(zone.source)
+            if zone.apex in private:
+                source += f" (private to {', '.join(private[zone.apex])})"
             rows.append((name, str(zone.serial), str(zone.records), source))
             widths = list(map(max, widths, map(len, rows[-1])))
     lines = []
     for line in _table(heads, rows, widths):
         await slices.rest()
         lines.append(line)
-    return VerbReply(tuple(lines))
-
-
-async def show(talk: Conversation, request: Request) -> VerbReply:
-    """Print the records at one name in master-file form (AXFR: of the whole zone)."""
-    value = request.value
-    assert isinstance(value, Show)
-    with talk.api.store.view() as view:
-        found = find_records(view, value.owner, value.rrtype)
-        if found is None:
-            name = name_text(value.owner)
-            return VerbReply((f"no zone here holds {name}; ZONES lists the zones",), REFUSED)
-        lines, octets, slices = [], 0, Slices()
-        for line in (line for owner, rrset in found.rrsets for line in rrset_lines(owner, rrset)):
-            await slices.rest()
-            lines.append(line)
-            octets += len(line)
-            if octets > SHOWN_OCTETS_MAX and value.rrtype is None:
-                name = name_text(value.owner)
-                lines.append(f"; there may be more: SHOW {name} TYPE prints one type in full")
-                break
-    if lines:
-        return VerbReply(tuple(lines))
-    kind = "records" if value.rrtype is None else f"{type_text(value.rrtype)} records"
-    apex = name_text(found.apex)
-    what = f"no {kind} at {name_text(value.owner)} in zone {apex}"
-    return VerbReply((f"{what}; SHOW {apex} AXFR prints all of the zone",), REFUSED)
-
-
-async def export(talk: Conversation, request: Request) -> VerbReply:
-    """Print one zone as a zone file."""
-    value = request.value
-    assert isinstance(value, ExportZone)
-    with talk.api.store.view() as view:
-        header = view.zone(value.apex)
-        if header is None:
-            name = name_text(value.apex)
-            return VerbReply((f"there is no zone {name}; ZONES lists the zones",), REFUSED)
-        is_signed_here = is_ours(view, value.apex, header, talk.api.store.keys())
-        rrsets = (
-            (owner, rrset)
-            for owner, node in view.walk(header.zone_id)
-            for rrset in rrsets_of(without_signing(node) if is_signed_here else node)
-        )
-        lines, slices = [], Slices()
-        for line in zone_file_lines(value.apex, rrsets):
-            await slices.rest()
-            lines.append(line)
     return VerbReply(tuple(lines))
 
 
@@ -192,16 +145,37 @@ def _zone_lines(zone: ZoneDiff) -> Iterator[str]:
     before = str(zone.serial_before) if zone.serial_before >= 0 else "none"
     after = str(zone.serial_after) if zone.serial_after >= 0 else "withdrawn"
     yield f"    {name_text(zone.apex)} serial {before} -> {after}"
-    diff = [part for part in zone.diff if not _is_of_signer(part)]
+    yield from (f"      {line}" for line in _diff_lines(zone.diff))
+    yield from (f"      {line}" for layer in zone.layers for line in layer_lines(layer))
+
+
+def layer_lines(layer: LayerDiff) -> Iterator[str]:
+    """Yield what people have changed in a view, or in the pools of a zone."""
+    end = "" if layer.name == POOLS else in_view(layer.name)
+    return (line + end for line in _diff_lines(layer.edited, is_of_pools=layer.name == POOLS))
+
+
+def _diff_lines(parts: Sequence[RRsetDiff], *, is_of_pools: bool = False) -> Iterator[str]:
+    diff = [part for part in parts if not _is_of_signer(part)]
     for part in diff[:DIFF_LINES_MAX]:
-        for sign, lost, kept in (("-", part.before, part.after), ("+", part.after, part.before)):
-            if lost is None:
-                continue
-            if kept is not None and kept.ttl_s == lost.ttl_s:
-                lost = written_otherwise(lost, kept)
-            yield from (f"      {sign} {_shorten(line)}" for line in rrset_lines(part.owner, lost))
+        if is_of_pools:
+            yield _shorten(describe_pool_change(part))
+        else:
+            yield from (f"{sign} {_shorten(line)}" for sign, line in _describe_rrset(part))
     if len(diff) > DIFF_LINES_MAX:
-        yield f"      … and {len(diff) - DIFF_LINES_MAX} more RRsets"
+        yield f"… and {len(diff) - DIFF_LINES_MAX} more {'pools' if is_of_pools else 'RRsets'}"
+
+
+def _describe_rrset(part: RRsetDiff) -> Iterator[tuple[str, str]]:
+    if part.rrtype == HIDDEN:
+        yield from describe_hiding(part)
+        return
+    for sign, lost, kept in (("-", part.before, part.after), ("+", part.after, part.before)):
+        if lost is None:
+            continue
+        if kept is not None and kept.ttl_s == lost.ttl_s:
+            lost = written_otherwise(lost, kept)
+        yield from ((sign, line) for line in rrset_lines(part.owner, lost))
 
 
 def _is_of_signer(part: RRsetDiff) -> bool:

@@ -136,6 +136,12 @@ def describe_extent(extent: Extent | None) -> Iterator[str]:
     ):
         if records:
             parts.append(f"{counted(records, 'record')} {what}")
+    if extent.hidden:
+        parts.append(f"{extent.hidden} hidden")
+    if extent.unhidden:
+        parts.append(f"{extent.unhidden} no longer hidden")
+    if extent.pools:
+        parts.append(f"{counted(extent.pools, 'pool')} affected")
     yield f"{', '.join(parts)}:"
     yield from (f"  {line}" for line in extent.first)
     if extent.has_more:

@@ -10,6 +10,7 @@ from dns_node.backup.as_of import parse_moment
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.join_tokens import TokenLimits
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
+from dns_node.cluster.operations.layers import Hide, InView
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.secrets import NoteExport
 from dns_node.cluster.operations.wording import rrset_name, rrset_text
@@ -21,20 +22,23 @@ from dns_node.dns.wire.names import BadText, name_text, parse_name, reverse_name
 from dns_node.dns.wire.rdata import parse_type
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import ANY
-from dns_node.dns.zone.record_line import ParsedRecord, split_field
-from dns_node.doors.console.options import bad_line
+from dns_node.dns.zone.record_line import ParsedRecord
+from dns_node.doors.console.options import VIEW, ZONE, bad_line, split_scope
 from dns_node.doors.console.typed_record import read_record, read_whole_record, refuse_address
-from dns_node.doors.console.zone_requests import ExportZone, Retransfer
+from dns_node.doors.console.zone_requests import ClearView, ExportZone, Retransfer
 from dns_node.store.rows import KEY_OCTETS_MAX, VALUE_OCTETS_MAX
 
 HISTORY_ROWS = 20
 HISTORY_ROWS_MAX = 10_000
 REVISION_DIGITS_MAX = 18
+HIDE_USAGE = "HIDE name [type] view=NAME"
+SHOW_USAGE = "SHOW name [type]"
+DIFFERENCES = "differences"
 UNDO_USAGE = "UNDO revision | zone time"
 
 
 class Change(msgspec.Struct, frozen=True):
-    """ADD, REMOVE, REPLACE, DROP, KV SET, KV DEL, SETTINGS with a value, KEY-EXPORTED,
+    """ADD, REMOVE, REPLACE, HIDE, DROP, KV SET, KV DEL, SETTINGS with a value, KEY-EXPORTED,
     REVOKE-TOKENS: one change, and what it is about in words."""
 
     edit: Operation
@@ -45,10 +49,11 @@ class Change(msgspec.Struct, frozen=True):
 
 @dataclass(frozen=True, slots=True)
 class Load:
-    """LOAD file [merge|replace]."""
+    """LOAD file [merge|replace] [view=name]."""
 
     path: str
     mode: str | None
+    view_name: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,10 +65,13 @@ class Reload:
 
 @dataclass(frozen=True, slots=True)
 class Show:
-    """SHOW name [type]; *rrtype* None is every type."""
+    """SHOW name [type] [view=name] [zone=name] [differences]; *rrtype* None is every type."""
 
     owner: WireName
     rrtype: int | None
+    view_name: str = ""
+    zone: WireName | None = None
+    is_differences_only: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,7 +193,7 @@ Value = (
     Change | Load | Reload | Show | ExportZone | ShowHistory | Undo | BringBack | MakeToken
     | RemoveMember | MoveLeader | RollCookies | Retransfer | SigningRequest
     | GetKey | EditList | ShowSettings | Help | Bare | AskWorkers | ShowStatus | AccountRequest
-    | MakeLink
+    | MakeLink | ClearView
 )  # fmt: skip
 
 
@@ -203,37 +211,56 @@ class Request(msgspec.Struct, frozen=True):
 
 
 def read_add(text: str, default_ttl_s: int) -> Change:
-    """Read ``[zone=name] name [ttl] TYPE rdata`` of ADD."""
-    zone, text = _split_zone(text)
+    """Read ``[view=name] [zone=name] name [ttl] TYPE rdata`` of ADD."""
+    view_name, zone, text = _split_scope(text)
     record, rdata = read_whole_record(text, "ADD")
     edit = Add.of(record.written_owner, record.rrtype, record.ttl_s, (rdata,), default_ttl_s)
-    name = name_text(record.written_owner)
-    return Change(edit.in_zone(zone), name, _legacy(name, record))
+    return _change(edit.in_zone(zone), view_name, record.written_owner, record)
 
 
 def read_replace(text: str, default_ttl_s: int) -> Change:
-    """Read ``[zone=name] name [ttl] TYPE rdata`` of REPLACE."""
-    zone, text = _split_zone(text)
+    """Read ``[view=name] [zone=name] name [ttl] TYPE rdata`` of REPLACE."""
+    view_name, zone, text = _split_scope(text)
     record, rdata = read_whole_record(text, "REPLACE")
     edit = Replace.of(record.written_owner, record.rrtype, record.ttl_s, (rdata,), default_ttl_s)
-    name = name_text(record.written_owner)
-    return Change(edit.in_zone(zone), name, _legacy(name, record))
+    return _change(edit.in_zone(zone), view_name, record.written_owner, record)
 
 
 def read_remove(text: str, default_ttl_s: int) -> Change:
-    """Read ``[zone=name] name TYPE [rdata]`` of REMOVE; a TTL is read over."""
-    zone, text = _split_zone(text)
+    """Read ``[view=name] [zone=name] name TYPE [rdata]`` of REMOVE; a TTL is read over."""
+    view_name, zone, text = _split_scope(text)
     record = read_record(text, "REMOVE: {name} A (or ANY, for all types)")
     rdatas = None if record.rdata is None else (record.rdata,)
     if record.rrtype == ANY and rdatas is not None:
         raise bad_line("ANY stands for every type and takes no data.")
-    name = name_text(record.owner)
-    return Change(Remove(record.owner, record.rrtype, rdatas, zone), name, _legacy(name, record))
+    edit = Remove(record.owner, record.rrtype, rdatas, zone)
+    return _change(edit, view_name, record.owner, record)
 
 
-def read_drop(text: str, default_ttl_s: int) -> Change:
-    """Read ``zone`` of DROP."""
-    apex = _name(_words(text, 1, 1, "DROP zone")[0])
+def _change(
+    edit: Add | Remove | Replace, view_name: str, owner: bytes, record: ParsedRecord
+) -> Change:
+    name = name_text(owner)
+    return Change(InView(view_name, edit) if view_name else edit, name, _legacy(name, record))
+
+
+def read_hide(text: str, default_ttl_s: int) -> Change:
+    """Read ``view=name [zone=name] name [type]`` of HIDE."""
+    view_name, zone, text = _split_scope(text)
+    name, *kind = _words(text, 1, 2, HIDE_USAGE)
+    if not view_name:
+        raise bad_line("HIDE needs a view.", f"Usage: {HIDE_USAGE}.")
+    owner = _name(name)
+    return Change(Hide(view_name, owner, _type(kind[0]) if kind else ANY, zone), name_text(owner))
+
+
+def read_drop(text: str, default_ttl_s: int) -> Change | ClearView:
+    """Read ``zone``, or ``view=name [zone]``, of DROP."""
+    scope, text = split_scope(text, VIEW)
+    words = _words(text, 0 if scope else 1, 1, "DROP zone")
+    if scope:
+        return ClearView(_name(words[0]) if words else None, scope[VIEW])
+    apex = _name(words[0])
     return Change(DropZone(apex), name_text(apex))
 
 
@@ -295,11 +322,14 @@ def read_load(text: str, default_ttl_s: int) -> Load:
     """Read ``file [merge|replace]``; a file name with blanks stands in quotes or is all but the
     last word."""
     usage = "LOAD file [merge|replace]"
+    scope, text = split_scope(text, VIEW)
     path, mode = text.strip(), None
     match = re.fullmatch(r"(.*\S)\s+(merge|replace)", path, re.IGNORECASE | re.DOTALL)
     if match:
         path, mode = match[1], match[2].lower()
-    return Load(_path(path, usage), mode)
+    if scope and mode == "merge":
+        raise bad_line("a file is all that a view has in its zone, and can't be merged into it.")
+    return Load(_path(path, usage), mode, scope.get(VIEW, ""))
 
 
 def read_reload(text: str, default_ttl_s: int) -> Reload:
@@ -308,20 +338,22 @@ def read_reload(text: str, default_ttl_s: int) -> Reload:
 
 
 def read_show(text: str, default_ttl_s: int) -> Show:
-    """Read ``name [type]``."""
-    words = _words(text, 1, 2, "SHOW name [type]")
-    rrtype = None
-    if len(words) == 2:
-        try:
-            rrtype = parse_type(words[1])
-        except BadText as error:
-            raise bad_line(f"{error}.") from None
-    return Show(_name(reverse_name(words[0]) or words[0]), None if rrtype == ANY else rrtype)
+    """Read ``name [type] [differences]``, with ``view=name`` and ``zone=name`` anywhere."""
+    view_name, zone, text = _split_scope(_scope_first(text))
+    words = _words(text, 1, 3, SHOW_USAGE)
+    is_differences_only = len(words) > 1 and words[-1].lower() == DIFFERENCES
+    if is_differences_only and not view_name:
+        raise bad_line("only a view has differences.", "Add view=NAME.")
+    name, *kind = _words(" ".join(words[: len(words) - is_differences_only]), 1, 2, SHOW_USAGE)
+    rrtype = _type(kind[0]) if kind else ANY
+    owner = _name(reverse_name(name) or name)
+    return Show(owner, None if rrtype == ANY else rrtype, view_name, zone, is_differences_only)
 
 
 def read_export(text: str, default_ttl_s: int) -> ExportZone:
-    """Read ``zone`` of EXPORT."""
-    return ExportZone(_name(_words(text, 1, 1, "EXPORT zone")[0]))
+    """Read ``zone [view=name]`` of EXPORT."""
+    scope, text = split_scope(_scope_first(text), VIEW)
+    return ExportZone(_name(_words(text, 1, 1, "EXPORT zone")[0]), scope.get(VIEW, ""))
 
 
 def read_history(text: str, default_ttl_s: int) -> ShowHistory:
@@ -376,12 +408,23 @@ def read_nothing(text: str, default_ttl_s: int) -> Bare:
 # ---- parts
 
 
-def _split_zone(text: str) -> tuple[WireName | None, str]:
-    """Return the zone that *text* names at its head, and the rest.  At the tail, the word could be
-    the data of a TXT record."""
-    word, rest = split_field(text)
-    key, equals, name = word.partition("=")
-    return (_name(name), rest) if equals and name and key.lower() == "zone" else (None, text)
+def _split_scope(text: str) -> tuple[str, WireName | None, str]:
+    """Return the view ('': none) and the zone that *text* names at its head, and the rest."""
+    scope, rest = split_scope(text, VIEW, ZONE)
+    return scope.get(VIEW, ""), _name(scope[ZONE]) if ZONE in scope else None, rest
+
+
+def _scope_first(text: str) -> str:
+    """Return the words of *text*, those that name a view or a zone first."""
+    heads = (f"{VIEW}=", f"{ZONE}=")
+    return " ".join(sorted(text.split(), key=lambda word: not word.lower().startswith(heads)))
+
+
+def _type(text: str) -> int:
+    try:
+        return parse_type(text)
+    except BadText as error:
+        raise bad_line(f"{error}.") from None
 
 
 def _legacy(name: str, record: ParsedRecord) -> str:

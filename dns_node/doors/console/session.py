@@ -16,7 +16,7 @@ LINE_SIZE_OCTETS_MAX = 64 * 1024
 TRANSACTION_LINES_MAX = 100_000
 LINES_AT_ONCE = 100
 """Lines of a reply that are composed between two looks at the clock."""
-_COLLECTED = ("ADD", "REMOVE", "REPLACE", "DROP", "KV", "SETTINGS")
+_COLLECTED = ("ADD", "REMOVE", "REPLACE", "HIDE", "DROP", "KV", "SETTINGS")
 _log = logging.getLogger("dns_node.control")
 
 

@@ -13,13 +13,15 @@ from dns_node.doors.console import (
     dnssec_verb,
     join_verbs,
     read_verbs,
+    record_verbs,
     requests,
     resolver_verbs,
     settings_verb,
+    view_verbs,
     write_verbs,
 )
 from dns_node.doors.console.conversation import Conversation
-from dns_node.doors.console.options import NAMES, bad_line, split_options
+from dns_node.doors.console.options import NAMES, VIEW, ZONE, bad_line, split_options
 from dns_node.doors.console.replies import VerbReply
 from dns_node.doors.console.requests import GetKey, Help, Request, Value
 
@@ -45,6 +47,8 @@ _RECORD_HELP = """The data is written as in a master file, or as in zfX.txt file
 Names are absolute, with or without the final dot."""
 _ZONE_HELP = """With zone=NAME before the name, exactly that zone changes: use it for a delegation
 or its glue if the zone below is here too."""
+_VIEW_HELP = """With view=NAME, the view's own records change. They take the place of those
+that the base zone has of that type at that name."""
 
 
 _ALIASES = {"?": "HELP", "EXIT": "QUIT"}
@@ -64,6 +68,7 @@ class Verb:
 
     *options* are those that it takes; *doors* are those that may use it.  *places* has a word for
     each place after the verb, for the Tab key: a kind of thing, or the words to choose from.
+    *scope* says whether it takes ``view=`` and ``zone=``.
     """
 
     name: str
@@ -76,6 +81,7 @@ class Verb:
     options: tuple[str, ...] = ()
     doors: tuple[str, ...] = ALL_DOORS
     places: str = ""
+    scope: tuple[str, ...] = ()
 
     @property
     def has_data(self) -> bool:
@@ -163,7 +169,7 @@ def parse_line(line: str, default_ttl_s: int = 3600) -> Request | None:
     if not verb.options:
         return Request(verb.name, verb.read(rest, default_ttl_s))
     rest, options, given = split_options(
-        rest, may_force=FORCE in verb.options, may_add=NAME_ONLY in verb.options
+        rest, may_force=FORCE in verb.options, may_add=NAME_ONLY in verb.options, scope=verb.scope
     )
     return Request(verb.name, verb.read(rest, default_ttl_s), options, given)
 
@@ -175,19 +181,28 @@ _ALL = (
          "If no zone encloses the name, one is made at the registrable domain (for reverse names\n"
          "at the /24 or /64), with SOA and NS from the configuration. If that domain resolves\n"
          "already, the zone would hide its other names: add name-only to hold this one, or force.\n"
-         f"{_RECORD_HELP}\n{_ZONE_HELP}",
-         requests.read_add, write_verbs.change, True, _ADDING, places="name type"),
+         f"{_RECORD_HELP}\n{_ZONE_HELP}\n{_VIEW_HELP}",
+         requests.read_add, write_verbs.change, True, _ADDING, places="name type",
+         scope=(VIEW, ZONE)),
     Verb("REMOVE", "REMOVE: name TYPE [data]", "remove one record, or a whole RRset",
          "Without data all records of that type go; TYPE ANY means every type.\n"
          "Removing a record that does not exist changes nothing. A zone that ADD made vanishes\n"
-         f"with its last record, unless an update or zone= has named it.\n{_ZONE_HELP}",
-         requests.read_remove, write_verbs.change, True, (*NAMES, FORCE), places="name type-there"),
+         f"with its last record, unless an update or zone= has named it.\n{_ZONE_HELP}\n"
+         "With view=NAME, the view's own records go, and without data it ends a HIDE too.",
+         requests.read_remove, write_verbs.change, True, (*NAMES, FORCE), places="name type-there",
+         scope=(VIEW, ZONE)),
     Verb("REPLACE", "REPLACE: name [ttl] TYPE data", "replace an RRset with this record",
          "For several records: REPLACE the first and ADD the others in one transaction.\n"
-         f"{_RECORD_HELP}\n{_ZONE_HELP}",
-         requests.read_replace, write_verbs.change, True, _ADDING, places="name type"),
+         f"{_RECORD_HELP}\n{_ZONE_HELP}\n{_VIEW_HELP}",
+         requests.read_replace, write_verbs.change, True, _ADDING, places="name type",
+         scope=(VIEW, ZONE)),
+    Verb("HIDE", requests.HIDE_USAGE, "hide a name, or its records of one type, from a view",
+         "The view has none of these records, whatever the base zone has now or later.\n"
+         "REMOVE: name TYPE view=NAME ends that; for a whole name, the TYPE is ANY.",
+         requests.read_hide, write_verbs.change, True, (*NAMES, FORCE), places="name type-there",
+         scope=(VIEW, ZONE)),
     Verb("BEGIN", "BEGIN", "begin a transaction",
-         "The ADD, REMOVE, REPLACE, DROP, KV SET, KV DEL and SETTINGS lines that follow are\n"
+         "The ADD, REMOVE, REPLACE, HIDE, DROP, KV SET, KV DEL and SETTINGS lines that follow are\n"
          "collected, over any zones; COMMIT makes them one atomic change, ABORT forgets them.",
          requests.read_nothing, write_verbs.begin, True, (), TALKING),
     Verb("COMMIT", "COMMIT", "apply the collected lines as one change",
@@ -197,23 +212,33 @@ _ALL = (
          requests.read_nothing, write_verbs.abort, True, (), TALKING),
     Verb("LOAD", "LOAD file [merge|replace]", "load a zone file",
          "A file for a zone that does not exist yet creates it. For one that exists: merge adds\n"
-         "the file's records to it, replace makes the zone exactly the file.",
+         "the file's records to it, replace makes the zone exactly the file.\n"
+         "With view=NAME, the view gets exactly the file; only its differences are stored.",
          requests.read_load, write_verbs.load, True,
-         ("wait", "if-revision", "dry-run", "reason", FORCE), places="file merge|replace"),
+         ("wait", "if-revision", "dry-run", "reason", FORCE), places="file merge|replace",
+         scope=(VIEW,)),
     Verb("RELOAD", "RELOAD [file]", "read the configuration and its zone files again",
          "Proposes exactly what changed in each file since it was last read, removed lines too.",
          requests.read_reload, write_verbs.reload, True,
          ("wait", "dry-run", "reason", FORCE)),
     Verb("ZONES", "ZONES", "list the zones", "", requests.read_nothing, read_verbs.zones),
-    Verb("SHOW", "SHOW name [type]", "print the records at a name",
-         "In master-file form. With the type AXFR: all records of the zone that holds the name.",
-         requests.read_show, read_verbs.show, places="name type-there"),
+    Verb("VIEWS", "VIEWS", "list the views",
+         "With their clients, their private zones, and the zones from which they differ.",
+         requests.read_nothing, view_verbs.views),
+    Verb("SHOW", requests.SHOW_USAGE, "print the records at a name",
+         "In master-file form. With the type AXFR: all records of the zone that holds the name.\n"
+         "With zone=NAME: those in that zone, such as a delegation. With view=NAME: as that view\n"
+         "has them, each marked; add the word differences to leave out those of the base zone.",
+         requests.read_show, record_verbs.show, places="name type-there", scope=(VIEW, ZONE)),
     Verb("EXPORT", "EXPORT zone", "print a zone as a zone file",
          "Sorted, with one record per line: the same zone gives the same text. BIND, NSD and Knot\n"
-         "load it, and so does LOAD. Signatures that the cluster makes itself are left out.",
-         requests.read_export, read_verbs.export, places="zone"),
-    Verb("DROP", "DROP zone", "delete a whole zone", "UNDO of its revision brings it back.",
-         requests.read_drop, write_verbs.change, True, (*NAMES, FORCE), places="zone"),
+         "load it, and so does LOAD. Signatures that the cluster makes itself are left out.\n"
+         "With view=NAME: the zone as that view has it.",
+         requests.read_export, record_verbs.export, places="zone", scope=(VIEW,)),
+    Verb("DROP", "DROP zone", "delete a whole zone",
+         "UNDO of its revision brings it back. With view=NAME, the zone stays, and only the\n"
+         "differences of that view go; without a zone, those in all zones.",
+         requests.read_drop, view_verbs.drop, True, (*NAMES, FORCE), places="zone", scope=(VIEW,)),
     Verb("RETRANSFER", copy_verbs.USAGE, "copy a zone from its primary server again",
          "Also if the serial there is lower than the one here.",
          copy_verbs.read_retransfer, copy_verbs.retransfer, True, places="zone"),

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from dns_node.cluster.members.edge_names import is_made_up
 from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.layers import InView
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.control.answer import Done, Refused
 from dns_node.control.consequences import find_other_delegation
@@ -38,7 +39,7 @@ _NO_TRANSACTION = "There is no transaction; BEGIN starts one."
 
 
 async def change(talk: Conversation, request: Request) -> VerbReply:
-    """Make one change: ADD, REMOVE, REPLACE, DROP, KV SET, KV DEL, SETTINGS, KEY-EXPORTED,
+    """Make one change: ADD, REMOVE, REPLACE, HIDE, DROP, KV SET, KV DEL, SETTINGS, KEY-EXPORTED,
     REVOKE-TOKENS."""
     value = request.value
     assert isinstance(value, Change)
@@ -75,7 +76,7 @@ def _remind_of_parent(talk: Conversation, request: Request) -> tuple[str, ...]:
 
 
 def _legacy_after(edit: Operation) -> str:
-    return legacy_after(isinstance(edit, Add | Replace))
+    return legacy_after(isinstance(edit.edit if isinstance(edit, InView) else edit, Add | Replace))
 
 
 async def begin(talk: Conversation, request: Request) -> VerbReply:
@@ -159,6 +160,8 @@ async def load_files(talk: Conversation, request: Request) -> LoadReport:
     if isinstance(value, Reload):
         return await talk.files.reload(path, options, talk.actor, talk.progress.note)
     assert path is not None
+    if value.view_name:
+        return await talk.files.load_view(path, value.view_name, options, talk.actor)
     return await talk.files.load(path, value.mode, options, talk.actor, talk.progress.note)
 
 

@@ -3,6 +3,8 @@
 from dataclasses import asdict
 from functools import partial
 
+from msgspec import UNSET
+
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import KeyIs, Precondition
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
@@ -34,7 +36,9 @@ async def change(call: Call) -> Changed:
         call.require(Need("settings"))  # A refusal tells something about the value.
     if body.preconditions:
         with call.api.store.view() as view:
-            conditions = reader.conditions(view, body.preconditions, partial(_check_known, call))
+            conditions = reader.conditions(
+                view, call.api.settings, body.preconditions, partial(_check_known, call)
+            )
     return await make(call, Edits(operations, conditions), body)
 
 
@@ -49,17 +53,18 @@ async def put_records(call: Call) -> Changed:
     """Make the records of one type at a name exactly those of the request."""
     records: messages.Records = call.body
     name, rrtype = call.path["name"], call.path["type"]
-    edit = messages.Replace(name, rrtype, records.records, records.ttl)
+    edit = messages.Replace(name, rrtype, records.records, records.ttl, view=call.query.view)
     operations = await _read(call, edit)
     with call.api.store.view() as view:
-        absent = absence_of(view, call.name("name"), call.rrtype()) if call.is_new_only else ()
+        where = call.name("name"), call.rrtype(), call.query.view
+        absent = absence_of(view, *where) if call.is_new_only else ()
     with only_new(call, f"The record set {name} {rrtype}", *absent) as conditions:
         return await make(call, Edits(operations, conditions), call.query)
 
 
 async def delete_records(call: Call) -> Changed:
-    """Remove all records of one type at a name."""
-    edit = messages.Remove(call.path["name"], call.path["type"])
+    """Remove all records of one type at a name; with `view`, that view's own."""
+    edit = messages.Remove(call.path["name"], call.path["type"], view=call.query.view)
     return await make(call, Edits(await _read(call, edit)), call.query)
 
 
@@ -143,7 +148,10 @@ def changed(answer: Answer) -> Changed:
 
 def describe_extent(extent: Extent | None) -> messages.Extent | None:
     """Return how much a change does as JSON has it."""
-    return None if extent is None else messages.Extent(**asdict(extent))
+    if extent is None:
+        return None
+    rare = {name: getattr(extent, name) or UNSET for name in ("hidden", "unhidden", "pools")}
+    return messages.Extent(**asdict(extent) | rare)
 
 
 ENDPOINTS = (
@@ -153,11 +161,11 @@ ENDPOINTS = (
         "/v1/rrsets/{name}/{type}",
         put_records,
         Changed,
-        ChangeOptions,
+        messages.ViewOptions,
         messages.Records,
         may_create=True,
     ),  # fmt: skip
-    Endpoint("DELETE", "/v1/rrsets/{name}/{type}", delete_records, Changed, ChangeOptions),
+    Endpoint("DELETE", "/v1/rrsets/{name}/{type}", delete_records, Changed, messages.ViewOptions),
     Endpoint("DELETE", "/v1/zones/{zone}", delete_zone, Changed, ChangeOptions),
     Endpoint("POST", "/v1/history/{revision}/undo", undo, Changed, ChangeOptions),
     Endpoint(

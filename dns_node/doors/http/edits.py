@@ -2,12 +2,15 @@
 
 import json
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import TypeVar
 
 import msgspec
+from msgspec.structs import replace
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import (
+    LayerHas,
     Precondition,
     RRsetIs,
     SettingIs,
@@ -15,12 +18,15 @@ from dns_node.cluster.operations.conditions import (
     ZoneSerialIs,
 )
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
+from dns_node.cluster.operations.layers import Hide, InView
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.cluster_settings import parse_setting, shown_value
+from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import find_setting
 from dns_node.control.access.rights import PROBLEMS_MAX
+from dns_node.control.known_views import check_view, find_sections
 from dns_node.control.reading import find_holder
 from dns_node.control.slices import Slices
 from dns_node.diagnostics.errors import InputError, Problem
@@ -56,8 +62,10 @@ class EditReader:
             await slices.rest()
             made = self._operation(edit, f"{pointer}/{n}")
             zone = getattr(edit, "zone", None)
-            if isinstance(made, Add | Remove | Replace) and zone is not None:
-                made = made.in_zone(self.name(zone, f"{pointer}/{n}/zone"))
+            if isinstance(made, Add | Remove | Replace | Hide) and zone is not None:
+                made = replace(made, zone=self.name(zone, f"{pointer}/{n}/zone"))
+            if isinstance(made, Add | Remove | Replace) and (name := getattr(edit, "view", None)):
+                made = InView(name, made)
             found.append(made)
             if len(self.problems) >= PROBLEMS_MAX:
                 break
@@ -76,6 +84,9 @@ class EditReader:
             case messages.Remove(name, rrtype, records):
                 found = self._rrset(name, rrtype, records or [], at)
                 return found and Remove(*found[:2], found[2] or None)
+            case messages.Hide(name, view_name, rrtype):
+                found = self._rrset(name, rrtype, [], at)
+                return found and Hide(view_name, *found[:2])
             case messages.Drop(zone):
                 apex = self.name(zone, f"{at}/zone")
                 return None if apex is None else DropZone(apex)
@@ -133,6 +144,7 @@ class EditReader:
     def conditions(
         self,
         view: StateView,
+        settings: Settings,
         wanted: Sequence[messages.SerialIs | messages.RecordsAre | messages.SettingIs],
         check: Callable[[WireName | None, WireName, int], None],
     ) -> tuple[Precondition, ...]:
@@ -164,11 +176,17 @@ class EditReader:
             named = None if condition.zone is None else self.name(condition.zone, f"{at}/zone")
             if asked is None:
                 continue
-            apex, rrset = _current(view, *asked[:2], named)
+            apex, rrset = _current(view, *asked[:2], named, condition.view)
             check(apex, *asked[:2])
+            if condition.view is not None:
+                header = None if apex is None else view.zone(apex)
+                is_known = partial(check_view, find_sections(view, settings), header=header)
+                self._read(is_known, condition.view, f"{at}/view")
             if set(rrset.rdatas if rrset else ()) != set(asked[2]):
                 there = records_of(rrset) or "nothing"
                 unmet.append(ProblemItem(f"{condition.name} {condition.type} is {there}.", at))
+            elif apex is not None and condition.view is not None:
+                found.append(LayerHas(apex, condition.view, asked[0], asked[1], rrset))
             elif apex is None or (rrset is None and named is None):
                 found += absence_of(view, *asked[:2])
             else:
@@ -197,22 +215,29 @@ def _setting(name: str, value: msgspec.Raw) -> PutSetting:
 
 
 def _current(
-    view: View, owner: WireName, rrtype: int, apex: WireName | None
+    view: View, owner: WireName, rrtype: int, apex: WireName | None, view_name: str | None
 ) -> tuple[WireName | None, RRset | None]:
-    """Return the zone at *apex*, or else the one that holds the records, and these."""
+    """Return the zone at *apex*, or else the one that holds the records, and these: with
+    *view_name*, that view's own."""
     if apex is None:
         apex, header = find_holder(view, owner, rrtype) or (None, None)
     else:
         header = view.zone(apex)
-    node = None if header is None else view.node(header.zone_id, owner)
+    rows = header.layer(view_name) if header and view_name else header
+    node = None if rows is None else view.node(rows.zone_id, owner)
     return apex, (node or {}).get(rrtype)
 
 
-def absence_of(view: View, owner: WireName, rrtype: int) -> tuple[Precondition, ...]:
-    """Return what holds as long as there are no records of *rrtype* at *owner*."""
+def absence_of(
+    view: View, owner: WireName, rrtype: int, view_name: str | None = None
+) -> tuple[Precondition, ...]:
+    """Return what holds as long as there are no records of *rrtype* at *owner*: with *view_name*,
+    among that view's own."""
     found = find_holder(view, owner, rrtype)
     if found is None:  # Somebody else may create a zone for it first, with these records.
         return tuple(ZoneIs(apex, None) for apex in ancestors(owner))
+    if view_name is not None:
+        return (LayerHas(found[0], view_name, owner, rrtype, None),)
     return (RRsetIs(found[0], owner, rrtype, None),)
 
 

@@ -9,7 +9,6 @@ from msgspec.structs import replace
 
 from dns_node.control import request as control
 from dns_node.control.answer import Refused
-from dns_node.control.reading import find_records
 from dns_node.control.request import BringBack, Edits, Undo
 from dns_node.control.signing.signing_orders import change_signing
 from dns_node.control.slices import Slices
@@ -18,12 +17,15 @@ from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rdata import type_text
 from dns_node.doors.console import requests
 from dns_node.doors.console.conversation import Conversation
+from dns_node.doors.console.record_verbs import find_shown
 from dns_node.doors.console.replies import DONE, REFUSED, UNKNOWN, VerbReply
 from dns_node.doors.console.requests import Request
 from dns_node.doors.console.session import Session
 from dns_node.doors.console.verbs import Verb
+from dns_node.doors.console.view_verbs import clear
 from dns_node.doors.console.write_verbs import load_files, take_changes
-from dns_node.doors.http import cluster, copied_zones, messages, resolver, signing, zones
+from dns_node.doors.console.zone_requests import ClearView
+from dns_node.doors.http import cluster, copied_zones, messages, resolver, signing, views, zones
 from dns_node.doors.http.changes import changed, describe_extent
 from dns_node.doors.http.edits import records_of
 from dns_node.doors.http.endpoint import Call
@@ -99,7 +101,8 @@ async def _compose(document: msgspec.Struct) -> tuple[str, ...]:
     It is ASCII: names and records may contain characters that would control a terminal.
     """
     lines, slices = ["{"], Slices()
-    for number, (name, value) in enumerate(msgspec.structs.asdict(document).items()):
+    fields = msgspec.structs.asdict(document).items()
+    for number, (name, value) in enumerate(each for each in fields if each[1] is not msgspec.UNSET):
         lines[-1] += f"{', ' if number else ''}{json.dumps(name)}: "
         if not isinstance(value, list) or not value:
             lines[-1] += _text(value)
@@ -131,6 +134,8 @@ async def _answer(talk: Conversation, verb: Verb, request: Request) -> msgspec.S
             return await _change(talk, request, Edits((edit,)))
         case Undo() | BringBack():
             return await _change(talk, request, value)
+        case ClearView():
+            return changed(await clear(talk, value, request.options))
         case requests.RollCookies(is_at_once):
             return changed(await talk.api.roll_cookies(is_at_once))
         case requests.Load() | requests.Reload():
@@ -231,6 +236,8 @@ def _find_listing(verb: str, value: requests.Value) -> Asked | None:
     match verb, value:
         case "ZONES", _:
             return zones.list_zones, {"query": zones.ZoneQuery(limit=_ALL)}
+        case "VIEWS", _:
+            return views.show_views, {}
         case "MEMBERS", _:
             return cluster.show_members, {}
         case _, requests.ShowStatus(is_full):
@@ -264,12 +271,12 @@ async def _show_full_status(call: Call) -> FullStatus:
 async def _show(call: Call, wanted: requests.Show) -> messages.RecordSets:
     rrsets, slices = [], Slices()
     with call.api.store.view() as view:
-        found = find_records(view, wanted.owner, wanted.rrtype)
-        for owner, rrset in () if found is None else found.rrsets:
+        zone = find_shown(view, call.api.settings, wanted)
+        for owner, marked in () if zone is None else zone.select(wanted.owner, wanted.rrtype):
             await slices.rest()
-            assert found is not None
-            rrsets.append(describe_records(found.apex, owner, rrset, records_of(rrset)))
-    if not rrsets:
+            assert zone is not None
+            rrsets.append(describe_records(zone, owner, marked, records_of(marked.rrset)))
+    if not rrsets and not (zone and wanted.is_differences_only):
         raise HttpError.of(404, f"There are no such records at {name_text(wanted.owner)}")
     return messages.RecordSets(rrsets)
 

@@ -3,11 +3,14 @@
 from typing import Annotated, Any, Literal
 
 import msgspec
-from msgspec import Meta, Struct
+from msgspec import UNSET, Meta, Struct, UnsetType
+
+from dns_node.config.views_section import VIEW_NAME
 
 Ttl = Annotated[int, Meta(ge=0, le=2**31 - 1, description="seconds")]
 Number = Annotated[int, Meta(ge=0, le=2**62)]
 Limit = Annotated[int, Meta(ge=1, le=1000)]
+ViewName = Annotated[str, Meta(pattern=f"^{VIEW_NAME}$", description="the name of a view")]
 
 
 RECORDS_MAX = 5000
@@ -15,13 +18,22 @@ RECORDS_MAX = 5000
 
 
 class RecordSet(Struct):
-    """All records of one type at one name; *records* are written as in a zone file."""
+    """All records of one type at one name; *records* are written as in a zone file.
+
+    For a view, *state* says whether they are its `own`, come from the `base` zone, or are `hidden`
+    from it.  Hidden records are those of the base zone, if any; the type `ANY` stands for a hidden
+    name.  Without a view, *views* are those that have other records here, or none.  *pool*: a pool
+    decides on these addresses.  Each of the three is absent if it does not apply.
+    """
 
     name: str
     type: str
     ttl: int
     records: list[str]
     zone: str
+    state: Literal["own", "base", "hidden"] | UnsetType = UNSET
+    views: list[str] | UnsetType = UNSET
+    pool: bool | UnsetType = UNSET
 
 
 class Records(Struct, forbid_unknown_fields=True):
@@ -46,6 +58,8 @@ class Zone(Struct):
     `http` or `console`.  For accounts that may read everything, *file* is the path of that file,
     and *sender* is whose zone it is if the source is `directadmin`.
     *changed_at_ms* is the time of the last change (Unix time), if the history still has it.
+    If there are any, *views* are those that differ from it, *private_to* the only ones for which it
+    exists, and *pools* is the number of its pools.
     """
 
     name: str
@@ -55,6 +69,9 @@ class Zone(Struct):
     file: str | None = None
     changed_at_ms: int | None = None
     sender: Sender | None = None
+    views: list[str] | UnsetType = UNSET
+    private_to: list[str] | UnsetType = UNSET
+    pools: int | UnsetType = UNSET
 
 
 class Zones(Struct):
@@ -65,10 +82,12 @@ class Zones(Struct):
 
 
 class RecordSets(Struct):
-    """Some records in canonical order; *next* is the `after` of the following page."""
+    """Some records in canonical order; *next* is the `after` of the following page.  If these are
+    of one base zone, *views* are those that differ from it, if any."""
 
     rrsets: list[RecordSet]
     next: str | None = None
+    views: list[str] | UnsetType = UNSET
 
 
 class NewZone(Struct, forbid_unknown_fields=True):
@@ -82,22 +101,26 @@ class NewZone(Struct, forbid_unknown_fields=True):
 
 class Add(Struct, forbid_unknown_fields=True, tag_field="do", tag="add"):
     """Add records to those of their type at *name*.  With *zone*, here as in `remove` and
-    `replace`, exactly that zone changes, even if a closer one holds the name."""
+    `replace`, exactly that zone changes, even if a closer one holds the name.  With *view*, that
+    view's own records change, which take the place of the base zone's of that type."""
 
     name: str
     type: str
     records: Annotated[list[str], Meta(min_length=1)]
     ttl: Ttl | None = None
     zone: str | None = None
+    view: ViewName | None = None
 
 
 class Remove(Struct, forbid_unknown_fields=True, tag_field="do", tag="remove"):
-    """Remove *records*, or without them all of *type*; the type `ANY` stands for every type."""
+    """Remove *records*, or without them all of *type*; the type `ANY` stands for every type.
+    In a *view*, removing all of them also ends a `hide`."""
 
     name: str
     type: str
     records: list[str] | None = None
     zone: str | None = None
+    view: ViewName | None = None
 
 
 class Replace(Struct, forbid_unknown_fields=True, tag_field="do", tag="replace"):
@@ -107,6 +130,17 @@ class Replace(Struct, forbid_unknown_fields=True, tag_field="do", tag="replace")
     type: str
     records: Annotated[list[str], Meta(min_length=1)]
     ttl: Ttl | None = None
+    zone: str | None = None
+    view: ViewName | None = None
+
+
+class Hide(Struct, forbid_unknown_fields=True, tag_field="do", tag="hide"):
+    """Leave *view* without records of *type* at *name*, whatever the base zone has now or later;
+    the type `ANY` stands for the whole name."""
+
+    name: str
+    view: ViewName
+    type: str = "ANY"
     zone: str | None = None
 
 
@@ -136,7 +170,7 @@ class SetSetting(Struct, forbid_unknown_fields=True, tag_field="do", tag="set-se
     value: msgspec.Raw
 
 
-Edit = Add | Remove | Replace | Drop | SetKey | DeleteKey | SetSetting
+Edit = Add | Remove | Replace | Hide | Drop | SetKey | DeleteKey | SetSetting
 
 
 class SerialIs(Struct, forbid_unknown_fields=True, tag_field="if", tag="serial"):
@@ -148,12 +182,14 @@ class SerialIs(Struct, forbid_unknown_fields=True, tag_field="if", tag="serial")
 
 class RecordsAre(Struct, forbid_unknown_fields=True, tag_field="if", tag="records"):
     """Make the change only if the records of *type* at *name* are exactly these (none: an empty
-    list), in *zone* or else in the zone that holds the name."""
+    list), in *zone* or else in the zone that holds the name.  With *view*, it is about that view's
+    own records."""
 
     name: str
     type: str
     records: list[str]
     zone: str | None = None
+    view: ViewName | None = None
 
 
 class SettingIs(Struct, forbid_unknown_fields=True, tag_field="if", tag="setting"):
@@ -177,6 +213,12 @@ class ChangeOptions(Struct, forbid_unknown_fields=True, kw_only=True):
     note: Annotated[str, Meta(max_length=500)] = ""
 
 
+class ViewOptions(ChangeOptions, kw_only=True):
+    """How a change is made, and the *view* that it is for; without one, it is for the base zone."""
+
+    view: ViewName | None = None
+
+
 class Change(ChangeOptions, kw_only=True):
     """Edits over any zones that are made together, or not at all."""
 
@@ -198,7 +240,10 @@ class Extent(Struct):
 
     *records_changed* of the removed ones have another of the same name and type in their place;
     *records_created* are those of new zones.  *first* shows the first records, with `-` before
-    those that go and `+` before those that come."""
+    those that go and `+` before those that come.
+
+    The own records of views count too.  If there are any, *hidden* and *unhidden* count the names
+    and types that views begin and cease to hide, and *pools* those that come, go or change."""
 
     zones_created: int
     zones_deleted: int
@@ -207,6 +252,9 @@ class Extent(Struct):
     records_changed: int = 0
     records_created: int = 0
     first: list[str] = []
+    hidden: int | UnsetType = UNSET
+    unhidden: int | UnsetType = UNSET
+    pools: int | UnsetType = UNSET
 
 
 class Changed(Struct):

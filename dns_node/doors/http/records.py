@@ -1,26 +1,35 @@
 """Requests that read records."""
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
 from typing import Annotated
 
 import msgspec
-from msgspec import Meta
+from msgspec import UNSET, Meta
 
 from dns_node.cluster.operations.needs import plain
+from dns_node.config.views_section import ViewSection
 from dns_node.control.access.rules import Need
-from dns_node.control.reading import find_records
+from dns_node.control.known_views import find_hidden, find_sections, view_layers
 from dns_node.control.slices import Slices
+from dns_node.control.view_records import (
+    BASE,
+    HIDDEN,
+    Marked,
+    ZoneRecords,
+    check_reading,
+    find_zone_of,
+    open_zone,
+)
 from dns_node.dns.wire.names import BadText, name_text, parse_name
 from dns_node.dns.wire.rdata import is_meta_type, parse_type, type_text
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import CNAME, DNAME, MX, NS, PTR, SOA, SPF, SRV, TXT
 from dns_node.dns.wire.spelling import without_spelling
-from dns_node.dns.zone.view import ZoneHeader
 from dns_node.doors.http.edits import records_of
 from dns_node.doors.http.endpoint import Call, Endpoint
-from dns_node.doors.http.messages import Limit, RecordSet, RecordSets
+from dns_node.doors.http.messages import Limit, RecordSet, RecordSets, ViewName
 from dns_node.doors.http.paging import read_name, read_parameter
 from dns_node.doors.http.problems import HttpError
 from dns_node.doors.http.zones import find_zone, octets_in
@@ -33,28 +42,48 @@ _OF_NAMES_AND_STRINGS = frozenset((NS, CNAME, PTR, DNAME, MX, SRV, SOA, TXT, SPF
 """Types whose data are names, strings and decimal numbers."""
 _BETWEEN_WORDS = re.compile(r'[\s"]+')
 
-_Start = tuple[WireName, ZoneHeader, WireName | None]
+_Start = tuple[ZoneRecords, WireName | None]
 """A zone to search, and the name after which to begin (None: all of it)."""
 
 
 class RecordQuery(msgspec.Struct, forbid_unknown_fields=True):
     """Which records are wanted: of *type*, with *name* or *content* in their name or data, and only
-    those after the place *after*."""
+    those after the place *after*.  With *view*, those of that view, also the hidden ones; with
+    *differences* too, none that it has from the base zone."""
 
     name: Annotated[str, Meta(max_length=255)] = ""
     type: str | None = None
     content: Annotated[str, Meta(max_length=1000)] = ""
     after: str | None = None
     limit: Limit = 100
+    view: ViewName | None = None
+    differences: bool = False
+
+
+class RecordSetQuery(msgspec.Struct, forbid_unknown_fields=True):
+    """The *view* whose records are wanted, and the *zone* if it is not the closest one."""
+
+    view: ViewName | None = None
+    zone: str | None = None
 
 
 async def list_records(call: Call) -> RecordSets:
     """List the records of a zone in canonical order."""
+    query: RecordQuery = call.query
     with call.api.store.view() as view:
         apex, header = find_zone(call, view)
-        start = apex, header, read_name(call.query.after)
-        found, last = await _search(call, view, [start])
-    return RecordSets(found, last and name_text(last[1]))
+        sections = find_view_sections(call, view)
+        zone = open_zone(
+            view, sections, apex, header, query.view or "", is_differences_only=query.differences
+        )
+        found, last = await _search(call, [(zone, read_name(query.after))])
+    views = [] if query.view else [layer.name for layer in view_layers(header)]
+    return RecordSets(found, last and name_text(last[1]), views or UNSET)
+
+
+def find_view_sections(call: Call, view: LmdbReader) -> Sequence[ViewSection]:
+    """Return the views of the setting, if the request names one."""
+    return find_sections(view, call.api.settings) if call.query.view else ()
 
 
 async def search_records(call: Call) -> RecordSets:
@@ -62,7 +91,7 @@ async def search_records(call: Call) -> RecordSets:
     still a `next`: the search goes on there."""
     after = read_parameter("after", _parse_place, call.query.after)
     with call.api.store.view() as view:
-        found, last = await _search(call, view, _readable_zones(call, view, after))
+        found, last = await _search(call, _readable_zones(call, view, after))
     return RecordSets(found, last and f"{name_text(last[1])}@{name_text(last[0])}")
 
 
@@ -77,19 +106,28 @@ def _parse_place(text: str) -> tuple[WireName, WireName]:
 def _readable_zones(
     call: Call, view: LmdbReader, after: tuple[WireName, WireName] | None
 ) -> Iterator[_Start | None]:
-    """Yield the zones to search, and None for each that the account may not read."""
+    """Yield the zones to search, and None for each that the account may not read, or that the
+    view does not have."""
     first, name = after or (None, None)
     header = None if first is None else view.zone(first)
     begun = [] if first is None or header is None else [(first, header)]
+    query: RecordQuery = call.query
+    view_name, is_only = query.view or "", query.differences
+    sections = find_view_sections(call, view)
+    check_reading(sections, view_name, None, is_differences_only=is_only)
+    hidden = () if is_only else find_hidden(sections, view_name)
     may_read_all = call.may(Need("read"))
     for zone in chain(begun, view.search_zones(b"", first)):
         assert zone is not None, "every name has b'' in it"
-        may_read = may_read_all or call.may(Need("read", plain(zone[0])))
-        yield (*zone, name if zone[0] == first else None) if may_read else None
+        if zone[0] in hidden or not (may_read_all or call.may(Need("read", plain(zone[0])))):
+            yield None
+            continue
+        records = ZoneRecords(view, *zone, view_name, is_differences_only=is_only)
+        yield records, name if zone[0] == first else None
 
 
 async def _search(
-    call: Call, view: LmdbReader, zones: Iterable[_Start | None]
+    call: Call, zones: Iterable[_Start | None]
 ) -> tuple[list[RecordSet], tuple[WireName, WireName] | None]:
     """Return a page of the records in *zones* that the request asks for, and the zone and the name
     where it ends; None if nothing is left."""
@@ -98,39 +136,40 @@ async def _search(
     part = octets_in(query.name.lower())
     found: list[RecordSet] = []
     slices, looked_at, last = Slices(), 0, None
-    for zone in zones:
+    for start in zones:
         await slices.rest()
-        if zone is None:
+        if start is None:
             continue
-        apex, header, after = zone
-        for owner, node in view.search_names(header.zone_id, part, after):
+        zone, after = start
+        for owner, marked in zone.search(part, after):
             await slices.rest()
-            rrsets = [] if node is None else list(_match(apex, owner, node.values(), query, rrtype))
+            rrsets = list(_match(zone, owner, marked, query, rrtype)) if marked else []
             if found and len(found) + len(rrsets) > query.limit:
                 return found, last
             found += rrsets
-            last, looked_at = (apex, owner), looked_at + 1
+            last, looked_at = (zone.apex, owner), looked_at + 1
             if looked_at == LOOKED_AT_MAX:
                 return found, last
     return found, None
 
 
 def _match(
-    apex: WireName,
+    zone: ZoneRecords,
     owner: WireName,
-    rrsets: Iterable[RRset],
+    marked: Iterable[Marked],
     query: RecordQuery,
     rrtype: int | None,
 ) -> Iterator[RecordSet]:
     if query.name and query.name.lower() not in name_text(owner):
         return
-    for rrset in sorted(rrsets, key=lambda rrset: rrset.rrtype):
+    for each in marked:
+        rrset = each.rrset
         if rrtype not in (None, rrset.rrtype) or not may_have(rrset, query.content):
             continue
         records = records_of(rrset)
         folded = records_of(without_spelling(rrset)) if rrset.spelled_rdatas else []
         if not query.content or any(query.content in record for record in records + folded):
-            yield describe_records(apex, owner, rrset, records)
+            yield describe_records(zone, owner, each, records)
 
 
 def may_have(rrset: RRset, content: str) -> bool:
@@ -145,26 +184,44 @@ def may_have(rrset: RRset, content: str) -> bool:
 
 
 def describe_records(
-    apex: WireName, owner: WireName, rrset: RRset, records: list[str]
+    zone: ZoneRecords, owner: WireName, marked: Marked, records: list[str]
 ) -> RecordSet:
-    """Return an RRset as JSON has it; *records* are its data as text."""
+    """Return an RRset of *zone* as JSON has it; *records* are its data as text."""
+    rrset, state = marked
     name = name_text(rrset.spelled_owner or owner)
-    return RecordSet(name, type_text(rrset.rrtype), rrset.ttl_s, records, name_text(apex))
+    found = RecordSet(name, type_text(rrset.rrtype), rrset.ttl_s, records, name_text(zone.apex))
+    if zone.view_name:
+        found.state = state
+    elif zone.header.layers:
+        found.views = zone.find_differing(owner, rrset.rrtype) or UNSET
+    if state == BASE and zone.has_pool(owner, rrset.rrtype):
+        found.pool = True
+    return found
 
 
 async def show_records(call: Call) -> RecordSet:
-    """Return the records of one type at a name."""
-    owner, rrtype = call.name("name"), call.rrtype()
+    """Return the records of one type at a name; with `view`, those that the view's clients get."""
+    owner, rrtype, view_name = call.name("name"), call.rrtype(), call.query.view or ""
     if is_meta_type(rrtype):
         raise HttpError.of(400, f"{type_text(rrtype)} is not a type that a zone can hold.")
+    named = read_parameter("zone", parse_name, call.query.zone)
+    cure = ""
     with call.api.store.view() as view:
-        found = find_records(view, owner, rrtype)
-        zone = None if found is None else plain(found.apex)
-        call.require(Need("read", zone, plain(owner), rrtype))
-        for name, rrset in () if found is None else found.rrsets:
-            assert found is not None
-            return describe_records(found.apex, name, rrset, records_of(rrset))
-    raise HttpError.of(404, f"There are no {type_text(rrtype)} records at {name_text(owner)}")
+        sections = find_view_sections(call, view)
+        found = find_zone_of(view, sections, owner, rrtype, view_name, named)
+        apex = named or (found and found[0])
+        call.require(Need("read", plain(apex) if apex else None, plain(owner), rrtype))
+        if found is None:
+            check_reading(sections, view_name, None)
+        else:
+            zone = open_zone(view, sections, *found, view_name)
+            for _, marked in zone.select(owner, rrtype):
+                if marked.state != HIDDEN:
+                    return describe_records(zone, owner, marked, records_of(marked.rrset))
+                cure = f"They are hidden from the view {view_name}."
+            if not view_name and (views := zone.find_differing(owner, rrtype)):
+                cure = f"These views differ here: {', '.join(views)}."
+    raise HttpError.of(404, f"There are no {type_text(rrtype)} records at {name_text(owner)}", cure)
 
 
 ENDPOINTS = (
@@ -172,5 +229,5 @@ ENDPOINTS = (
     Endpoint(
         "GET", "/v1/zones/{zone}/rrsets", list_records, RecordSets, RecordQuery, is_search=True
     ),
-    Endpoint("GET", "/v1/rrsets/{name}/{type}", show_records, RecordSet),
+    Endpoint("GET", "/v1/rrsets/{name}/{type}", show_records, RecordSet, RecordSetQuery),
 )

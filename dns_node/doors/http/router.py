@@ -39,6 +39,7 @@ from dns_node.doors.http import (
     secondaries,
     sessions,
     signing,
+    views,
     zone_history,
     zones,
 )
@@ -75,7 +76,7 @@ ENDPOINTS = (
     *events.ENDPOINTS, *sessions.ENDPOINTS, *monitoring.ENDPOINTS, *backups.ENDPOINTS,
     *backends.ENDPOINTS, *copied_zones.ENDPOINTS, *block_lists.ENDPOINTS, *jobs.ENDPOINTS,
     *debug.ENDPOINTS, *queries.ENDPOINTS, *signing.ENDPOINTS, *page.ENDPOINTS,
-    *secondaries.ENDPOINTS,
+    *secondaries.ENDPOINTS, *views.ENDPOINTS,
     Endpoint("GET", "/v1/openapi.json", document, Text, is_open=True, content=JSON),
 )  # fmt: skip
 

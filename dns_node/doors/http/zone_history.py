@@ -4,7 +4,7 @@ from collections.abc import AsyncGenerator, Iterator
 from tempfile import SpooledTemporaryFile
 from typing import IO, Annotated
 
-from msgspec import Meta, Struct, field
+from msgspec import UNSET, Meta, Struct, UnsetType, field
 
 from dns_node.backup.as_of import parse_moment, unix_ms
 from dns_node.cluster.operations.conditions import ZoneIs
@@ -13,20 +13,26 @@ from dns_node.cluster.operations.zones import RestoreZone
 from dns_node.control.reading import rrsets_of
 from dns_node.control.request import BringBack, Edits
 from dns_node.control.slices import Slices, find_smallest
+from dns_node.control.view_records import check_reading, open_zone
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rdata import type_text
 from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.spelling import written_otherwise
 from dns_node.dns.zone.node_row import owner_key
+from dns_node.dns.zone.overlay import Overlay
 from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.dns.zone.zone_text import portable_text
+from dns_node.doors.console.read_verbs import layer_lines
+from dns_node.doors.console.record_verbs import remark_on_zone
 from dns_node.doors.http.changes import make
 from dns_node.doors.http.edits import records_of
 from dns_node.doors.http.endpoint import Call, Endpoint, Stream, Text
-from dns_node.doors.http.messages import Changed, ChangeOptions, Limit
+from dns_node.doors.http.messages import Changed, ChangeOptions, Limit, ViewName
 from dns_node.doors.http.paging import compose_place, place_of, read_name, read_place
 from dns_node.doors.http.problems import HttpError, items_of
+from dns_node.doors.http.records import find_view_sections
+from dns_node.store.past_view import PastView, compare_contents
 from dns_node.store.past_zone import PastZone, search_changes, search_deleted_zones
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rewind import check_reach, search_revision_at
@@ -38,19 +44,22 @@ PART_OCTETS = 64 * 1024
 
 
 class FileQuery(Struct, forbid_unknown_fields=True):
-    """As of when the zone is wanted: a revision, or a time (RFC 3339); now without it."""
+    """As of when the zone is wanted: a revision, or a time (RFC 3339); now without it.  With
+    *view*, it is wanted as that view has it; then its past has no signatures."""
 
     at: str | None = None
+    view: ViewName | None = None
 
 
 class DifferenceQuery(Struct, forbid_unknown_fields=True):
     """Two revisions or times (RFC 3339) to compare, the second is now unless it is given, and the
-    name *after* which the page begins."""
+    name *after* which the page begins.  With *view*, the records of that view are compared."""
 
     start: str = field(name="from")
     to: str | None = None
     after: str | None = None
     limit: Limit = 100
+    view: ViewName | None = None
 
 
 class RestoreQuery(ChangeOptions, kw_only=True):
@@ -74,12 +83,14 @@ class Difference(Struct):
 
 class Differences(Struct):
     """What has changed in a zone between two revisions, in canonical order, without signatures;
-    *next* is the `after` of the following page."""
+    *next* is the `after` of the following page.  The first page for the base zone also tells, in
+    lines of text, what has changed in its *views_and_pools*, if anything."""
 
     start: int = field(name="from")
     to: int
     rrsets: list[Difference]
     next: str | None = None
+    views_and_pools: list[str] | UnsetType = UNSET
 
 
 class DeletedZoneQuery(Struct, forbid_unknown_fields=True):
@@ -120,16 +131,42 @@ async def export_zone(call: Call) -> Text | Stream:
         zone = await _find_past(view, apex, revision)
         if not zone.zone_id:
             raise _missing(apex, view, revision)
-        for owner, node in zone.nodes():
+        for owner, node in _find_nodes(call, view, apex, zone, revision):
             await slices.rest()
             for rrset in rrsets_of(node):
                 file.write("\n".join([*rrset_lines(owner, rrset, portable_text), ""]).encode())
+        if (header := view.zone(apex)) and call.query.view is None and call.query.at is None:
+            file.writelines(f"{line}\n".encode() for line in remark_on_zone(header))
     size_octets = file.tell()
     file.seek(0)
     if size_octets > SMALL_OCTETS:
         return Stream(parts_of(file), FILE_TYPE, size_octets)
     with file:
         return Text(file.read(), FILE_TYPE)
+
+
+def _find_nodes(
+    call: Call, view: LmdbReader, apex: WireName, zone: PastZone, revision: int
+) -> Iterator[tuple[WireName, Node]]:
+    """Return the names of *zone* for the view that the request names, if any."""
+    if call.query.view is None:
+        return zone.nodes()
+    if revision < view.revision():
+        return _in_view(call, view, zone)[0].nodes()
+    seen = Overlay(view, call.query.view)
+    header, seen_header = view.zone(apex), seen.zone(apex)
+    assert header is not None and seen_header is not None
+    open_zone(view, find_view_sections(call, view), apex, header, call.query.view)
+    return seen.walk(seen_header.zone_id)
+
+
+def _in_view(call: Call, view: LmdbReader, *zones: PastZone) -> list[PastView]:
+    """Return *zones* for the view that the request names; InputError if there is none now, and they
+    had no records for it."""
+    found = [PastView(zone, call.query.view) for zone in zones]
+    if not any(each.own for each in found):
+        check_reading(find_view_sections(call, view), call.query.view, None)
+    return found
 
 
 async def parts_of(file: IO[bytes]) -> AsyncGenerator[bytes, None]:
@@ -150,16 +187,24 @@ async def list_differences(call: Call) -> Differences:
         old, new = await _find_past(view, apex, start), await _find_past(view, apex, end)
         if not old.zone_id and not new.zone_id:
             raise _missing(apex, view, end)
+        page, last = Differences(start, end, []), apex
+        changed, before, now = old.search_differences(new), old.node, new.node
+        if query.view is not None:
+            first, second = _in_view(call, view, old, new)
+            changed, before, now = first.search_differences(second), first.node, second.node
+        elif after is None:
+            layers = compare_contents(old.layers(), new.layers())
+            lines = [line for layer in layers for line in layer_lines(layer)]
+            page.views_and_pools = lines or UNSET
 
         def places() -> Iterator[tuple[bytes, WireName] | None]:
-            for owner in old.search_differences(new):
+            for owner in changed:
                 key = b"" if owner is None else owner_key(owner)
                 is_next = owner is not None and (after is None or key > begin)
                 yield (key, owner) if owner is not None and is_next else None
 
-        page, last = Differences(start, end, []), apex
         for _, owner in await find_smallest(places(), query.limit + 1):
-            found = list(_compare(owner, old.node(owner), new.node(owner)))
+            found = list(_compare(owner, before(owner), now(owner)))
             if page.rrsets and len(page.rrsets) + len(found) > query.limit:
                 page.next = name_text(last)
                 break

@@ -5,13 +5,14 @@ from dataclasses import replace
 from typing import Annotated, Any, BinaryIO, Literal
 
 import msgspec
-from msgspec import Meta
+from msgspec import UNSET, Meta
 
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.needs import plain
 from dns_node.control.access.rules import Need
 from dns_node.control.compose import serial_floor, zone_template
 from dns_node.control.consequences import judge_servers
+from dns_node.control.known_views import find_private, find_sections, view_layers
 from dns_node.control.name_servers import choose_name_servers, is_local
 from dns_node.control.request import Edits
 from dns_node.control.slices import Slices, find_smallest
@@ -20,6 +21,7 @@ from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.zone.owner import describe_origin
 from dns_node.dns.zone.panel import parse_origin
+from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.view import ZoneHeader
 from dns_node.doors.console.replies import describe_consequence
 from dns_node.doors.http.changes import changed, options_of
@@ -33,6 +35,7 @@ from dns_node.doors.http.messages import (
     NewZone,
     ProblemItem,
     Sender,
+    ViewOptions,
     Zone,
     Zones,
 )
@@ -67,7 +70,7 @@ async def list_zones(call: Call) -> Zones:
 
 async def _list_by_name(call: Call, view: LmdbReader) -> Zones:
     query: ZoneQuery = call.query
-    slices, found = Slices(), Zones([])
+    slices, found, private = Slices(), Zones([]), _find_private(call, view)
     for zone in _search(call, view, read_name(query.after)):
         await slices.rest()
         if zone is None:
@@ -75,7 +78,7 @@ async def _list_by_name(call: Call, view: LmdbReader) -> Zones:
         if len(found.zones) == query.limit:
             found.next = found.zones[-1].name
             break
-        found.zones.append(describe_zone(call, *zone))
+        found.zones.append(describe_zone(call, *zone, private))
     return found
 
 
@@ -93,7 +96,8 @@ async def _list_by_number(call: Call, view: LmdbReader) -> Zones:
             yield (place, zone) if after is None or place > after else None
 
     found = await find_smallest(places(), query.limit + 1)
-    page = Zones([describe_zone(call, *zone) for _, zone in found[: query.limit]])
+    private = _find_private(call, view)
+    page = Zones([describe_zone(call, *zone, private) for _, zone in found[: query.limit]])
     if len(found) > query.limit:
         (number, _), (apex, _) = found[query.limit - 1]
         page.next = compose_place(number, apex)
@@ -133,12 +137,21 @@ def octets_in(search: str) -> bytes:
     return b"" if "\\" in search else max(search.split("."), key=len).encode()
 
 
-def describe_zone(call: Call, apex: WireName, header: ZoneHeader) -> Zone:
-    """Return a zone as JSON has it."""
+def _find_private(call: Call, view: LmdbReader) -> dict[WireName, list[str]]:
+    return find_private(find_sections(view, call.api.settings))
+
+
+def describe_zone(
+    call: Call, apex: WireName, header: ZoneHeader, private: dict[WireName, list[str]]
+) -> Zone:
+    """Return a zone as JSON has it; *private* has the views of the zones that only some see."""
+    pools = header.layer(POOLS)
     source, file = _source(apex, header)
     zone = Zone(
         name_text(apex), header.serial, header.records, source,
         changed_at_ms=call.api.zone_times.changed_at_ms(apex),
+        views=[layer.name for layer in view_layers(header)] or UNSET,
+        private_to=private.get(apex, UNSET), pools=pools.edited.names if pools else UNSET,
     )  # fmt: skip
     if call.may(Need("read")):
         zone.file = file
@@ -161,7 +174,7 @@ async def show_zone(call: Call) -> Zone:
     with call.api.store.view() as view:
         zone = find_zone(call, view)
         await call.api.zone_times.follow(view)
-        return describe_zone(call, *zone)
+        return describe_zone(call, *zone, _find_private(call, view))
 
 
 def find_zone(call: Call, view: LmdbReader) -> _Found:
@@ -199,8 +212,15 @@ async def create_zone(call: Call) -> Changed:
 
 
 async def import_zone(call: Call) -> Changed:
-    """Make a zone exactly a zone file, of up to 256 MiB; the zone is created if there is none."""
+    """Make a zone exactly a zone file, of up to 256 MiB; the zone is created if there is none.
+
+    With `view`, that view gets exactly the file, and only its differences are stored.
+    """
     apex = call.name("zone")
+    if call.query.view is not None:
+        if call.is_new_only:
+            raise HttpError.of(412, "A view only differs from a zone that exists already.")
+        return await load_zone(call, apex, call.body, "", view_name=call.query.view)
     with only_new(call, f"The zone {name_text(apex)}", ZoneIs(apex, None)) as conditions:
         return await load_zone(call, apex, call.body, "", beside=Edits((), conditions))
 
@@ -252,7 +272,7 @@ ENDPOINTS = (
         "/v1/zones/{zone}/file",
         import_zone,
         Changed,
-        ChangeOptions,
+        ViewOptions,
         Upload,
         is_long=True,
         may_create=True,

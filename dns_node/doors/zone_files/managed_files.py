@@ -36,6 +36,7 @@ from dns_node.dns.zone.reading_limits import FileLimits
 from dns_node.doors.zone_files.loader import Loader
 from dns_node.doors.zone_files.readings import FILE_NAME, FileReadings
 from dns_node.doors.zone_files.report import LoadReport
+from dns_node.doors.zone_files.view_file import load_view_file
 
 _NOTHING: Final = Edits(())
 UPLOADS_MAX: Final = 8
@@ -87,6 +88,18 @@ class ManagedFiles:
             self._note_unloaded(self._unloaded | known)
         return report
 
+    async def load_view(
+        self, path: str, view_name: str, options: Options, actor: Actor
+    ) -> LoadReport:
+        """Give the view called *view_name* exactly the records in the zone file at *path*, in the
+        zone that the file is for.  Raises StoreError while the store is closed."""
+        file = next((file for file in self.files if file.file == path), ZoneFile(path, None))
+        options = replace(options, reason=options.reason or f"zone file {path}")
+        settings = self._settings()
+        return await load_view_file(
+            self._store, settings, actor, options, file, settings.zone_dir, view_name
+        )
+
     async def load_text(
         self,
         origin: WireName,
@@ -96,12 +109,14 @@ class ManagedFiles:
         note_progress: NoteProgress = note_nothing,
         sending: Sending | None = None,
         beside: Edits = _NOTHING,
+        view_name: str = "",
     ) -> LoadReport:
         """Make the zone *origin* exactly the zone file in *text*.  It can't include files of this
         machine.  *note_progress* hears of the names of a large zone.  With *sending*, the zone
         belongs to the server that sends it from now on; one that belongs to somebody else is left
         alone.  What stands *beside* is part of the same change.  Nothing is written unless *actor*
-        may change, or create, the whole zone.  Raises StoreError while the store is closed."""
+        may change, or create, the whole zone.  With *view_name*, that view gets the records, and
+        the base zone stays.  Raises StoreError while the store is closed."""
         with self._store.view() as view:
             forbidden = find_forbidden_import(
                 view, actor, origin, self._store.now_ms(), is_forced=options.is_forced
@@ -121,10 +136,15 @@ class ManagedFiles:
         try:
             await deferToThread(_write, path, text)
             file = ZoneFile(str(path), name_text(origin))
-            report = await self._load(
-                (file,), "replace", options, actor, is_asked=True, zone_dir=str(path.parent),
-                note_progress=note_progress, sending=sending, beside=beside,
-            )  # fmt: skip
+            if view_name:
+                report = await load_view_file(
+                    self._store, self._settings(), actor, options, file, str(path.parent), view_name
+                )
+            else:
+                report = await self._load(
+                    (file,), "replace", options, actor, is_asked=True, zone_dir=str(path.parent),
+                    note_progress=note_progress, sending=sending, beside=beside,
+                )  # fmt: skip
         finally:
             self._places.release()
             self._uploads.discard(path)

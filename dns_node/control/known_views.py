@@ -1,0 +1,74 @@
+"""Which views there are: those of the setting, and those that zones still have records for."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+
+from dns_node.config.schema import Settings
+from dns_node.config.shared_settings import in_force
+from dns_node.config.views_section import ViewSection
+from dns_node.control.slices import Slices
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.dns.wire.names import parse_name
+from dns_node.dns.wire.rrset import WireName
+from dns_node.dns.zone.pool_choices import POOLS
+from dns_node.dns.zone.view import Layer, ZoneHeader
+from dns_node.store.rows import StateView
+
+
+@dataclass(frozen=True, slots=True)
+class ViewSummary:
+    """One view: its *section* (None: the setting no longer names it), and in how many names it
+    differs from each of the *zones*."""
+
+    name: str
+    section: ViewSection | None
+    zones: dict[WireName, int] = field(default_factory=dict)
+
+
+def find_sections(view: StateView, settings: Settings) -> Sequence[ViewSection]:
+    """Return the views of the setting.  The *settings* in force may be a moment behind *view*."""
+    stored = view.setting("views")
+    return settings.views if stored is None else in_force(settings, {"views": stored}).views
+
+
+def view_layers(header: ZoneHeader) -> list[Layer]:
+    """Return the layers of the views that differ from a zone."""
+    return [layer for layer in header.layers if layer.name != POOLS]
+
+
+def find_private(sections: Iterable[ViewSection]) -> dict[WireName, list[str]]:
+    """Return the zones that exist only for some views, with the names of these."""
+    found: dict[WireName, list[str]] = {}
+    for section in sections:
+        for apex in dict.fromkeys(map(parse_name, section.zones)):
+            found.setdefault(apex, []).append(section.name)
+    return found
+
+
+def find_hidden(sections: Iterable[ViewSection], view_name: str) -> set[WireName]:
+    """Return the zones that don't exist for the view called *view_name*."""
+    return {apex for apex, owners in find_private(sections).items() if view_name not in owners}
+
+
+def check_view(
+    sections: Sequence[ViewSection], view_name: str, header: ZoneHeader | None = None
+) -> None:
+    """Return if one of *sections* is called *view_name*, or the zone with *header* has records for
+    such a view; otherwise raise InputError."""
+    known = [each.name for each in sections]
+    left = [layer.name for layer in view_layers(header)] if header else []
+    if view_name not in (*known, *left):
+        cure = f"There are: {', '.join(known)}." if known else "The setting views names them."
+        raise InputError([Problem("", f"there is no view {view_name[:80]}.", cure)])
+
+
+async def list_views(view: StateView, settings: Settings) -> list[ViewSummary]:
+    """Return the views in the order of the setting, then those that only zones know."""
+    found = {each.name: ViewSummary(each.name, each) for each in find_sections(view, settings)}
+    slices = Slices()
+    for apex, header in view.zones():
+        await slices.rest()
+        for layer in view_layers(header):
+            summary = found.setdefault(layer.name, ViewSummary(layer.name, None))
+            summary.zones[apex] = layer.edited.names
+    return list(found.values())

@@ -1,0 +1,80 @@
+"""Changes of all that a view has in a zone, which depend on what the store holds."""
+
+from collections.abc import Callable
+from typing import Final
+
+from dns_node.cluster.operations.conditions import find_unmet
+from dns_node.cluster.operations.needs import Need, plain
+from dns_node.config.schema import Settings
+from dns_node.control.answer import Answer, Refused
+from dns_node.control.known_views import check_view, find_sections, view_layers
+from dns_node.control.replicated_store import ReplicatedStore
+from dns_node.control.request import Actor, Edits, Options
+from dns_node.control.view_contents import Nodes, empty_view, fill_view
+from dns_node.diagnostics.errors import InputError
+from dns_node.dns.wire.rrset import WireName
+from dns_node.store.reader import LmdbReader
+
+TRIES_MAX: Final = 3
+"""The comparison is made again when somebody has changed the zone meanwhile."""
+
+
+async def load_view(
+    store: ReplicatedStore, settings: Settings, actor: Actor, options: Options,
+    apex: WireName, view_name: str, wanted: Nodes,
+) -> Answer:  # fmt: skip
+    """Give the view called *view_name* exactly the records in *wanted*, in the zone at *apex*.
+    Raises StoreError while the store is closed."""
+
+    def plan(view: LmdbReader) -> Edits:
+        check_view(find_sections(view, settings), view_name)
+        return fill_view(view, apex, view_name, wanted)
+
+    return await _change(store, actor, options, apex, plan)
+
+
+async def clear_view(
+    store: ReplicatedStore, settings: Settings, actor: Actor, options: Options,
+    apex: WireName | None, view_name: str,
+) -> Answer:  # fmt: skip
+    """Remove all differences of the view called *view_name* from the zone at *apex* (None: from
+    all zones).  Raises StoreError while the store is closed."""
+
+    def plan(view: LmdbReader) -> Edits:
+        zones = view.zones() if apex is None else [(apex, view.zone(apex))]
+        differing = [
+            name
+            for name, header in zones
+            if header and any(layer.name == view_name for layer in view_layers(header))
+        ]
+        if not differing:
+            check_view(find_sections(view, settings), view_name)
+        return empty_view(view, differing if apex is None else [apex], view_name)
+
+    return await _change(store, actor, options, apex, plan)
+
+
+async def _change(
+    store: ReplicatedStore,
+    actor: Actor,
+    options: Options,
+    apex: WireName | None,
+    plan: Callable[[LmdbReader], Edits],
+) -> Answer:
+    # The plan tells which names there are, so the right to change some of them is not enough.
+    need = Need("update", apex and plain(apex))
+    if not actor.may(need, store.now_ms()):
+        refused = Refused.because(f"{actor.name} has no right to update {need.zone or 'all zones'}")
+        return Refused(refused.problems, is_forbidden=True)
+    for _ in range(TRIES_MAX):
+        try:
+            edits = await store.plan(actor.name, plan)
+        except InputError as error:
+            return Refused(error.problems)
+        answer = await store.change(actor, edits, options)
+        if not isinstance(answer, Refused) or options.operation is not None:
+            break
+        with store.view() as view:
+            if not find_unmet(view, edits.preconditions):
+                break
+    return answer

@@ -1,0 +1,178 @@
+"""The records of a zone as one view sees them, and where each comes from.  Pure."""
+
+import heapq
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+from typing import Final, Literal, NamedTuple
+
+from dns_node.config.views_section import ViewSection
+from dns_node.control.known_views import check_view, find_hidden, find_private, view_layers
+from dns_node.control.reading import find_holder, rrsets_of
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.dns.wire.names import is_subdomain, name_text
+from dns_node.dns.wire.rrset import Node, RRset, WireName
+from dns_node.dns.wire.rrtypes import AAAA, ANY, AXFR, SOA, A
+from dns_node.dns.zone.differences import hidden_types, merge
+from dns_node.dns.zone.node_row import owner_key
+from dns_node.dns.zone.nsec_chain import OF_SIGNER, without_signing
+from dns_node.dns.zone.overlay import Overlay, seen_node
+from dns_node.dns.zone.pool_choices import POOLS
+from dns_node.dns.zone.view import ZoneHeader
+from dns_node.store.lmdb_view import LmdbView
+
+State = Literal["own", "base", "hidden"]
+OWN: Final = "own"
+BASE: Final = "base"
+HIDDEN: Final = "hidden"
+
+
+class Marked(NamedTuple):
+    """An RRset, and what it is to a view.  A hidden one has the records of the base zone, if there
+    are any; the type ANY stands for a hidden name."""
+
+    rrset: RRset
+    state: State
+
+
+class ZoneRecords:
+    """The zone at *apex* for the view called *view_name* ('': the base zone).  With
+    *is_differences_only*, what the view has from the base zone is left out."""
+
+    def __init__(
+        self,
+        view: LmdbView,
+        apex: WireName,
+        header: ZoneHeader,
+        view_name: str = "",
+        *,
+        is_differences_only: bool = False,
+    ):
+        self._view, self._is_differences_only = view, is_differences_only
+        self.apex, self.header, self.view_name = apex, header, view_name
+        self._layer = header.layer(view_name)
+
+    def _node(self, zone_id: int, owner: WireName) -> Node:
+        return self._view.node(zone_id, owner) or {}
+
+    def at(self, owner: WireName) -> list[Marked]:
+        """Return the RRsets at *owner*, in the order of their types."""
+        return self._mark(owner, self._node(self.header.zone_id, owner))
+
+    def _mark(self, owner: WireName, base: Node) -> list[Marked]:
+        if self._layer is None:
+            found = [Marked(base[rrtype], BASE) for rrtype in sorted(base)]
+        else:
+            row = self._node(self._layer.published_id, owner)
+            found = _mark(base, self._node(self._layer.zone_id, owner), seen_node(base, row) or {})
+        if self._is_differences_only:
+            return [m for m in found if m.state != BASE and m.rrset.rrtype not in OF_SIGNER]
+        return found
+
+    def search(
+        self, part: bytes = b"", after: WireName | None = None
+    ) -> Iterator[tuple[WireName, list[Marked]]]:
+        """Yield the names *after* one, in canonical order.  Those without *part* in a label come
+        without their RRsets."""
+        layer, base_id = self._layer, self.header.zone_id
+        if layer is None:
+            if not self._is_differences_only:
+                for owner, node in self._view.search_names(base_id, part, after):
+                    yield owner, [] if node is None else self._mark(owner, node)
+            return
+        others = () if self._is_differences_only else (layer.published_id, base_id)
+        rows = (self._view.search_names(each, part, after) for each in (layer.zone_id, *others))
+        together = heapq.merge(*rows, key=lambda row: owner_key(row[0]))
+        for owner, same in groupby(together, key=lambda row: row[0]):
+            yield owner, [] if next(same)[1] is None else self.at(owner)
+
+    def select(self, owner: WireName, rrtype: int | None) -> Iterator[tuple[WireName, Marked]]:
+        """Yield the RRsets at *owner*: of *rrtype*, with None of every type, with AXFR all of the
+        zone.  A SOA comes first, and each is followed by its RRSIG records."""
+        nodes = self.search() if rrtype == AXFR else [(owner, self.at(owner))]
+        for name, marked in nodes:
+            for each, state in sorted(marked, key=lambda one: one.rrset.rrtype != SOA):
+                for rrset in rrsets_of({each.rrtype: each}):
+                    if rrtype in (None, AXFR, rrset.rrtype) or rrset.rrtype == ANY:
+                        yield name, Marked(rrset, state)
+
+    def find_differing(self, owner: WireName, rrtype: int | None) -> list[str]:
+        """Return the views that don't take the records of *rrtype* (None: of some type) at *owner*
+        from the base zone."""
+        found = []
+        for layer in view_layers(self.header):
+            if own := self._node(layer.zone_id, owner):
+                base = without_signing(self._node(self.header.zone_id, owner))
+                marked = _mark(base, own, merge(base, own))
+                if any(m.state != BASE and rrtype in (None, m.rrset.rrtype) for m in marked):
+                    found.append(layer.name)
+        return found
+
+    def has_pool(self, owner: WireName, rrtype: int | None) -> bool:
+        """Return whether a pool decides on the records of *rrtype* (None: of some type) that the
+        base zone has at *owner*."""
+        layer = self.header.layer(POOLS)
+        return bool(layer and rrtype in (None, A, AAAA) and self._node(layer.zone_id, owner))
+
+
+def _mark(base: Node, own: Node, seen: Node) -> list[Marked]:
+    """Return the RRsets of a view that has the differences *own*, and so has *seen*."""
+    plain, hidden = without_signing(base), hidden_types(own)
+    found = []
+    for rrtype in sorted({*seen, *plain, *hidden}):
+        if rrtype in seen:
+            is_own = rrtype not in base or seen[rrtype].rdatas != base[rrtype].rdatas
+            found.append(Marked(seen[rrtype], OWN if is_own or rrtype in own else BASE))
+        else:
+            found.append(Marked(plain.get(rrtype, RRset(rrtype, 0, ())), HIDDEN))
+    return found
+
+
+def check_reading(
+    sections: Sequence[ViewSection],
+    view_name: str,
+    header: ZoneHeader | None,
+    *,
+    is_differences_only: bool = False,
+) -> None:
+    """Return if the view ('': none) can be read in the zone with *header*; otherwise raise
+    InputError."""
+    if view_name:
+        check_view(sections, view_name, header)
+    elif is_differences_only:
+        raise InputError([Problem("", "only a view has differences.", "Name one.")])
+
+
+def open_zone(
+    view: LmdbView,
+    sections: Sequence[ViewSection],
+    apex: WireName,
+    header: ZoneHeader,
+    view_name: str,
+    *,
+    is_differences_only: bool = False,
+) -> ZoneRecords:
+    """Return the records of the zone at *apex* for a view ('': none).  Raises InputError if there
+    is no such view, or if the zone is private to others: then only its differences can be read."""
+    check_reading(sections, view_name, header, is_differences_only=is_differences_only)
+    owners = find_private(sections).get(apex) if view_name and not is_differences_only else None
+    if owners and view_name not in owners:
+        what = f"the zone {name_text(apex)} does not exist for the view {view_name}."
+        raise InputError([Problem("", what, f"It is private to: {', '.join(owners)}.")])
+    return ZoneRecords(view, apex, header, view_name, is_differences_only=is_differences_only)
+
+
+def find_zone_of(
+    view: LmdbView,
+    sections: Sequence[ViewSection],
+    owner: WireName,
+    rrtype: int | None,
+    view_name: str = "",
+    apex: WireName | None = None,
+) -> tuple[WireName, ZoneHeader] | None:
+    """Return the zone in which a view ('': any reader) finds the records of *rrtype* at *owner*:
+    the one at *apex*, if that is given.  If it can see none, this is the zone that others see."""
+    if apex is not None:
+        header = view.zone(apex)
+        return (apex, header) if header and is_subdomain(owner, apex) else None
+    hidden = find_hidden(sections, view_name) if view_name else ()
+    return find_holder(Overlay(view, "", hidden), owner, rrtype) or find_holder(view, owner, rrtype)

@@ -1,0 +1,57 @@
+"""What the views and pools of a zone had at an earlier revision."""
+
+from collections.abc import Iterator, Mapping
+
+from dns_node.dns.wire.rrset import Node, WireName
+from dns_node.dns.zone.differences import merge
+from dns_node.dns.zone.nsec_chain import without_signing
+from dns_node.store.history import LayerDiff, rrset_diffs
+from dns_node.store.past_zone import PastZone
+
+_Layers = Mapping[str, Mapping[WireName, Node]]
+
+
+class PastView:
+    """The past *zone* as the view called *view_name* had it, without signatures.  *own* were its
+    differences."""
+
+    def __init__(self, zone: PastZone, view_name: str):
+        self._zone = zone
+        self.own = zone.layers().get(view_name, {})
+
+    def node(self, owner: WireName) -> Node:
+        """Return the RRsets that *owner* had."""
+        return self._seen(owner, self._zone.node(owner))
+
+    def _seen(self, owner: WireName, base: Node) -> Node:
+        return merge(without_signing(base), self.own.get(owner, {}))
+
+    def nodes(self) -> Iterator[tuple[WireName, Node]]:
+        """Yield the owner names with their RRsets; some may have none."""
+        for owner, base in self._zone.nodes():
+            if base:
+                yield owner, self._seen(owner, base)
+        for owner in self.own:
+            if not self._zone.node(owner):
+                yield owner, self._seen(owner, {})
+
+    def search_differences(self, other: "PastView") -> Iterator[WireName | None]:
+        """Yield the owner names whose RRsets differ in *other*, the same view at another revision,
+        in any order, and None for each other name."""
+        edited = self.own | other.own
+        for owner in self._zone.search_differences(other._zone):
+            is_left = owner is None or owner in edited
+            yield None if owner is None or is_left or self._is_same(other, owner) else owner
+        for owner in edited:
+            yield None if self._is_same(other, owner) else owner
+
+    def _is_same(self, other: "PastView", owner: WireName) -> bool:
+        return self.node(owner) == other.node(owner)
+
+
+def compare_contents(old: _Layers, new: _Layers) -> Iterator[LayerDiff]:
+    """Yield how the contents of the layers in *new* differ from those in *old*."""
+    for name in sorted({*old, *new}):
+        before, after = old.get(name, {}), new.get(name, {})
+        nothing: Mapping[WireName, Node] = {owner: {} for owner in (*before, *after)}
+        yield LayerDiff(name, 0, rrset_diffs({**nothing, **after}, {**nothing, **before}), ())
