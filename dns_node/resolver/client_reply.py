@@ -69,6 +69,7 @@ def compose_reply(recurse: Recurse, outcome: Outcome, settings: AnswerSettings) 
             edns,
             outcome.rcode,
             nsid=settings.identity[:IDENTITY_SIZE_OCTETS_MAX],
+            subnet=recurse.subnet,
             cookie=recurse.cookie,
             idle_timeout_s=idle_s if client.transport.has_keepalive else 0,
             error=error,

@@ -1,5 +1,6 @@
 """Between the sockets and `answer.respond`: the read transaction of a batch, faults, counters."""
 
+import contextlib
 import time
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final, Protocol
@@ -7,10 +8,12 @@ from typing import TYPE_CHECKING, Final, Protocol
 import msgspec
 
 from dns_node.config.protection import RateLimit
+from dns_node.diagnostics.errors import WireError
 from dns_node.diagnostics.metrics import INDEX, Counters
 from dns_node.dns.answer.access import NOBODY
 from dns_node.dns.answer.cookies import NO_SECRETS
 from dns_node.dns.answer.padding import pad
+from dns_node.dns.answer.query import parse
 from dns_node.dns.answer.rate_limit import RateLimiter, Verdict
 from dns_node.dns.answer.respond import (
     AnswerSettings,
@@ -20,11 +23,13 @@ from dns_node.dns.answer.respond import (
     Relay,
     Reply,
     Signed,
+    find_view_name,
     respond,
     respond_limited,
     respond_servfail,
 )
 from dns_node.dns.answer.shared_block import SharedBlock, changes_s, secrets_at
+from dns_node.dns.wire.codes import FORMERR, NOTAUTH, SERVFAIL
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.transport import UDP, Transport
 from dns_node.dns.wire.tsig import find_tsig
@@ -282,7 +287,12 @@ class Answering:
             reply = respond_servfail(octets, client, self._now_s, self.settings)
         if isinstance(reply, Reply) and not _is_client_proven(client, reply):
             verdict = self.limiter.judge(
-                client.address, client.port, reply.kind, reply.subject, self._now_us
+                client.address,
+                client.port,
+                reply.kind,
+                reply.subject,
+                self._now_us,
+                reply.view_number,
             )
             if verdict is Verdict.SEND:
                 verdict = self._judge_octets(octets, client, reply, self._now_us)
@@ -400,6 +410,9 @@ class Answering:
             self._tell_answers([answer], self.readers[socket].local, UDP)
 
     def _tell(self, event: Event) -> None:
+        if self.settings.views:
+            view_name = find_view_name(event.query, _with_key(event), self.settings)
+            event = msgspec.structs.replace(event, view_name=view_name)
         for sink in self.sinks:
             if not sink.put(event):
                 self.counters.add(_LOG_DROPPED)
@@ -425,6 +438,16 @@ class Answering:
             case Verdict.NOTE:
                 self.counters.add(_RATE_NOTED)
         return reply
+
+
+def _with_key(event: Event) -> Client:
+    """Return the client of *event*, with the key of its request if another process accepted it."""
+    client = event.client
+    if client.key_name is None and event.reply[3] & 15 not in (FORMERR, SERVFAIL, NOTAUTH):
+        with contextlib.suppress(WireError):
+            if parse(event.query).has_tsig:
+                return msgspec.structs.replace(client, key_name=find_tsig(event.query).key_name)
+    return client
 
 
 def _is_client_proven(client: Client, reply: Reply) -> bool:

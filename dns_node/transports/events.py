@@ -17,13 +17,14 @@ BATCH_SIZE_MAX = 512
 
 
 class Event(msgspec.Struct, frozen=True, gc=False):
-    """One answered query."""
+    """One answered query; *view_name* is the view whose records it got."""
 
     at_s: float
     client: Client
     local: tuple[str, int]
     query: bytes
     reply: bytes
+    view_name: str = ""
 
 
 class Writer(Protocol):

@@ -113,6 +113,7 @@ def line_of(event: Event, node: str, worker: int) -> str:
         "worker": worker,
         "client": event.client.address,
         "port": event.client.port,
+        "view": event.view_name or None,
         "transport": event.client.transport.name,
         "name": name,
         "type": qtype,

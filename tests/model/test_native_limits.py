@@ -131,7 +131,9 @@ def define(block, octets, client, now_s, now_us, limits):
         return None
     if not client.transport.is_address_proven and not reply.has_good_cookie:
         judged = RateLimiter(block, limits)
-        verdict = judged.judge(client.address, client.port, reply.kind, reply.subject, now_us)
+        verdict = judged.judge(
+            client.address, client.port, reply.kind, reply.subject, now_us, reply.view_number
+        )
         if verdict is Verdict.SEND:
             excess_octets = len(reply.octets) - len(octets)
             verdict = judged.judge_octets(client.address, excess_octets, reply.has_cookie, now_us)

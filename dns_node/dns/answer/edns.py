@@ -1,7 +1,7 @@
 """The OPT record of a reply (RFC 6891) and what it carries: NSID, cookies, keepalive, errors."""
 
 from dns_node.dns.wire.edns import UDP_SIZE_OCTETS, Edns
-from dns_node.dns.wire.edns_codes import COOKIE, EDE, NSID, TCP_KEEPALIVE
+from dns_node.dns.wire.edns_codes import CLIENT_SUBNET, COOKIE, EDE, NSID, TCP_KEEPALIVE
 from dns_node.dns.wire.transport import Transport
 
 _SIZE = UDP_SIZE_OCTETS.to_bytes(2, "big")
@@ -22,6 +22,7 @@ def compose_opt(
     rcode: int,
     *,
     nsid: bytes = b"",
+    subnet: bytes = b"",
     cookie: bytes = b"",
     idle_timeout_s: int = 0,
     error: int | None = None,
@@ -29,14 +30,17 @@ def compose_opt(
 ) -> bytes:
     """Return the OPT record that answers *edns*, without which there is none.
 
-    The order of the options is NSID, COOKIE, keepalive, extended error; DO is echoed, other flags
-    and options are not (RFC 6891 section 6.1.4).  *cookie* is the data of the COOKIE option, empty
-    for none.  *idle_timeout_s* is 0 for UDP, where a keepalive is never sent (RFC 7828 section
-    3.2.2); *error* is an info code of RFC 8914, and *error_text* its EXTRA-TEXT.
+    The order of the options is NSID, Client Subnet, COOKIE, keepalive, extended error; DO is
+    echoed, other flags and options are not (RFC 6891 section 6.1.4).  *subnet* and *cookie* are the
+    data of their options, empty for none.  *idle_timeout_s* is 0 for UDP, where a keepalive is
+    never sent (RFC 7828 section 3.2.2).
+    *error* is an info code of RFC 8914, and *error_text* its EXTRA-TEXT.
     """
     options = b""
     if nsid and NSID in edns.options:
         options += NSID.to_bytes(2, "big") + len(nsid).to_bytes(2, "big") + nsid
+    if subnet:
+        options += CLIENT_SUBNET.to_bytes(2, "big") + len(subnet).to_bytes(2, "big") + subnet
     if cookie:
         options += COOKIE.to_bytes(2, "big") + len(cookie).to_bytes(2, "big") + cookie
     if idle_timeout_s and TCP_KEEPALIVE in edns.options:

@@ -54,6 +54,9 @@ ECHO_PORTS: Final = frozenset((7, 13, 17, 19, 37, 53))
 """Ports of services that answer anything: an error sent there may come back as a query, and so on
 (CVE-2024-2169).  They get one error a second."""
 
+_GOLDEN_RATIO: Final = 0x9E37_79B9_7F4A_7C15
+"""Its multiples spread the accounts of views over the rows."""
+
 _TIME_BITS: Final = (1 << 40) - 1
 _IS_LIMITED: Final = 1 << 43
 _ROWS: Final = CELLS // CELLS_PER_ROW
@@ -95,9 +98,18 @@ class RateLimiter:
         """Judge by *limits* from here on."""
         self.limits, self._exempt = limits, Networks(limits.exempt)
 
-    def judge(self, address: str, port: int, kind: Kind, subject: WireName, now_us: int) -> Verdict:
+    def judge(
+        self,
+        address: str,
+        port: int,
+        kind: Kind,
+        subject: WireName,
+        now_us: int,
+        view_number: int = 0,
+    ) -> Verdict:
         """Return what to do with an answer that is sent to *address* over UDP without a good
-        cookie; *now_us* is a clock that all workers share and that never falls.
+        cookie; *now_us* is a clock that all workers share and that never falls.  The clients of
+        each *view_number* have accounts of their own.
 
         An error is not worth a replacement: it is sent or dropped.
         """
@@ -111,7 +123,9 @@ class RateLimiter:
                 kind, rate_per_s = Kind.ECHO, 1
         if not rate_per_s:
             return Verdict.SEND
-        return self._charge(address, kind, subject, now_us, WINDOW_US // rate_per_s, slip)
+        return self._charge(
+            address, kind, subject, now_us, WINDOW_US // rate_per_s, slip, view_number
+        )
 
     def judge_octets(
         self, address: str, excess_octets: int, has_cookie: bool, now_us: int
@@ -133,10 +147,18 @@ class RateLimiter:
         return self._charge(address, Kind.OCTETS, b"\0", now_us, cost_us, slip)
 
     def _charge(
-        self, address: str, kind: Kind, subject: WireName, now_us: int, cost_us: int, slip: int
+        self,
+        address: str,
+        kind: Kind,
+        subject: WireName,
+        now_us: int,
+        cost_us: int,
+        slip: int,
+        view_number: int = 0,
     ) -> Verdict:
         block = netblock(address, self.limits.ipv4_prefix, self.limits.ipv6_prefix)
         account = hash_account(self._block.hash_key, block, kind, subject)
+        account ^= view_number * _GOLDEN_RATIO % (1 << 64)
         verdict, is_first = charge(self._block.cells, account, now_us, cost_us, slip)
         if verdict is Verdict.SEND:
             return verdict

@@ -31,6 +31,7 @@ from dns_node.dns.answer.rate_limit import Kind
 from dns_node.dns.answer.sections import ANSWER, AUTHORITY, Sections, compose
 from dns_node.dns.answer.signatures import BadSignature, check_signature
 from dns_node.dns.answer.views import NO_VIEWS, FindPlace, Views, find_no_place
+from dns_node.dns.wire.client_subnet import Subnet, parse_subnet
 from dns_node.dns.wire.codes import (
     AA,
     BADCOOKIE,
@@ -54,6 +55,7 @@ from dns_node.dns.wire.codes import (
 )
 from dns_node.dns.wire.edns import Edns
 from dns_node.dns.wire.edns_codes import (
+    CLIENT_SUBNET,
     COOKIE,
     INVALID_DATA,
     INVALID_QUERY_TYPE,
@@ -147,6 +149,7 @@ class AnswerSettings(msgspec.Struct, frozen=True):
     routes: Routes = NO_ROUTES
     dns64: Prefixes = ()
     views: Views = NO_VIEWS
+    client_subnet: Networks = NOBODY
 
     @property
     def identity(self) -> bytes:
@@ -171,6 +174,7 @@ def answer_settings(
         designated=find_designated(config.encrypted_dns.name, config.ports),
         dns64=tuple(map(Prefix, config.recursion.policy.dns64)),
         views=Views(config.views, find_place),
+        client_subnet=Networks(config.access.client_subnet),
     )
 
 
@@ -179,7 +183,8 @@ class Reply(msgspec.Struct, frozen=True, gc=False):
 
     *kind* and *subject* say what the reply is counted as where replies are limited.  *has_cookie*:
     there is a COOKIE option in it; *has_good_cookie*: the query's was good, so that the client
-    receives what is sent to its address.
+    receives what is sent to its address.  Answers to clients with another *view_number*
+    (`Views.number_of`) are counted apart.
     """
 
     octets: bytes
@@ -187,6 +192,7 @@ class Reply(msgspec.Struct, frozen=True, gc=False):
     subject: WireName = b"\0"
     has_cookie: bool = False
     has_good_cookie: bool = False
+    view_number: int = 0
 
 
 class Recurse(msgspec.Struct, frozen=True, gc=False):
@@ -195,7 +201,8 @@ class Recurse(msgspec.Struct, frozen=True, gc=False):
     *name* is what is to be resolved, with type and class of *query*: the name that was asked for,
     or the one that the aliases in *local*, which are ours, lead to.  *cookie* is the data of the
     COOKIE option of the reply, empty for none; *has_good_cookie* as in `Reply`.  *waited_s*: how
-    long the client has waited, where it was tried to be quick before.
+    long the client has waited, where it was tried to be quick before.  *subnet* is the data of the
+    Client Subnet option of the reply; it has one only if there are aliases in *local*.
     """
 
     query: Query
@@ -205,6 +212,7 @@ class Recurse(msgspec.Struct, frozen=True, gc=False):
     cookie: bytes = b""
     has_good_cookie: bool = False
     waited_s: float = 0.0
+    subnet: bytes = b""
 
 
 class Relay(msgspec.Struct, frozen=True, gc=False):
@@ -290,7 +298,10 @@ def respond(
         return exchange.reply(designate(settings.designated), None)
     if sections.onward is not None:
         cookie, has_good_cookie = exchange.cookie, exchange.has_good_cookie
-        return Recurse(query, sections.onward, sections, client, cookie, has_good_cookie)
+        subnet = exchange.echo_subnet(sections) if sections.entries[ANSWER] else b""
+        return Recurse(
+            query, sections.onward, sections, client, cookie, has_good_cookie, subnet=subnet
+        )
     return exchange.reply(sections, NOT_AUTHORITATIVE if sections.rcode == REFUSED else None)
 
 
@@ -332,6 +343,14 @@ def respond_limited(
     return exchange.error(NOERROR, flags=TC)
 
 
+def find_view_name(octets: bytes, client: Client, settings: AnswerSettings) -> str:
+    """Return the view whose records answer the request *octets* of *client*."""
+    exchange = _begin(octets, client, 0.0, settings)
+    if isinstance(exchange, _Exchange):
+        return exchange.records_of
+    return settings.views.name_of(client.address)
+
+
 def _begin(
     octets: bytes, client: Client, now_s: float, settings: AnswerSettings
 ) -> "_Exchange | Reply | Drop":
@@ -351,6 +370,8 @@ def _find_refusal(exchange: "_Exchange") -> Reply | None:
     query = exchange.query
     if query.rcode != NOERROR:
         return exchange.error(query.rcode)
+    if exchange.has_bad_subnet:
+        return exchange.error(FORMERR)
     if not exchange.settings.query.lists(exchange.client.address):
         return exchange.error(REFUSED, PROHIBITED)
     if not query.question:
@@ -410,13 +431,14 @@ _CHAOS_TEXTS: Final = {
 class _Exchange:
     """One readable query and what its reply has whatever the answer is.
 
-    *records_of* is the view whose records are answered, and *origin* the address that the nearest
-    member of a pool is chosen for.  Client Subnet may make them other than the client's own.
+    *subnet* is the Client Subnet option of a listed resolver; that of others is ignored, even if
+    malformed (RFC 7871 section 7.2.1).  It chooses *records_of*, the view whose records are
+    answered, unless a key has; all addresses that share *view_prefix* bits with it have that view.
     """
 
     __slots__ = (
-        "client", "cookie", "has_bad_cookie", "has_good_cookie", "may_recurse", "nsid", "origin",
-        "query", "records_of", "settings",
+        "client", "cookie", "has_bad_cookie", "has_bad_subnet", "has_good_cookie", "may_recurse",
+        "nsid", "query", "records_of", "settings", "subnet", "view_prefix",
     )  # fmt: skip
 
     def __init__(self, query: Query, client: Client, now_s: float, settings: AnswerSettings):
@@ -424,7 +446,11 @@ class _Exchange:
             view_name = settings.views.name_of(client.address, client.key_name)
             client = msgspec.structs.replace(client, view_name=view_name)
         self.query, self.client, self.settings = query, client, settings
-        self.records_of, self.origin = client.view_name, client.address
+        self.records_of, self.view_prefix = client.view_name, 0
+        self.subnet: Subnet | None = None
+        self.has_bad_subnet = False
+        if query.edns is not None and CLIENT_SUBNET in query.edns.options:
+            self._take_subnet(query.edns.options[CLIENT_SUBNET])
         self.may_recurse = settings.recursion.lists(client.address)
         self.nsid = settings.identity[:IDENTITY_SIZE_OCTETS_MAX]
         self.cookie = b""
@@ -438,6 +464,27 @@ class _Exchange:
         self.cookie, self.has_good_cookie = answer_cookie(option, address, int(now_s), secrets)
         self.has_bad_cookie = len(option) > 8 and not self.has_good_cookie
 
+    def _take_subnet(self, data: bytes) -> None:
+        views, client, query = self.settings.views, self.client, self.query
+        if _is_relayed(query) or query.rcode != NOERROR:
+            return
+        if not self.settings.client_subnet.lists(client.address):
+            return
+        self.subnet = parse_subnet(data)
+        self.has_bad_subnet = self.subnet is None
+        if self.subnet and self.subnet.address and not views.name_of_key(client.key_name):
+            self.records_of, self.view_prefix = views.find(self.subnet.address)
+
+    def echo_subnet(self, sections: Sections | None) -> bytes:
+        """Return the data of the Client Subnet option for a reply with *sections*, empty for none.
+        Its scope covers all that the answer may depend on."""
+        if self.subnet is None:
+            return b""
+        scope = self.view_prefix if sections and sections.depends_on_view else 0
+        if sections and sections.depends_on_location and self.subnet.address:
+            scope = max(scope, self.settings.views.find_place(self.subnet.address).prefix)
+        return self.subnet.echo(scope)
+
     def zones_of(self, view: View) -> View:
         """Return the zones of *view* that the client is answered from."""
         hidden = self.settings.views.hidden_from(self.client.view_name)
@@ -445,12 +492,15 @@ class _Exchange:
 
     def location(self) -> tuple[float, float] | None:
         """Return latitude and longitude of the client; None if they are unknown."""
-        return self.settings.views.location_of(self.origin)
+        address = self.subnet and self.subnet.address
+        return self.settings.views.find_place(
+            address or address_octets(self.client.address)
+        ).location
 
     def reply(self, sections: Sections, info: int | None) -> Reply:
         """Return the reply with *sections*; *info* is the code of an extended error."""
         query, client, edns = self.query, self.client, self.query.edns
-        opt = self._opt(sections.rcode, info)
+        opt = self._opt(sections.rcode, info, sections)
         size_octets_max = client.find_room(edns) - len(opt)
         is_do = edns is not None and edns.is_do
         message, is_truncated = compose(
@@ -462,11 +512,11 @@ class _Exchange:
         if is_truncated:
             flags |= TC
         octets = message.finish(query.message_id, flags, opt)
-        kind, subject = _kind(sections), b"\0"
+        kind, subject, view_number = _kind(sections), b"\0", 0
         if kind is not Kind.ERROR:
             assert sections.subject is not None, "an answer is about a name"
-            subject = sections.subject
-        return Reply(octets, kind, subject, bool(self.cookie), self.has_good_cookie)
+            subject, view_number = sections.subject, self.settings.views.number_of(client.view_name)
+        return Reply(octets, kind, subject, bool(self.cookie), self.has_good_cookie, view_number)
 
     def error(self, rcode: int, info: int | None = None, flags: int = 0) -> Reply:
         """Return a reply of the question, an OPT if there was one, and *rcode*."""
@@ -481,7 +531,7 @@ class _Exchange:
     def _flags(self, rcode: int) -> int:
         return QR | self.query.flags & _COPIED | (RA if self.may_recurse else 0) | rcode & 15
 
-    def _opt(self, rcode: int, info: int | None) -> bytes:
+    def _opt(self, rcode: int, info: int | None, sections: Sections | None = None) -> bytes:
         edns = self.query.edns
         if edns is None:
             return b""
@@ -490,6 +540,7 @@ class _Exchange:
             edns,
             rcode,
             nsid=self.nsid,
+            subnet=self.echo_subnet(sections),
             cookie=self.cookie,
             idle_timeout_s=idle_s if self.client.transport.has_keepalive else 0,
             error=info,

@@ -92,6 +92,10 @@ class Views:
             prefix = max(prefix, place.prefix)
         return self._names[first], prefix
 
+    def number_of(self, view_name: str) -> int:
+        """Return the place of the view *view_name*, counted from 1; 0 for ''."""
+        return self._names.index(view_name) + 1 if view_name else 0
+
     def section(self, view_name: str) -> ViewSection | None:
         """Return the settings of the view *view_name*; None if there is no such view."""
         return next((each for each in self.sections if each.name == view_name), None)

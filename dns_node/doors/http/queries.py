@@ -14,7 +14,7 @@ TIMEOUT_S: Final = 4.0
 
 class Query(Struct):
     """An answered query, when (RFC 3339) and by whom; *name* and *type* are null if it was
-    malformed."""
+    malformed.  *view* is the view whose records it got, null for none."""
 
     time: str
     client: str
@@ -23,6 +23,7 @@ class Query(Struct):
     type: str | None
     rcode: str
     answers: int
+    view: str | None = None
 
 
 class Queries(Struct):
@@ -40,7 +41,7 @@ async def sample_queries(call: Call) -> Queries:
     rows = [row for reply in replies.values() for row in reply["queries"]]
     rows.sort(key=lambda row: str(row["time"]), reverse=True)
     fields = Query.__struct_fields__
-    return Queries([Query(**{name: row[name] for name in fields}) for row in rows])
+    return Queries([Query(**{name: row.get(name) for name in fields}) for row in rows])
 
 
 ENDPOINTS = (Endpoint("GET", "/v1/queries", sample_queries, Queries, is_survey=True),)

@@ -1,9 +1,12 @@
 //! The OPT record of a reply and what it carries (`dns_node.dns.answer.edns`).
 
+use crate::client_subnet::SUBNET_OCTETS_MAX;
 use crate::transport::{Transport, UDP_SIZE_OCTETS};
 
 /// Options of EDNS that matter here.
 pub const NSID: u16 = 3;
+/// Client Subnet (RFC 7871).
+pub const CLIENT_SUBNET: u16 = 8;
 /// COOKIE (RFC 7873).
 pub const COOKIE: u16 = 10;
 /// edns-tcp-keepalive (RFC 7828).
@@ -23,8 +26,9 @@ pub const INVALID_QUERY_TYPE: u16 = 30;
 
 /// NSID returns no more of the identity.
 const IDENTITY_SIZE_OCTETS_MAX: usize = 128;
-/// Header, NSID, COOKIE, keepalive, extended error.
-const OPT_OCTETS_MAX: usize = 11 + 4 + IDENTITY_SIZE_OCTETS_MAX + 4 + 40 + 6 + 6;
+/// Header, NSID, Client Subnet, COOKIE, keepalive, extended error.
+const OPT_OCTETS_MAX: usize =
+    11 + 4 + IDENTITY_SIZE_OCTETS_MAX + 4 + SUBNET_OCTETS_MAX + 4 + 40 + 6 + 6;
 
 /// The OPT record of a query; the first option of each code counts.
 #[derive(Clone, Copy, Debug)]
@@ -37,6 +41,8 @@ pub struct Edns<'q> {
     pub is_do: bool,
     /// Whether there is an NSID option.
     pub has_nsid: bool,
+    /// The data of the Client Subnet option.
+    pub subnet: Option<&'q [u8]>,
     /// The data of the COOKIE option.
     pub cookie: Option<&'q [u8]>,
     /// The data of the keepalive option.
@@ -65,11 +71,13 @@ impl Opt {
     }
 
     /// Return the OPT record that answers *edns*.  *cookie* is the data of the COOKIE option, empty
-    /// for none; *idle_timeout_s* is 0 over UDP; *error* is an info code without text.
+    /// for none; *idle_timeout_s* is 0 over UDP; *error* is an info code without text.  *subnet*
+    /// is the data of the query's Client Subnet option, and the scope of the reply.
     pub fn answer(
         edns: &Edns<'_>,
         rcode: u16,
         nsid: &[u8],
+        subnet: Option<(&[u8], u8)>,
         cookie: &[u8],
         idle_timeout_s: u32,
         error: Option<u16>,
@@ -80,6 +88,10 @@ impl Opt {
         opt.put(&[0, 0, 41, high, low, (rcode >> 4) as u8, 0, flags, 0, 0, 0]);
         if edns.has_nsid && !nsid.is_empty() {
             opt.put_option(NSID, &nsid[..nsid.len().min(IDENTITY_SIZE_OCTETS_MAX)]);
+        }
+        if let Some((data, scope)) = subnet {
+            opt.put_option(CLIENT_SUBNET, data);
+            opt.octets[opt.size - data.len() + 3] = scope;
         }
         if !cookie.is_empty() {
             opt.put_option(COOKIE, cookie);

@@ -1,13 +1,13 @@
 //! One readable query, and what its reply has whatever the answer is.
 
-use std::net::IpAddr;
-
 use crate::client::Client;
+use crate::client_subnet::Subnet;
 use crate::cookies::{answer_cookie, CookieSecrets, COOKIES_SIZE_OCTETS};
 use crate::decision::{Decision, ERROR};
 use crate::edns::Opt;
 use crate::message::finish;
-use crate::query::{is_cookie, Query, FORMERR, HEADER_SIZE_OCTETS};
+use crate::query::{is_cookie, Query, FORMERR, HEADER_SIZE_OCTETS, NOERROR, QUERY};
+use crate::rrtypes::{AXFR, IXFR};
 use crate::scratch::Scratch;
 use crate::settings::Settings;
 use crate::views::View;
@@ -81,8 +81,10 @@ pub struct Exchange<'x> {
     pub view: &'x View,
     /// The name of the view whose records are answered; Client Subnet may choose another one.
     pub records_of: &'x str,
-    /// The address that the nearest member of a pool is chosen for.
-    pub origin: IpAddr,
+    /// The Client Subnet option of a listed resolver.
+    pub subnet: Option<Subnet<'x>>,
+    /// All addresses that share so many bits with that option have the view `records_of`.
+    pub view_prefix: u8,
 }
 
 impl<'x> Exchange<'x> {
@@ -115,7 +117,8 @@ impl<'x> Exchange<'x> {
         scratch.facts.has_good_cookie = cookie.is_good;
         let view = settings.config.views.view_of(client.address, &settings.geo);
         let may_recurse = settings.config.access.recursion.lists(client.address);
-        Ok(Exchange {
+        scratch.view_number = if view.name.is_empty() { 0 } else { view.number as u8 + 1 };
+        let mut exchange = Exchange {
             query,
             client,
             settings,
@@ -124,13 +127,55 @@ impl<'x> Exchange<'x> {
             nsid: settings.server_id(),
             view,
             records_of: &view.name,
-            origin: client.address,
-        })
+            subnet: None,
+            view_prefix: 0,
+        };
+        if let Some(data) = query.edns.and_then(|edns| edns.subnet) {
+            exchange.take_subnet(data);
+            if exchange.subnet.is_some_and(|subnet| subnet.may_embed_ipv4()) {
+                return Err(Decision::Punt);
+            }
+        }
+        Ok(exchange)
+    }
+
+    /// The option of an unlisted resolver is ignored, well-formed or not (RFC 7871 section 7.2.1).
+    fn take_subnet(&mut self, data: &'x [u8]) {
+        let config = &self.settings.config;
+        if self.is_relayed()
+            || self.query.rcode != NOERROR
+            || !config.access.client_subnet.lists(self.client.address)
+        {
+            return;
+        }
+        self.subnet = Subnet::parse(data);
+        match self.subnet {
+            None => self.query.rcode = FORMERR,
+            Some(Subnet { address: Some(address), .. }) => {
+                let (view, prefix) = config.views.find(address, &self.settings.geo);
+                (self.records_of, self.view_prefix) = (&view.name, prefix);
+            }
+            Some(_) => (),
+        }
+    }
+
+    /// Whether the process for transfers, updates and notices answers the query.
+    pub fn is_relayed(&self) -> bool {
+        self.query.opcode != QUERY || matches!(self.query.qtype, IXFR | AXFR)
+    }
+
+    /// The scope of an answer that may depend on the view, and on the location.
+    pub fn scope(&self, depends_on_view: bool, depends_on_location: bool) -> u8 {
+        let Some(Subnet { address: Some(address), .. }) = self.subnet else { return 0 };
+        let of_place = if depends_on_location { self.settings.geo.prefix(address) } else { 0 };
+        of_place.max(if depends_on_view { self.view_prefix } else { 0 })
     }
 
     /// Latitude and longitude of the client, if they are known.
     pub fn location(&self) -> Option<(f64, f64)> {
-        self.settings.geo.location(self.origin)
+        self.settings
+            .geo
+            .location(self.subnet.and_then(|subnet| subnet.address).unwrap_or(self.client.address))
     }
 
     /// The flags of a reply, without AA and TC.
@@ -150,14 +195,14 @@ impl<'x> Exchange<'x> {
         let question = self.query.question;
         let end = HEADER_SIZE_OCTETS + question.len();
         out[HEADER_SIZE_OCTETS..end].copy_from_slice(question);
-        let opt = self.opt(rcode, info);
+        let opt = self.opt(rcode, info, 0);
         let flags = self.flags(rcode) | flags;
         let id = self.query.message_id;
         Decision::Reply(finish(out, id, flags, self.counts(), end, opt.octets()))
     }
 
-    /// The OPT record of a reply.
-    pub fn opt(&self, rcode: u16, info: Option<u16>) -> Opt {
+    /// The OPT record of a reply that holds for *scope* bits of the client's subnet.
+    pub fn opt(&self, rcode: u16, info: Option<u16>, scope: u8) -> Opt {
         let Some(edns) = &self.query.edns else { return Opt::none() };
         let idle_timeout_s = if self.client.transport.has_keepalive() {
             self.settings.config.limits.tcp_idle_s
@@ -165,7 +210,8 @@ impl<'x> Exchange<'x> {
             0
         };
         let cookie = &self.cookie.octets[..self.cookie.size];
-        Opt::answer(edns, rcode, self.nsid, cookie, idle_timeout_s, info)
+        let subnet = self.subnet.map(|subnet| (subnet.data, scope));
+        Opt::answer(edns, rcode, self.nsid, subnet, cookie, idle_timeout_s, info)
     }
 }
 

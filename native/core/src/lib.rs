@@ -11,6 +11,7 @@ pub mod additional;
 pub mod ahead;
 pub mod cached_reply;
 pub mod client;
+pub mod client_subnet;
 pub mod clock;
 pub mod closest_zone;
 #[rustfmt::skip] // it is generated

@@ -1,7 +1,7 @@
 //! A request: its octets parsed and judged, before any zone is looked at
 //! (`dns_node.dns.answer.query`).
 
-use crate::edns::{Edns, COOKIE, NSID, TCP_KEEPALIVE};
+use crate::edns::{Edns, CLIENT_SUBNET, COOKIE, NSID, TCP_KEEPALIVE};
 use crate::name::name_size;
 use crate::rrtypes::{OPT, TSIG};
 use crate::transport::Transport;
@@ -166,6 +166,7 @@ fn parse_opt<'q>(fixed: &[u8], rdata: &'q [u8], transport: Transport) -> (Edns<'
         version: fixed[5],
         is_do: fixed[6] >= 0x80,
         has_nsid: false,
+        subnet: None,
         cookie: None,
         keepalive: None,
     };
@@ -185,6 +186,7 @@ fn parse_opt<'q>(fixed: &[u8], rdata: &'q [u8], transport: Transport) -> (Edns<'
         // Of two COOKIEs the first counts (RFC 7873 section 5.2); so for all.
         match u16::from_be_bytes([head[0], head[1]]) {
             NSID => edns.has_nsid = true,
+            CLIENT_SUBNET => edns.subnet = edns.subnet.or(Some(data)),
             COOKIE => edns.cookie = edns.cookie.or(Some(data)),
             TCP_KEEPALIVE => edns.keepalive = edns.keepalive.or(Some(data)),
             _ => {}

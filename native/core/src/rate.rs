@@ -12,6 +12,8 @@ const ROWS: u64 = (CELLS / CELLS_PER_ROW) as u64;
 const WINDOW_US: u64 = 1_000_000;
 const LACK_US_MAX: u64 = 2 * WINDOW_US;
 const OWED_US_MAX: u64 = 3 * WINDOW_US / 2;
+/// Its multiples spread the accounts of views over the rows.
+const GOLDEN_RATIO: u64 = 0x9E37_79B9_7F4A_7C15;
 const TIME_BITS: u64 = (1 << 40) - 1;
 const IS_LIMITED: u64 = 1 << 43;
 
@@ -60,14 +62,14 @@ pub enum Verdict {
 impl RateLimit {
     /// Say what to do with an answer of *kind* about *subject* (a wire name in lower case) that is
     /// sent to *address* and *port* over UDP without a good cookie, by the accounts in *block*;
-    /// *now_us* is the clock that all workers share.
+    /// *now_us* is the clock that all workers share.  The clients of each *view_number* have
+    /// accounts of their own, except for errors.
     pub fn judge(
         &self,
         block: &SharedBlock<'_>,
         address: IpAddr,
         port: u16,
-        kind: Kind,
-        subject: &[u8],
+        (kind, subject, view_number): (Kind, &[u8], u8),
         now_us: u64,
     ) -> Verdict {
         if self.mode == "off" || self.exempt.lists(address) {
@@ -84,7 +86,8 @@ impl RateLimit {
             return Verdict::Send;
         }
         let cost_us = WINDOW_US / u64::from(rate_per_s);
-        self.charge(block, address, (kind, subject), now_us, cost_us, slip)
+        let view_number = if matches!(kind, Kind::Error | Kind::Echo) { 0 } else { view_number };
+        self.charge(block, address, (kind, subject, view_number), now_us, cost_us, slip)
     }
 
     /// Say what to do with a reply that is *excess_octets* longer than its query, and that `judge`,
@@ -108,20 +111,21 @@ impl RateLimit {
         let cost_us = excess_octets as u64 * WINDOW_US / u64::from(self.octets_per_s);
         let cost_us = cost_us.min(WINDOW_US);
         let slip = if has_cookie { self.slip } else { self.slip.min(1) };
-        self.charge(block, address, (Kind::Octets, b"\0"), now_us, cost_us, slip)
+        self.charge(block, address, (Kind::Octets, b"\0", 0), now_us, cost_us, slip)
     }
 
     fn charge(
         &self,
         block: &SharedBlock<'_>,
         address: IpAddr,
-        (kind, subject): (Kind, &[u8]),
+        (kind, subject, view_number): (Kind, &[u8], u8),
         now_us: u64,
         cost_us: u64,
         slip: u32,
     ) -> Verdict {
         let netblock = Netblock::of(address, self.ipv4_prefix, self.ipv6_prefix);
         let account = hash_account(block.hash_key(), netblock.octets(), kind, subject);
+        let account = account ^ u64::from(view_number).wrapping_mul(GOLDEN_RATIO);
         let (verdict, is_first) = charge(block.cells(), account, now_us, cost_us, slip);
         if verdict == Verdict::Send {
             return verdict;

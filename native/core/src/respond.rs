@@ -14,7 +14,7 @@ use crate::message::{finish, Message};
 use crate::name::Owner;
 use crate::overlay::Overlay;
 use crate::pool_answer::Asker;
-use crate::query::{Query, FORMERR, HEADER_SIZE_OCTETS, NOERROR, QUERY};
+use crate::query::{FORMERR, HEADER_SIZE_OCTETS, NOERROR, QUERY};
 use crate::rate::Kind;
 use crate::rrtypes::{ANY, AXFR, IXFR, TXT};
 use crate::scratch::Scratch;
@@ -110,7 +110,7 @@ impl Exchange<'_> {
             let rcode = if self.cookie.is_bad { BADCOOKIE } else { NOERROR };
             return Ok(self.error(rcode, None, 0, out));
         }
-        if self.settings.has_relay && is_relayed(query) {
+        if self.settings.has_relay && self.is_relayed() {
             return Ok(Decision::Punt);
         }
         if !self.records_of.is_empty() || !self.view.hidden.is_empty() {
@@ -166,7 +166,7 @@ impl Exchange<'_> {
             return self.error(REFUSED, None, 0, out);
         }
         let text = &text[..text.len().min(255)];
-        let opt = self.opt(NOERROR, None);
+        let opt = self.opt(NOERROR, None, 0);
         let question_end = HEADER_SIZE_OCTETS + query.question.len();
         let start = question_end + 12;
         let end = start + 1 + text.len();
@@ -210,6 +210,7 @@ impl Exchange<'_> {
         let asker = Asker { view_name: b"", message_id, port, locate: &|| None };
         let wishes = Wishes { is_do, leads_onward, routes, asker: &asker };
         let found = look_up(view, qname, query.qtype, wishes, &mut scratch.owners, &mut sections);
+        let scope = self.scope(sections.depends_on_view, sections.depends_on_location);
         let Sections { rcode, is_authoritative, subject, onward, mut entries, .. } = sections;
         if found.is_ok() && onward.is_some() {
             scratch.is_to_resolve = entries.is_empty();
@@ -235,7 +236,7 @@ impl Exchange<'_> {
         if kind != Kind::Error {
             scratch.subject = subject;
         }
-        let opt = self.opt(rcode, (rcode == REFUSED).then_some(NOT_AUTHORITATIVE));
+        let opt = self.opt(rcode, (rcode == REFUSED).then_some(NOT_AUTHORITATIVE), scope);
         let names = &scratch.names;
         let mut message = Message::new(
             out,
@@ -302,11 +303,6 @@ fn kind(rcode: u16, is_authoritative: bool, entries: &[Entry<'_>]) -> Kind {
         NOERROR => Kind::NoData,
         _ => Kind::Error,
     }
-}
-
-/// Whether the process for transfers, updates and notices answers *query*.
-fn is_relayed(query: &Query<'_>) -> bool {
-    query.opcode != QUERY || matches!(query.qtype, IXFR | AXFR)
 }
 
 /// The rcode of a question for a type that has no data.

@@ -13,6 +13,8 @@ pub struct Scratch {
     pub(crate) suffixes: Suffixes,
     pub(crate) subject: Option<Place>,
     pub(crate) facts: Facts,
+    /// The place of the client's view, counted from 1; 0: it has none.
+    pub(crate) view_number: u8,
     /// The punt is of a question that none of our zones has a part of the answer to, and that the
     /// client may have resolved.
     pub(crate) is_to_resolve: bool,
@@ -29,6 +31,7 @@ impl Default for Scratch {
             suffixes: Suffixes::default(),
             subject: None,
             facts: ERROR,
+            view_number: 0,
             is_to_resolve: false,
             is_outside: false,
         }

@@ -169,7 +169,8 @@ impl<'a> Turn<'a> {
         let Some(block) = &self.limiter.block else { return Some(Decision::Reply(size)) };
         let (facts, subject) = (self.scratch.facts(), self.scratch.subject());
         let (address, port, limits) = (client.address, client.port, &self.limiter.limits);
-        match limits.judge(block, address, port, facts.kind, subject, self.now.us) {
+        let about = (facts.kind, subject, self.scratch.view_number);
+        match limits.judge(block, address, port, about, self.now.us) {
             Verdict::Send => self.limit_octets(size, query, client, facts, room),
             verdict => self.obey(verdict, size, query, client, room),
         }
@@ -364,5 +365,5 @@ fn compose_opt(
     }
     let idle_timeout_s =
         if client.transport.has_keepalive() { settings.config.limits.tcp_idle_s } else { 0 };
-    Opt::answer(edns, 0, settings.server_id(), &cookie[..cookie_size], idle_timeout_s, error)
+    Opt::answer(edns, 0, settings.server_id(), None, &cookie[..cookie_size], idle_timeout_s, error)
 }
