@@ -287,7 +287,7 @@ def respond(
         if zone is not None and zone[0] in settings.expired:
             return exchange.error(SERVFAIL, INVALID_DATA)  # RFC 1035 section 3.3.13, EXPIRE.
     is_do = edns is not None and edns.is_do
-    asker = Asker("", query.message_id, client.port)
+    asker = Asker(exchange.records_of, query.message_id, client.port, exchange.location)
     try:
         sections = look_up(view, qname, qtype, is_do, leads_onward, routes, asker)
         if settings.dns64 and leads_onward and qtype in (AAAA, PTR):

@@ -113,9 +113,6 @@ impl Exchange<'_> {
         if self.settings.has_relay && self.is_relayed() {
             return Ok(Decision::Punt);
         }
-        if !self.records_of.is_empty() || !self.view.hidden.is_empty() {
-            return Ok(Decision::Punt);
-        }
         if query.opcode != QUERY {
             let rcode = self.rcode_of_opcode(view, scratch)?;
             return Ok(self.error(rcode, None, 0, out));
@@ -130,7 +127,7 @@ impl Exchange<'_> {
         let Some(view) = view else {
             return Ok(self.error(REFUSED, Some(NOT_READY), 0, out));
         };
-        self.answer_from(&view.seen_by(b"", &[]), scratch, out)
+        self.answer_from(&view.seen_by(self.records_of.as_bytes(), &self.view.hidden), scratch, out)
     }
 
     /// NOTIFY and UPDATE: NOTAUTH where the zone is not ours (RFC 2136 section 3.1.2).
@@ -144,6 +141,9 @@ impl Exchange<'_> {
             return Ok(NOTAUTH);
         }
         let qname = scratch.names.put_question(self.query.qname());
+        if self.view.hidden.iter().any(|apex| apex == scratch.names.get(qname)) {
+            return Ok(NOTAUTH);
+        }
         let owner = scratch.owners.name();
         if !owner.set(scratch.names.get(qname)) {
             return Err(Damage("the question"));
@@ -207,7 +207,8 @@ impl Exchange<'_> {
         let leads_onward = self.may_recurse && query.flags & RD != 0;
         let routes = if leads_onward { self.settings.routes.as_slice() } else { &[] };
         let (message_id, port) = (u16::from_be_bytes(query.message_id), self.client.port);
-        let asker = Asker { view_name: b"", message_id, port, locate: &|| None };
+        let view_name = self.records_of.as_bytes();
+        let asker = Asker { view_name, message_id, port, locate: &|| self.location() };
         let wishes = Wishes { is_do, leads_onward, routes, asker: &asker };
         let found = look_up(view, qname, query.qtype, wishes, &mut scratch.owners, &mut sections);
         let scope = self.scope(sections.depends_on_view, sections.depends_on_location);
