@@ -85,6 +85,11 @@ def in_force(settings: Settings, shared: Mapping[str, str]) -> Settings:
     return settings
 
 
+def read_shared(name: str, text: str | None) -> Any:
+    """Return what counts of the cluster's value *text* (None: the default) for the key *name*."""
+    return _read(LIVE[name], text)[0]
+
+
 def find_unreadable(settings: Settings, shared: Mapping[str, str]) -> dict[str, str]:
     """Return why some of the cluster's *shared* values are not in force as a whole, by name.  Those
     that the file replaces don't matter."""

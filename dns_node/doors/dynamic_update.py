@@ -26,10 +26,15 @@ _ALWAYS_CHANGED: Final = Refused.because(
 
 
 async def update(
-    store: ReplicatedStore, actor: Actor, octets: bytes, message: Message, wait: str
+    store: ReplicatedStore,
+    actor: Actor,
+    octets: bytes,
+    message: Message,
+    wait: str,
+    view_name: str = "",
 ) -> ExchangeOutcome:
     """Carry out the UPDATE *message* (its octets are *octets*) for *actor*, once, however often it
-    comes within five minutes.  *wait* is as in `Options`."""
+    comes within five minutes.  *wait* is as in `Options`, *view_name* as in `read_update`."""
     epoch = store.now_ms() // REPEATED_MS
     # The clock of the client may be ahead by as long as a signature is valid.
     with store.view() as view:
@@ -40,7 +45,7 @@ async def update(
         """Return the answer; None if other changes are in the way."""
         with store.view() as view:
             revision, operation = view.revision(), _find_unused(view, actor, octets, epoch)
-            edits = Edits(()) if operation is None else read_update(view, message)
+            edits = Edits(()) if operation is None else read_update(view, message, view_name)
             if not edits.operations:
                 return Done(revision, has_changed=False)
             # Of changes that are signed at the same time, all but one would be signed in vain.
@@ -52,7 +57,8 @@ async def update(
         with store.view() as view:
             if view.revision() == revision:
                 return answer
-            return None if answer.is_temporary or not _is_same(view, message, edits) else answer
+            is_final = not answer.is_temporary and _is_same(view, message, view_name, edits)
+            return answer if is_final else None
 
     try:
         answer = await try_once(has_turn=False)
@@ -90,10 +96,10 @@ def _operation(actor: Actor, octets: bytes, epoch: int, attempt: int) -> bytes:
     return new_operation_id(_LAST_INDEX, digest)
 
 
-def _is_same(view: LmdbReader, message: Message, edits: Edits) -> bool:
+def _is_same(view: LmdbReader, message: Message, view_name: str, edits: Edits) -> bool:
     """Return whether the update still comes to *edits*, so that trying again is no use."""
     try:
-        return read_update(view, message) == edits
+        return read_update(view, message, view_name) == edits
     except NotDoneError:
         return False
 

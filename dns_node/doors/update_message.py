@@ -8,8 +8,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from typing import Final, NoReturn
 
-from dns_node.cluster.operations.command import Operation
-from dns_node.cluster.operations.conditions import Precondition, RRsetIs
+from dns_node.cluster.operations.conditions import Precondition, RRsetIs, ViewShows
+from dns_node.cluster.operations.layers import InView
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.well_formed import TTL_S_MAX
 from dns_node.control.mass_removal import NO_LOSS
@@ -35,7 +35,8 @@ from dns_node.dns.wire.rrtypes import AAAA, ANY, CNAME, DNAME, DS, MX, NS, PTR, 
 from dns_node.dns.wire.soa import is_later, soa_serial
 from dns_node.dns.zone.check import BESIDE_CNAME
 from dns_node.dns.zone.copied import describe_copy, is_copied
-from dns_node.dns.zone.view import View, ZoneHeader
+from dns_node.dns.zone.overlay import Overlay
+from dns_node.dns.zone.view import View
 from dns_node.transfers.service.messages import ExchangeOutcome
 
 WKS: Final = 11
@@ -57,40 +58,55 @@ def _refuse(rcode: int, reason: str) -> NoReturn:
     raise NotDoneError(rcode, reason)
 
 
-def read_update(view: View, message: Message) -> Edits:
+def read_update(view: View, message: Message, view_name: str = "") -> Edits:
     """Return what the UPDATE *message* changes in the zones of *view*, with the conditions under
-    which that is right.  Raises NotDoneError."""
-    zone = _find_zone(view, message)
+    which that is right.  With a *view_name*, it is about what the clients of that view get.  Raises
+    NotDoneError."""
+    zone = _find_zone(view, message, view_name)
     _check_prerequisites(zone, message.answer, message.authority)
     for record in message.authority:
         _check_change(zone, record)
     changes = _Changes(zone)
     steps = (step for record in message.authority for step in changes.read(record))
-    operations = tuple(_joined(zone.apex, steps))
-    has_serial = any(isinstance(each, Replace) and each.rrtype == SOA for each in operations)
+    edits = tuple(_joined(zone.apex, steps))
+    has_serial = any(isinstance(each, Replace) and each.rrtype == SOA for each in edits)
+    # All views share the SOA.
+    operations = tuple(
+        InView(view_name, each, is_as_seen=True) if view_name and each.rrtype != SOA else each
+        for each in edits
+    )
     # An update can't say "force", so it may remove any number of records.  UNDO brings them back.
     return Edits(operations, tuple(zone.conditions.values()), loss=NO_LOSS, has_serial=has_serial)
 
 
 class _Zone:
-    """The zone at *apex* before the update.  *conditions* hold as long as the RRsets that were
-    looked up stay as they are: another node may change them first."""
+    """The zone at *apex* before the update, in the view called *view_name* if there is one.
+    *conditions* hold as long as the RRsets that were looked up stay as they are: another node may
+    change them first."""
 
-    def __init__(self, view: View, apex: WireName, header: ZoneHeader):
-        self._view, self.apex, self._zone_id = view, apex, header.zone_id
+    def __init__(self, view: View, apex: WireName, view_name: str):
+        self._view, self.apex, self._view_name = view, apex, view_name
+        self._seen = Overlay(view, view_name) if view_name else view
+        header = self._seen.zone(apex)
+        assert header is not None
+        self._zone_id = header.zone_id
         self._nodes: dict[WireName, Node] = {}
         self.conditions: dict[tuple[WireName, int], Precondition] = {}
 
     def node(self, owner: WireName) -> Node:
         """Return the RRsets at *owner*."""
         if owner not in self._nodes:
-            self._nodes[owner] = self._view.node(self._zone_id, owner) or {}
+            self._nodes[owner] = self._seen.node(self._zone_id, owner) or {}
         return self._nodes[owner]
 
     def look_up(self, owner: WireName, rrtype: int) -> RRset | None:
         """Return an RRset on which the update depends."""
         found = self.node(owner).get(rrtype)
-        self.conditions[owner, rrtype] = RRsetIs(self.apex, owner, rrtype, found)
+        self.conditions[owner, rrtype] = (
+            ViewShows.now(self._view, self.apex, self._view_name, owner, rrtype)
+            if self._view_name
+            else RRsetIs(self.apex, owner, rrtype, found)
+        )
         return found
 
     def check_owner(self, record: Record) -> None:
@@ -99,7 +115,7 @@ class _Zone:
             _refuse(NOTZONE, f"{name_text(record.owner)} is not in {name_text(self.apex)}")
 
 
-def _find_zone(view: View, message: Message) -> _Zone:
+def _find_zone(view: View, message: Message, view_name: str) -> _Zone:
     """Return the zone that the zone section names (section 3.1)."""
     asked = message.question
     if asked is None or asked.qtype != SOA:
@@ -109,7 +125,7 @@ def _find_zone(view: View, message: Message) -> _Zone:
         _refuse(NOTAUTH, f"there is no zone {name} here")
     if is_copied(header.origin):
         _refuse(REFUSED, f"zone {name} belongs to {describe_copy(header.origin)}; update it there")
-    return _Zone(view, asked.qname, header)
+    return _Zone(view, asked.qname, view_name)
 
 
 def _check_prerequisites(zone: _Zone, records: Sequence[Record], changes: Sequence[Record]) -> None:
@@ -251,7 +267,7 @@ def _find_rivals(rrtype: int, types: Iterable[int]) -> set[int]:
     return set() if rrtype in BESIDE_CNAME else {CNAME}.intersection(types)
 
 
-def _joined(apex: WireName, steps: Iterable[_Step]) -> Iterator[Operation]:
+def _joined(apex: WireName, steps: Iterable[_Step]) -> Iterator[Add | Remove | Replace]:
     """Yield the operations for *steps* in the zone at *apex*: one for each run of records that are
     added to one RRset, spelled as the client wrote them."""
 

@@ -1,20 +1,28 @@
 """What has changed in a zone since an earlier serial, as one difference (IXFR, RFC 1995).
 
-It depends on the two versions alone, so that all nodes send the same octets.
+It depends on the two versions and the view alone, so that all nodes send the same octets.
 """
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
 from itertools import islice
 from typing import Final
+
+import msgspec
 
 from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import is_later, with_serial
 from dns_node.dns.zone import node_row
-from dns_node.store.history import ZoneDiff, parse_history
+from dns_node.dns.zone.overlay import seen_node
+from dns_node.dns.zone.pool_choices import POOLS
+from dns_node.dns.zone.view import ZoneHeader
+from dns_node.store.history import HistoryRow, RRsetDiff, ZoneDiff, parse_history
 from dns_node.store.lmdb_view import LmdbView
+from dns_node.store.past_zone import find_past_layers
 from dns_node.store.rows import compose_u64, parse_u64
+from dns_node.transfers.client_views import has_views, moves_clients
 from dns_node.transfers.outgoing import Record, other_records, soa_record
 
 SMALL_RECORDS: Final = 1000
@@ -28,13 +36,18 @@ _Pair = tuple[WireName, Node, Node]
 
 
 def find_difference(
-    view: LmdbView, apex: WireName, serial: int, revisions_max: int | None = None
+    view: LmdbView,
+    apex: WireName,
+    serial: int,
+    revisions_max: int | None = None,
+    view_name: str = "",
 ) -> list[Record] | None:
     """Return the records that answer an IXFR request for the zone at *apex* (there is one) from
-    *serial*: the SOA alone when there is nothing newer.
+    *serial*, for a client of the view *view_name*: the SOA alone when there is nothing newer.
 
     None: the whole zone has to be sent, because the history, or its last *revisions_max*, does not
-    reach back that far or the difference is larger than the zone.
+    reach back that far, the difference is larger than the zone, or the client may have the records
+    of another view.
     """
     header = view.zone(apex)
     assert header is not None
@@ -45,10 +58,10 @@ def find_difference(
     horizon = view.meta().history_horizon
     if revisions_max is not None:
         horizon = max(horizon, view.meta().revision + 1 - revisions_max)
-    changes = _find_changes(view, apex, serial, records_max, horizon)
-    if changes is None:
+    past = _find_past(view, apex, serial, view_name, records_max, horizon)
+    if past is None or _may_be_of_other_view(view, apex, header, past, horizon):
         return None
-    zone_id, before = changes
+    zone_id, before = past.zone_id, past.before
     if zone_id == header.zone_id:
         pairs = _pairs_of_changes(view, zone_id, before)
     else:
@@ -56,6 +69,8 @@ def find_difference(
         if dead is None or dead.apex != apex:
             return None
         pairs = _pairs_of_zones(view, zone_id, header.zone_id, before)
+    if view_name:
+        pairs = _as_seen(view, header, view_name, past, pairs)
     old_soa = soa
     removed: list[Record] = []
     added: list[Record] = []
@@ -97,9 +112,26 @@ def _records(owner: WireName, rrset: RRset | None) -> set[Record]:
 # ---- the two versions
 
 
-def _search_back(view: LmdbView, apex: WireName, horizon: int) -> Iterator[ZoneDiff]:
-    """Yield what was done to the zone at *apex* since revision *horizon*, the last change first."""
-    end = view.meta().revision + 1
+@dataclass(slots=True)
+class _Past:
+    """The version of a zone that a client has, which lasted until *revision*.
+
+    It had the id *zone_id*.  *before* are the RRsets that were changed under this id since then, as
+    they were, and *published* those in the layer of the client's view.  *changes* are all since
+    then, the last one first; *has_moves*: clients have moved to other views meanwhile.
+    """
+
+    revision: int = 0
+    zone_id: int = 0
+    before: _Before = field(default_factory=dict)
+    published: _Before = field(default_factory=dict)
+    changes: list[ZoneDiff] = field(default_factory=list)
+    has_moves: bool = False
+
+
+def _search_back(view: LmdbView, apex: WireName, horizon: int, end: int) -> Iterator[HistoryRow]:
+    """Yield the revisions from *horizon* to before *end* that may be about the zone at *apex* or
+    the setting `views`, the last one first."""
     while end > horizon:
         start = max(end - REVISIONS_AT_ONCE, horizon)
         found = []
@@ -107,33 +139,84 @@ def _search_back(view: LmdbView, apex: WireName, horizon: int) -> Iterator[ZoneD
             if parse_u64(key) >= end:
                 break
             # Most rows concern other zones: only those that hold the octets of the name are parsed.
-            if apex in value:
-                found += [zone for zone in parse_history(value).zones if zone.apex == apex]
+            if apex in value or b"views" in value:
+                found.append(parse_history(value))
         yield from reversed(found)
         end = start
 
 
-def _find_changes(
-    view: LmdbView, apex: WireName, serial: int, rrsets_max: int, horizon: int
-) -> tuple[int, _Before] | None:
-    """Return the id of the zone when it had *serial*, and the RRsets that were changed since then
-    under this id, as they were; None when that is unknown since revision *horizon*, or too much."""
+def _find_past(
+    view: LmdbView, apex: WireName, serial: int, view_name: str, rrsets_max: int, horizon: int
+) -> _Past | None:
+    """Return the zone when it had *serial*; None when that is unknown since revision *horizon*, or
+    too much has changed."""
     # The history does not list changes of the serial alone: the apex is always looked at.  UNDO can
     # publish former contents again, under their id.
     before_of: defaultdict[int, _Before] = defaultdict(lambda: {apex: {}})
-    rrsets = 0
-    for change in _search_back(view, apex, horizon):
-        if not change.zone_id_before or not change.zone_id_after:
-            return None  # There was no zone for a while.
-        for entry in change.diff:
-            node = before_of[change.zone_id_after].setdefault(entry.owner, {})
-            rrsets += entry.rrtype not in node
-            node[entry.rrtype] = entry.before
-        if change.serial_before == serial:
-            return change.zone_id_before, before_of[change.zone_id_before]
-        if rrsets > rrsets_max + SMALL_RECORDS:
-            return None
+    past, rrsets = _Past(), 0
+    for row in _search_back(view, apex, horizon, view.meta().revision + 1):
+        past.has_moves = past.has_moves or moves_clients(row)
+        for change in (zone for zone in reversed(row.zones) if zone.apex == apex):
+            if not change.zone_id_before or not change.zone_id_after or change.has_other_layers:
+                return None  # There was no zone for a while, or its views were exchanged.
+            past.changes.append(msgspec.structs.replace(change, diff=()))
+            rrsets += _take_back(before_of[change.zone_id_after], change.diff)
+            for layer in (each for each in change.layers if each.name == view_name):
+                rrsets += _take_back(past.published, layer.published)
+            if change.serial_before == serial:
+                past.revision, past.zone_id = row.revision, change.zone_id_before
+                past.before = before_of[past.zone_id]
+                return past
+            if rrsets > rrsets_max + SMALL_RECORDS:
+                return None
     return None
+
+
+def _take_back(before: _Before, diff: Iterable[RRsetDiff]) -> int:
+    """Note in *before* what the RRsets in *diff* were; return how many of them are new there."""
+    count = 0
+    for entry in diff:
+        node = before.setdefault(entry.owner, {})
+        count += entry.rrtype not in node
+        node[entry.rrtype] = entry.before
+    return count
+
+
+def _may_be_of_other_view(
+    view: LmdbView, apex: WireName, header: ZoneHeader, past: _Past, horizon: int
+) -> bool:
+    """Return whether the *past* version had views, and clients have moved since it was made."""
+    if not has_views(header) and not any(change.layers for change in past.changes):
+        return False
+    has_moves = past.has_moves
+    # After an earlier move the leader has raised the serial, which is among the changes then.
+    start = max(horizon, past.revision - REVISIONS_AT_ONCE)
+    for row in _search_back(view, apex, start, past.revision):
+        if has_moves or any(zone.apex == apex for zone in row.zones):
+            break
+        has_moves = moves_clients(row)
+    if not has_moves:
+        return False
+    layers = find_past_layers(view, apex, past.changes[::-1])
+    return any(nodes for name, nodes in layers.items() if name != POOLS)
+
+
+def _as_seen(
+    view: LmdbView, header: ZoneHeader, view_name: str, past: _Past, pairs: Iterable[_Pair]
+) -> Iterator[_Pair]:
+    """Yield the *pairs* of the base zone as a view sees them, and those of its own changes."""
+    layer, left = header.layer(view_name), dict(past.published)
+
+    def see(owner: WireName, old: Node, new: Node) -> _Pair:
+        row = (layer and view.node(layer.published_id, owner)) or {}
+        old_row = _as_it_was(row, left.pop(owner, {}))
+        return owner, seen_node(old, old_row) or {}, seen_node(new, row) or {}
+
+    for pair in pairs:
+        yield see(*pair)
+    for owner in list(left):
+        same = view.node(header.zone_id, owner) or {}
+        yield see(owner, same, same)
 
 
 def _as_it_was(node: Node, before: Mapping[int, RRset | None]) -> Node:

@@ -28,12 +28,14 @@ ZONES_MAX: Final = 50_000
 
 class Secondary(msgspec.Struct, frozen=True):
     """A server that copies zones from us; *key* is the name of the TSIG key, b'' for none.  With
-    *is_listed* the configuration names it; otherwise NS records do."""
+    *is_listed* the configuration names it; otherwise NS records do.  It has the view *view_name*.
+    """
 
     address: str
     port: int
     key: WireName = b""
     is_listed: bool = True
+    view_name: str = ""
 
 
 class Task(msgspec.Struct, frozen=True):

@@ -14,8 +14,10 @@ from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import IXFR, SOA
 from dns_node.dns.wire.soa import soa_serial
 from dns_node.dns.wire.transport import UDP
+from dns_node.dns.zone.overlay import Overlay, seen_node
+from dns_node.dns.zone.view import View
 from dns_node.native_module import find_module
-from dns_node.store.lmdb_view import LmdbView
+from dns_node.store.changed_zone import changed_rows
 from dns_node.store.reader import LmdbReader
 from dns_node.transfers.differences import find_difference
 from dns_node.transfers.outgoing import Record, add_opt, compose_messages, soa_record, zone_records
@@ -31,11 +33,12 @@ history takes seconds."""
 
 class TransferRequest(msgspec.Struct, frozen=True):
     """The request *octets*, which hold *message*.  The response is one datagram of at most
-    *room_octets*, and a stream when that is None."""
+    *room_octets*, and a stream when that is None.  The client has the view *view_name*."""
 
     octets: bytes
     message: Message
     room_octets: int | None = None
+    view_name: str = ""
 
     @property
     def question(self) -> bytes:
@@ -56,11 +59,14 @@ class TransferResponse:
         if header is None:
             raise StoreError("the zone was removed meanwhile.")
         self._zone_id, self.serial = header.zone_id, header.serial
+        self._layer = header.layer(request.view_name)
         self._records: list[Record] | None = None
         if message.question.qtype == IXFR:
             serial = soa_serial(message.authority[0].rdata)
             revisions_max = None if request.room_octets is None else DATAGRAM_REVISIONS_MAX
-            self._records = find_difference(view, self._apex, serial, revisions_max)
+            self._records = find_difference(
+                view, self._apex, serial, revisions_max, request.view_name
+            )
         self.is_whole = self._records is None
 
     def compose(self) -> Iterator[bytes]:
@@ -102,26 +108,36 @@ class TransferResponse:
         message_id, question = self._request.message.message_id, self._request.question
         native = getattr(find_module(), "ZoneTransfer", None)
         if native is None:
-            yield from compose_whole_zone(
-                self._view, self._zone_id, self._apex, message_id, question
-            )
+            seen = Overlay(self._view, self._request.view_name)
+            header = seen.zone(self._apex)
+            assert header is not None
+            yield from compose_whole_zone(seen, header.zone_id, self._apex, message_id, question)
             return
         transfer, view = native(message_id, question), self._view
         try:
-            # The core reads the pages itself, unless there was another commit since.
-            if transfer.open(str(view.path), view.transaction_number(), self._zone_id):
+            # The core reads the base zone's pages itself, unless there was another commit since.
+            place = str(view.path), view.transaction_number(), self._zone_id
+            if self._layer is None and transfer.open(*place):
                 while part := transfer.read(PART_OCTETS):
                     yield part
                 return
-            for rows in self._view.stored_rows(self._zone_id, ROWS_AT_ONCE):
+            for rows in self._rows():
                 yield transfer.add(rows)
             yield transfer.finish()
         except ValueError as error:
             raise StoreError(f"the store is damaged: {error}.") from error
 
+    def _rows(self) -> Iterator[list[tuple[bytes, bytes]]]:
+        """Yield the stored rows of the zone, with those of the client's view in their places."""
+        if self._layer is None:
+            return self._view.stored_rows(self._zone_id, ROWS_AT_ONCE)
+        rows = self._view.walk(self._layer.published_id)
+        own = {owner: seen_node(None, row) or {} for owner, row in rows}
+        return changed_rows(self._view, self._zone_id, own)
+
 
 def compose_whole_zone(
-    view: LmdbView, zone_id: int, apex: WireName, message_id: int, question: bytes
+    view: View, zone_id: int, apex: WireName, message_id: int, question: bytes
 ) -> Iterator[bytes]:
     """Yield the messages of an AXFR, each behind its length.  The native core does the same."""
     records = zone_records(apex, view.walk(zone_id))

@@ -1,5 +1,6 @@
 """The progress of a secondary server, as a value for STATUS, HTTP and alarms."""
 
+from collections import Counter
 from itertools import islice
 from typing import Annotated, Final
 
@@ -56,12 +57,20 @@ def describe_states(notices: Notices, node: str) -> list[SecondaryState]:
     for apex, copies in notices.zones.items():
         for server, copy in copies.items():
             found.setdefault(server, {})[apex] = copy
-    states = [_describe(server, copies, node) for server, copies in found.items()]
+    views = Counter(shown for shown, _ in {(show_server(one), one.view_name) for one in found})
+    states = []
+    for server, copies in found.items():
+        name = show_server(server)
+        if server.view_name and views[name] > 1:  # One server has several views, with a key each.
+            name += f" view {server.view_name}"
+        states.append(_describe(name, server, copies, node))
     states.sort(key=lambda state: (not state.behind, not state.is_listed, state.server))
     return states[:SERVERS_SHOWN]
 
 
-def _describe(server: Secondary, copies: dict[WireName, Copy], node: str) -> SecondaryState:
+def _describe(
+    name: str, server: Secondary, copies: dict[WireName, Copy], node: str
+) -> SecondaryState:
     behind = {apex: copy for apex, copy in copies.items() if copy.behind_since_s is not None}
     since_s = min((copy.behind_since_s or 0.0 for copy in behind.values()), default=None)
     errors = [
@@ -69,7 +78,7 @@ def _describe(server: Secondary, copies: dict[WireName, Copy], node: str) -> Sec
     ]
     shown = behind | dict(islice(reversed(copies.items()), ZONES_SHOWN))
     return SecondaryState(
-        show_server(server),
+        name,
         node,
         server.is_listed,
         len(copies),

@@ -19,9 +19,9 @@ TSIG = f"hmac-sha256:{SECRET}"
 class SecondaryServer(Server):
     """A server that copies *zone* from the nodes at *ports*, of which it asks the first first."""
 
-    def __init__(self, folder: Path, zone: str, ports: Sequence[int]):
+    def __init__(self, folder: Path, zone: str, ports: Sequence[int], key: str = KEY):
         super().__init__(folder)
-        self.zone = zone
+        self.zone, self.key = zone, key
         (self.port,) = free_ports(1)
         (folder / "conf").write_text(self.configuration(ports))
 
@@ -64,9 +64,9 @@ class BindSecondary(SecondaryServer):
     """BIND."""
 
     def configuration(self, ports: Sequence[int]) -> str:
-        primaries = " ".join(f"127.0.0.1 port {port} key {KEY};" for port in ports)
+        primaries = " ".join(f"127.0.0.1 port {port} key {self.key};" for port in ports)
         return (
-            f'key "{KEY}" {{ algorithm hmac-sha256; secret "{SECRET}"; }};\n'
+            f'key "{self.key}" {{ algorithm hmac-sha256; secret "{SECRET}"; }};\n'
             f'options {{ directory "{self.folder}"; pid-file none; session-keyfile none;\n'
             f"listen-on port {self.port} {{ 127.0.0.1; }}; listen-on-v6 {{ none; }};\n"
             "recursion no; dnssec-validation no; notify no; allow-transfer { any; }; };\n"
@@ -82,15 +82,15 @@ class NsdSecondary(SecondaryServer):
     """NSD."""
 
     def configuration(self, ports: Sequence[int]) -> str:
-        primaries = "".join(f"  request-xfr: 127.0.0.1@{port} {KEY}\n" for port in ports)
+        primaries = "".join(f"  request-xfr: 127.0.0.1@{port} {self.key}\n" for port in ports)
         return (
             f'server:\n  ip-address: 127.0.0.1@{self.port}\n  username: ""\n  zonesdir: ""\n'
             f'  pidfile: ""\n  database: ""\n  server-count: 1\n  verbosity: 2\n'
             f'  zonelistfile: "{self.folder}/zone.list"\n  xfrdfile: "{self.folder}/xfrd.state"\n'
             f'  xfrdir: "{self.folder}"\nremote-control:\n  control-enable: no\n'
-            f'key:\n  name: "{KEY}"\n  algorithm: hmac-sha256\n  secret: "{SECRET}"\n'
+            f'key:\n  name: "{self.key}"\n  algorithm: hmac-sha256\n  secret: "{SECRET}"\n'
             f"zone:\n  name: {self.zone}\n  zonefile: {self.folder}/copy\n{primaries}"
-            f"  allow-notify: 127.0.0.1 {KEY}\n  provide-xfr: 127.0.0.1 NOKEY\n"
+            f"  allow-notify: 127.0.0.1 {self.key}\n  provide-xfr: 127.0.0.1 NOKEY\n"
         )
 
     def command(self) -> list[str]:
@@ -102,7 +102,7 @@ class KnotSecondary(SecondaryServer):
 
     def configuration(self, ports: Sequence[int]) -> str:
         remotes = "".join(
-            f"  - id: node{n}\n    address: 127.0.0.1@{port}\n    key: {KEY}\n"
+            f"  - id: node{n}\n    address: 127.0.0.1@{port}\n    key: {self.key}\n"
             for n, port in enumerate(ports)
         )
         names = ", ".join(f"node{n}" for n in range(len(ports)))
@@ -111,9 +111,10 @@ class KnotSecondary(SecondaryServer):
             "    udp-workers: 1\n    tcp-workers: 1\n    background-workers: 1\n"
             f"database:\n    storage: {self.folder}\n"
             "log:\n  - target: stderr\n    any: info\n"
-            f"key:\n  - id: {KEY}\n    algorithm: hmac-sha256\n    secret: {SECRET}\n"
+            f"key:\n  - id: {self.key}\n    algorithm: hmac-sha256\n    secret: {SECRET}\n"
             f"remote:\n{remotes}"
-            f"acl:\n  - id: nodes\n    address: 127.0.0.1\n    key: {KEY}\n    action: notify\n"
+            "acl:\n  - id: nodes\n    address: 127.0.0.1\n"
+            f"    key: {self.key}\n    action: notify\n"
             "  - id: copies\n    address: 127.0.0.1\n    action: transfer\n"
             f"zone:\n  - domain: {self.zone}\n    storage: {self.folder}\n"
             f"    master: [{names}]\n    acl: [nodes, copies]\n"

@@ -17,9 +17,12 @@ from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import SOA_OCTETS_MIN, with_serial
 from dns_node.dns.wire.spelling import without_spelling
+from dns_node.dns.zone.differences import merge
+from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.owner import describe_origin
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.signed import is_signed
+from dns_node.dns.zone.view import View
 from dns_node.store.rows import AccountRow, StateView
 
 
@@ -123,6 +126,45 @@ class LayerHas(Condition, frozen=True, tag="layer"):
         if self.layer == POOLS:
             return f"the pool {name_text(self.owner)} has changed since"
         return f"{name_text(self.owner)} has changed in the view {self.layer} since"
+
+
+class ViewShows(Condition, frozen=True, tag="shows"):
+    """Holds when the clients of the view called *view_name* get *rrset* (None: nothing) at *owner*
+    for *rrtype* in the zone at *apex*.  It is compared as in `RRsetIs`, but without what signing
+    adds."""
+
+    apex: WireName
+    view_name: str
+    owner: WireName
+    rrtype: int
+    rrset: RRset | None
+
+    since = 3
+
+    @classmethod
+    def now(
+        cls, view: View, apex: WireName, view_name: str, owner: WireName, rrtype: int
+    ) -> "ViewShows":
+        """Return the condition that holds in *view*."""
+        header = view.zone(apex)
+        layer = header and header.layer(view_name)
+        base = without_signing(header and view.node(header.zone_id, owner))
+        own = (layer and view.node(layer.zone_id, owner)) or {}
+        return cls(apex, view_name, owner, rrtype, _comparable(merge(base, own).get(rrtype)))
+
+    def find_objection(self, view: StateView) -> str:
+        now = self.now(view, self.apex, self.view_name, self.owner, self.rrtype).rrset
+        if now == _comparable(self.rrset):
+            return ""
+        name = rrset_name(self.owner, self.rrtype)
+        return f"{name} is {rrset_text(now)} in the view {self.view_name} by now"
+
+    def is_malformed(self) -> bool:
+        is_too_long = len(self.view_name.encode()) > ID_OCTETS_MAX
+        return is_too_long or RRsetIs(self.apex, self.owner, self.rrtype, self.rrset).is_malformed()
+
+    def find_read(self) -> tuple[WireName, bool]:
+        return self.owner, False
 
 
 class ZoneIs(Condition, frozen=True, tag="zone"):
@@ -250,6 +292,7 @@ Precondition = (
     | ZoneSerialIs
     | RRsetIs
     | LayerHas
+    | ViewShows
     | ZoneIs
     | ZoneIsFrom
     | KeyIs

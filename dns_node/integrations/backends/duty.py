@@ -5,6 +5,7 @@ A new leader goes on where the old one stopped, because each backend knows what 
 
 import time
 from collections.abc import Collection, Iterable
+from pathlib import Path
 from typing import Any
 
 import msgspec
@@ -17,6 +18,7 @@ from dns_node.control.api import NodeApi
 from dns_node.control.backend_state import BackendState, describe_delay
 from dns_node.control.sealed_settings import find_password
 from dns_node.integrations.backends.processes import FeedProcesses
+from dns_node.transfers.service.current_views import FixedViews
 from dns_node.transports.channel_processes import ProcessStart
 
 
@@ -44,6 +46,7 @@ class BackendDuty:
     def __init__(self, reactor: Any, api: NodeApi, member: LocalMember):
         self._api, self._member = api, member
         self._processes = FeedProcesses(reactor)
+        self._views = FixedViews(Path(api.launch.node.data_dir))
         self._locked: set[str] = set()
         self._unowned: dict[str, str] = {}
         api.backends = self.states
@@ -70,6 +73,7 @@ class BackendDuty:
         ]
         wanted = {}
         if mine:
+            self._views.keep(settings)
             with self._api.store.view() as view:
                 for backend in mine:
                     password = find_password(view, backend, self._member.keys.keys)

@@ -13,6 +13,7 @@ from dns_node.integrations.backends.zone_copy import ZoneCopy, copy_zone, versio
 from dns_node.store.history import parse_outline
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import compose_u64
+from dns_node.transfers.service.current_views import CurrentViews
 
 REVISIONS_MAX: Final = 1000
 """After more changes than this, all zones are compared, and not only those that changed."""
@@ -27,13 +28,14 @@ def is_selected(name: str, patterns: Sequence[str]) -> bool:
 
 
 class StoreSource:
-    """Reads the store in *data_directory*; only zones that fit *patterns* count.  Only one thread
-    may use it."""
+    """Reads the store in *data_directory*; only zones that fit *patterns* count, and none that are
+    private to views: a backend answers everybody.  Only one thread may use it."""
 
     def __init__(self, data_directory: Path, patterns: Sequence[str]):
         """Open the store; raises StoreError."""
         self._reader = LmdbReader(data_directory)
-        self._patterns = patterns
+        self._patterns, self._views = patterns, CurrentViews(data_directory)
+        self._private: frozenset[WireName] = frozenset()
         self.revision = -1
         self.cluster = self._reader.cluster_uuid()
         self._reader.reset()
@@ -42,16 +44,18 @@ class StoreSource:
         """Tell *ledger* which zones have changed since the last call.  Raises StoreError."""
         is_replaced = self._reader.reopen()
         try:
-            revision = self._reader.revision()
-            if revision == self.revision and not is_replaced:
+            revision, private = self._reader.revision(), self._views.read(self._reader).private
+            is_all_new = is_replaced or private != self._private
+            if revision == self.revision and not is_all_new:
                 return
-            changed = None if is_replaced else self._find_changed(revision)
+            changed = None if is_all_new else self._find_changed(revision)
             if changed is None:
                 ledger.want_only({
                     name: version_of(header)
                     for apex, header in self._reader.zones()
-                    if is_selected(name := name_text(apex), self._patterns)
+                    if is_selected(name := name_text(apex), self._patterns) and apex not in private
                 })  # fmt: skip
+                self._private = private
             else:
                 for apex in changed:
                     self._want(ledger, apex)
@@ -61,7 +65,7 @@ class StoreSource:
 
     def _want(self, ledger: Ledger, apex: WireName) -> None:
         name = name_text(apex)
-        if is_selected(name, self._patterns):
+        if is_selected(name, self._patterns) and apex not in self._private:
             header = self._reader.zone(apex)
             ledger.want(name, None if header is None else version_of(header))
 
@@ -84,10 +88,11 @@ class StoreSource:
         records = 0
         self._reader.renew()
         try:
+            private = self._views.read(self._reader).private
             for name in names:
                 apex = parse_name(name)
                 header = self._reader.zone(apex)
-                if header is None:
+                if header is None or apex in private:
                     continue
                 found.append((apex, header, list(self._reader.walk(header.zone_id))))
                 records += header.records

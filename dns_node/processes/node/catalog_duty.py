@@ -1,4 +1,7 @@
-"""Keeps the catalog zone (RFC 9432) that lists the zones of the cluster for other nameservers."""
+"""Keeps the catalog zone (RFC 9432) that lists the zones of the cluster for other nameservers.
+
+A private zone is listed in the catalog's records for the views that may ask it.
+"""
 
 from collections.abc import Callable, Iterable
 from typing import Any, Final
@@ -9,6 +12,7 @@ from twisted.python.failure import Failure
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import ZoneIsFrom
 from dns_node.cluster.operations.finalize import GONE
+from dns_node.cluster.operations.layers import InView
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.control.answer import Done, Refused
@@ -23,9 +27,11 @@ from dns_node.dns.wire.names import is_subdomain, parse_name
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import NS, PTR, SOA, TXT
 from dns_node.dns.zone.owner import CATALOG
+from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.view import SourceKey
 from dns_node.store.reader import LmdbReader
 from dns_node.transfers.catalog import VERSION, VERSION_2, ZONES, member_owner
+from dns_node.transfers.service.current_views import views_in_force
 
 CHANGES_MAX: Final = 2000
 REVISIONS_MAX: Final = 200
@@ -35,7 +41,7 @@ _NOBODY: Final = parse_name("invalid.")
 
 def find_edits(
     catalog: WireName, members: Iterable[WireName], listed: Iterable[tuple[WireName, WireName]]
-) -> tuple[Operation, ...]:
+) -> tuple[Add | Remove, ...]:
     """Return what makes the *catalog* list exactly *members*; *listed* are the (owner, zone) of its
     records now."""
     wanted = {member_owner(catalog, member): member for member in members}
@@ -56,7 +62,7 @@ class CatalogDuty:
 
     def __init__(self, api: NodeApi, is_leading: Callable[[], bool]):
         self._api, self._is_leading = api, is_leading
-        self._seen: tuple[str, int] | None = None
+        self._seen: tuple[object, int] | None = None
         self._is_busy = False
 
     def look(self) -> None:
@@ -67,11 +73,12 @@ class CatalogDuty:
             return
         with self._api.store.view() as view:
             revision = view.revision()
-            is_same = self._seen is not None and self._seen[0] == settings.catalog
+            wanted = settings.catalog, self._api.settings.views
+            is_same = self._seen is not None and self._seen[0] == wanted
             if is_same and self._seen is not None and has_same_zones(view, self._seen[1], revision):
-                self._seen = settings.catalog, revision
+                self._seen = wanted, revision
                 return
-        self._seen, self._is_busy = (settings.catalog, revision), True
+        self._seen, self._is_busy = (wanted, revision), True
         hidden = frozenset(parse_name(one.zone) for one in settings.secondaries if one.is_list)
         ensureDeferred(self._keep(parse_name(settings.catalog), hidden)).addBoth(self._kept)
 
@@ -84,22 +91,36 @@ class CatalogDuty:
 
     async def _keep(self, catalog: WireName, hidden: frozenset[WireName]) -> bool:
         """List all zones but those that are *hidden*; return whether there is more to do."""
-        members, listed, slices = [], [], Slices()
+        members, slices = [], Slices()
+        listed: dict[str, list[tuple[WireName, WireName]]] = {}
         with self._api.store.view() as view:
+            views = views_in_force(view, self._api.settings)
             for apex, _ in view.zones():
                 await slices.rest()
                 if apex != catalog and apex not in hidden:
                     members.append(apex)
             header = view.zone(catalog)
-            for owner, node in view.walk(header.zone_id) if header is not None else ():
-                await slices.rest()
-                if PTR in node and is_subdomain(owner, ZONES + catalog):
-                    listed += [(owner, rdata) for rdata in node[PTR].rdatas]
+            if header is not None:
+                layers = {each.name: each.zone_id for each in header.layers if each.name != POOLS}
+                for name, zone_id in {"": header.zone_id, **layers}.items():
+                    listed[name] = await _read_listed(view, catalog, zone_id)
         if header is None:
             await self._change(catalog, (self._begin(catalog),))
-        edits = find_edits(catalog, members, listed)
-        if edits:
-            await self._change(catalog, edits[:CHANGES_MAX])
+        public = (apex for apex in members if apex not in views.private)
+        edits: list[Operation] = [*find_edits(catalog, public, listed.pop("", ()))]
+        added: list[Operation] = []
+        private = views.private.intersection(members)
+        for name in sorted({*listed, *(each.name for each in views.sections)}):
+            own = private - views.hidden_from(name)
+            for edit in find_edits(catalog, own, listed.get(name, ())):
+                (added if isinstance(edit, Add) else edits).append(InView(name, edit))
+        # A server that misses a zone for a moment deletes it, so the views get theirs first.
+        try:
+            for at in range(0, len(added), CHANGES_MAX):
+                await self._change(catalog, tuple(added[at : at + CHANGES_MAX]))
+        finally:
+            if edits:
+                await self._change(catalog, tuple(edits[:CHANGES_MAX]))
         return len(edits) > CHANGES_MAX
 
     def _begin(self, catalog: WireName) -> Import:
@@ -123,6 +144,18 @@ class CatalogDuty:
             raise StoreError(
                 " ".join(answer.reasons) if isinstance(answer, Refused) else answer.why
             )
+
+
+async def _read_listed(
+    view: LmdbReader, catalog: WireName, zone_id: int
+) -> list[tuple[WireName, WireName]]:
+    """Return the (owner, zone) of the members among the rows with *zone_id*."""
+    listed, slices = [], Slices()
+    for owner, node in view.walk(zone_id):
+        await slices.rest()
+        if PTR in node and is_subdomain(owner, ZONES + catalog):
+            listed += [(owner, rdata) for rdata in node[PTR].rdatas]
+    return listed
 
 
 def has_same_zones(view: LmdbReader, before: int, now: int) -> bool:

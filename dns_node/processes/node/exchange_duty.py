@@ -23,6 +23,7 @@ from dns_node.dns.wire.tsig import TsigKey
 from dns_node.doors.dynamic_update import update
 from dns_node.processes.node.notify_duty import NotifyDuty, allows_transfers
 from dns_node.processes.supervisor.unix_socket import bind_privately
+from dns_node.transfers.service.current_views import FixedViews
 from dns_node.transfers.service.messages import SOCKET, ExchangeOutcome
 from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
 
@@ -49,6 +50,7 @@ class ExchangeDuty:
         self._told: Any = None
         self._notices = NotifyDuty(api, member)
         self._notice_orders: Any = None
+        self._views = FixedViews(Path(api.launch.node.data_dir))
         self._key_rules_transfer = False
         self._parts: OrderedDict[int, bytearray] = OrderedDict()
         self._counts: dict[str, int] = {}
@@ -58,6 +60,7 @@ class ExchangeDuty:
         """Start or end the process, and tell it what has changed.  Raises StoreError while the
         store is closed."""
         node, settings = self._api.launch.node, self._api.settings
+        self._views.keep(settings)
         self._find_keys()
         if None in self._keys.values() and self._api.store.awaits_keys():
             return  # After a start, this node can open the secrets in a moment.
@@ -78,11 +81,14 @@ class ExchangeDuty:
         if pid is not None and (state := (pid, keys, settings.transfers.rules)) != self._told:
             self._told = state
             self._tell(keys, settings.transfers.rules)
-        may_transfer = self._key_rules_transfer or allows_transfers(section.rules)
-        orders = pid, self._notices.orders(may_transfer=may_transfer)
+        orders = pid, self._notices.orders(may_transfer=self.may_transfer())
         if pid is not None and orders != self._notice_orders:
             self._notice_orders = orders
             self._processes.tell(SUBJECT, {"notify": orders[1]})
+
+    def may_transfer(self) -> bool:
+        """Return whether a rule allows somebody to transfer zones."""
+        return self._key_rules_transfer or allows_transfers(self._api.settings.transfers.rules)
 
     def _announce(self, *, is_wanted: bool) -> None:
         """Have the workers wait for the process if it *is_wanted*, also before it runs."""
@@ -150,7 +156,7 @@ class ExchangeDuty:
         actor = self._find_actor(asked["account"], asked["address"])
         wait = self._api.settings.transfers.update_wait
         try:
-            return await update(self._api.store, actor, octets, message, wait)
+            return await update(self._api.store, actor, octets, message, wait, asked["view"])
         except DnsNodeError as error:
             return ExchangeOutcome(SERVFAIL, str(error))
 

@@ -14,6 +14,7 @@ from dns_node.control.api import NodeApi
 SHARED: Final = (
     "alias ", "backend ", "catalog ", "copy ", "directadmin ", "duty following ALIAS",
     "duty keeping the catalog", "duty renewing signatures", "duty trimming the history",
+    "duty raising serials",
     "duty publishing DNSSEC signals", "rollover ", "secondary ", "zone files",
 )  # fmt: skip
 """How the subjects of these alarms begin."""

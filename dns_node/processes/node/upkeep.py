@@ -39,6 +39,7 @@ from dns_node.processes.node.resolver_watch import ResolverWatch
 from dns_node.processes.node.shared_alarms import SharedAlarms, find_shared
 from dns_node.processes.node.signature_watch import SignatureWatch
 from dns_node.processes.node.signing_duty import SigningDuty
+from dns_node.processes.node.view_serials_duty import ViewSerialsDuty
 from dns_node.processes.node.watch import LOOK_S, Watch
 
 DISK_S: Final = 1.0
@@ -141,6 +142,10 @@ class Upkeep:
         self._copying = CopyingDuty(reactor, api, member)
         self._add("copying zones", self._copying.look, EXCHANGE_S)
         self._add("listing zones", CatalogDuty(api, member.log.is_leading).look, CATALOG_S)
+        serials = ViewSerialsDuty(
+            reactor.seconds, api, member.log.is_leading, self._exchange.may_transfer
+        )
+        self._add("looking for clients in other views", serials.look, CATALOG_S)
         self._webhook = AlarmWebhook(
             reactor,
             api.node_id,

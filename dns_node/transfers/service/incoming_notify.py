@@ -26,6 +26,8 @@ GATHER_S: Final = 0.1
 TOGETHER_MAX: Final = 200
 """So many zones fit into one message to the node."""
 
+NOT_COPIED: Final = ExchangeOutcome(NOTAUTH, "the zone is not copied here")
+
 Tell = Callable[[dict[str, str]], None]
 """Tells the node which zones have a new version, each with the address that says so."""
 
@@ -44,7 +46,7 @@ class NoticeIntake:
         self._follow()
         copy = self._zones.get(apex)
         if copy is None:
-            return ExchangeOutcome(NOTAUTH, "the zone is not copied here")
+            return NOT_COPIED
         if not self._may(copy, actor, apex):
             return ExchangeOutcome(REFUSED, "this is no primary of the zone here", PROHIBITED)
         if not self._waiting:

@@ -10,7 +10,7 @@ from typing import Final
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import AAAA, A
-from dns_node.store.lmdb_view import LmdbView
+from dns_node.dns.zone.view import View
 
 FOUND_S: Final = 3600.0
 UNKNOWN_S: Final = 600.0
@@ -26,7 +26,7 @@ class NameServerAddresses:
         self._known: dict[WireName, tuple[float, tuple[str, ...]]] = {}
         self._sought: dict[WireName, asyncio.Task[None]] = {}
 
-    def find(self, view: LmdbView, name: WireName) -> tuple[str, ...]:
+    def find(self, view: View, name: WireName) -> tuple[str, ...]:
         """Return the addresses of *name* as far as they are known."""
         zone = view.enclosing_zone(name)
         node = None if zone is None else view.node(zone[1].zone_id, name)

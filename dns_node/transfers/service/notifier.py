@@ -16,11 +16,14 @@ import msgspec
 
 from dns_node.config.secondary_servers import parse_secondary
 from dns_node.diagnostics.errors import StoreError
+from dns_node.dns.answer.views import NO_VIEWS
 from dns_node.dns.wire.names import end_of_name, name_text, parse_name
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import NS, SOA
 from dns_node.dns.wire.tsig import TsigKey
-from dns_node.dns.zone.view import ZoneHeader
+from dns_node.dns.zone.overlay import Overlay
+from dns_node.dns.zone.pool_choices import POOLS
+from dns_node.dns.zone.view import View, ZoneHeader
 from dns_node.store.history import parse_outline
 from dns_node.store.lmdb_view import LmdbView
 from dns_node.store.rows import compose_u64
@@ -28,6 +31,7 @@ from dns_node.store.shared_store import SharedStore
 from dns_node.transfers.notify_schedule import Notices, Secondary, Task
 from dns_node.transfers.secondary_state import SecondaryState, describe_states
 from dns_node.transfers.service.asking import Asker
+from dns_node.transfers.service.current_views import CurrentViews
 from dns_node.transfers.service.name_servers import NameServerAddresses, is_own_address
 
 TURN_S: Final = 0.2
@@ -61,10 +65,12 @@ class Notifier:
         self,
         store: SharedStore,
         node: str,
+        views: CurrentViews,
         keys: Callable[[], Mapping[WireName, TsigKey]],
         report: Callable[[list[SecondaryState]], None],
     ):
         self._store, self._node, self._keys, self._report = store, node, keys, report
+        self._current_views, self._views = views, NO_VIEWS
         self._orders = NotifyOrders()
         self._notices = Notices()
         self._revision = -1
@@ -104,6 +110,8 @@ class Notifier:
         orders = self._orders
         with self._store.view() as view:
             revision = view.revision()
+            if (views := self._current_views.read(view)) is not self._views:
+                self._views, self._notices, self._revision = views, Notices(), -1
             if revision == self._revision and not self._again:
                 return
             changed = _find_changed(view, self._revision, revision)
@@ -130,6 +138,8 @@ class Notifier:
         number, after, orders = 0, None, self._orders
         while orders is self._orders:
             with self._store.view() as view:
+                if self._current_views.read(view) is not self._views:
+                    return  # The next turn begins again.
                 if not number:
                     revision = view.revision()
                     recent = _find_changed(view, max(revision - REVISIONS_MAX, 0), revision)
@@ -148,23 +158,28 @@ class Notifier:
     # ---- who is told
 
     def _find_servers(self, view: LmdbView, apex: WireName, header: ZoneHeader) -> list[Secondary]:
-        zone = name_text(apex).removesuffix(".").lower()
-        found = {
-            (server.address, server.port): Secondary(
-                server.address, server.port, parse_name(server.key) if server.key else b""
-            )
-            for server in filter(None, map(parse_secondary, self._orders.servers))
-            if server.has(zone)
-        }
-        if self._orders.has_ns:
-            for address in self._find_name_servers(view, apex, header):
-                found.setdefault((address, PORT), Secondary(address, PORT, is_listed=False))
-        return list(found.values())
+        """Return the servers that have the zone.  One with a key for each of several views is told
+        once for each."""
+        zone, views = name_text(apex).removesuffix(".").lower(), self._views
+        found: dict[tuple[str, int, str], Secondary] = {}
+        for server in filter(None, map(parse_secondary, self._orders.servers)):
+            if server.has(zone):
+                key = parse_name(server.key) if server.key else b""
+                name = views.name_of(server.address, key or None)
+                place = server.address, server.port
+                found[*place, name] = Secondary(*place, key, view_name=name)
+        listed = {address for address, port, _ in found if port == PORT}
+        layers = [layer.name for layer in header.layers if layer.name != POOLS]
+        for shown in ("", *layers) if self._orders.has_ns else ():
+            for address in self._find_name_servers(Overlay(view, shown), apex):
+                name = views.name_of(address)
+                if address not in listed and shown in ("", name):
+                    found[address, PORT, name] = Secondary(address, PORT, b"", False, name)
+        return [one for one in found.values() if apex not in views.hidden_from(one.view_name)]
 
-    def _find_name_servers(
-        self, view: LmdbView, apex: WireName, header: ZoneHeader
-    ) -> Iterator[str]:
-        node = view.node(header.zone_id, apex) or {}
+    def _find_name_servers(self, view: View, apex: WireName) -> Iterator[str]:
+        header = view.zone(apex)
+        node = (header and view.node(header.zone_id, apex)) or {}
         if NS not in node or SOA not in node:
             return
         soa = node[SOA].rdatas[0]

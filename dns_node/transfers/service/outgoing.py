@@ -17,8 +17,10 @@ from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrtypes import AXFR, SOA
 from dns_node.dns.wire.transport import HTTPS, UDP
 from dns_node.dns.wire.tsig import SIGNATURE_OCTETS_MAX
+from dns_node.store.reader import LmdbReader
 from dns_node.store.shared_store import SharedStore
 from dns_node.transfers.response import TransferRequest, TransferResponse, datagram_room
+from dns_node.transfers.service.current_views import CurrentViews
 from dns_node.transfers.service.growing_file import GrowingFile, StoppedError
 from dns_node.transfers.service.messages import ExchangeOutcome, FramedPart, RelayedRequest
 from dns_node.transfers.service.places import NoPlaceError, Places
@@ -65,8 +67,8 @@ def judge_request(request: RelayedRequest, message: Message) -> ExchangeOutcome 
 class OutgoingTransfers:
     """Answers AXFR and IXFR for clients that may have the zone."""
 
-    def __init__(self, store: SharedStore, directory: str):
-        self._store, self._directory = store, directory
+    def __init__(self, store: SharedStore, directory: str, views: CurrentViews):
+        self._store, self._directory, self._views = store, directory, views
         self._threads = ThreadPoolExecutor(COPIERS, "transfer")
         self._places = Places(AT_ONCE_MAX, PER_CLIENT_MAX, REQUESTS_MAX)
         self._files: set[GrowingFile] = set()
@@ -124,17 +126,29 @@ class OutgoingTransfers:
             room = datagram_room(message, SIGNATURE_OCTETS_MAX)
         try:
             with self._store.view() as view:
-                response = TransferResponse(view, TransferRequest(request.octets, message, room))
+                view_name = self._find_view(view, request, message)
+                asked = TransferRequest(request.octets, message, room, view_name)
+                response = TransferResponse(view, asked)
                 for part in response.compose():
                     if file.size_octets > SMALL_OCTETS:
                         self._check_space()
                     file.write(part)
-            _log_transfer(request, message, response)
+            _log_transfer(request, asked, response)
             file.end()
         except StoppedError:
             pass
         except Exception as error:
             file.end(error)
+
+    def _find_view(self, view: LmdbReader, request: RelayedRequest, message: Message) -> str:
+        """Return the view of the client at the revision that is sent: it may have waited long.
+        Raises StoreError if the zone is private by now."""
+        assert message.question is not None
+        views, key = self._views.read(view), message.tsig and message.tsig.key_name
+        view_name = views.name_of(request.address, key)
+        if message.question.qname in views.hidden_from(view_name):
+            raise StoreError("the zone was removed meanwhile.")
+        return view_name
 
     def _check_space(self) -> None:
         """Raise StoreError if the files take too much of the disk."""
@@ -153,12 +167,16 @@ async def _read_next(file: GrowingFile, *, is_signed: bool) -> bytes:
     return await file.read(int.from_bytes(head, "big")) if head else b""
 
 
-def _log_transfer(request: RelayedRequest, message: Message, response: TransferResponse) -> None:
+def _log_transfer(
+    request: RelayedRequest, asked: TransferRequest, response: TransferResponse
+) -> None:
     """Log what is sent: whole zones are rare, and cost much."""
+    message = asked.message
     assert message.question is not None
     zone, key = name_text(message.question.qname), message.tsig and name_text(message.tsig.key_name)
     _log.log(
         logging.INFO if response.is_whole else logging.DEBUG,
-        "%s of %s serial %d to %s%s", "AXFR" if response.is_whole else "IXFR", zone,
+        "%s of %s serial %d to %s%s%s", "AXFR" if response.is_whole else "IXFR", zone,
         response.serial, request.address, f" with key {key}" if key else "",
+        f" in the view {asked.view_name}" if asked.view_name else "",
     )  # fmt: skip

@@ -12,7 +12,8 @@ with ``first`` replaces what was there, and one with ``last`` puts it into force
     {"first": true, "keys": [["name.", "hmac-sha256.", "BASE64"]], "rules": [], "last": true}
 
 An update goes back in parts, ``{"ask": 1, "octets": "BASE64", "address": "…",
-"account": "…", "last": true}``; its outcome is ``{"ask": 1, "rcode": 0, "reason": "", "info": 0}``.
+"account": "…", "view": "", "last": true}``; its outcome is
+``{"ask": 1, "rcode": 0, "reason": "", "info": 0}``.
 Of new versions elsewhere it says ``{"notified": {"example.com.": "192.0.2.1"}}``.  Workers connect
 to a socket in the data directory (`messages`).
 
@@ -45,6 +46,7 @@ from dns_node.processes.supervisor.process import die_with, set_title
 from dns_node.processes.supervisor.unix_socket import bind_privately
 from dns_node.store.shared_store import SharedStore
 from dns_node.transfers.secondary_state import SecondaryState
+from dns_node.transfers.service.current_views import CurrentViews
 from dns_node.transfers.service.expired_zones import ExpiredZones
 from dns_node.transfers.service.incoming_notify import NoticeIntake
 from dns_node.transfers.service.messages import (
@@ -76,16 +78,17 @@ class Exchange:
 
     def __init__(self, data_directory: str, node: str, channel: socket.socket):
         store = SharedStore(Path(data_directory))
-        transfers = OutgoingTransfers(store, data_directory)
+        views = CurrentViews(Path(data_directory))
+        transfers = OutgoingTransfers(store, data_directory, views)
         expired = ExpiredZones(Path(data_directory))
         notices = NoticeIntake(Path(data_directory), self._tell_notices)
         self._transfers = transfers
-        self._responder = Responder(store, transfers, self._pass_on, notices, expired)
+        self._responder = Responder(store, transfers, self._pass_on, notices, expired, views)
         self._channel, self._numbers = channel, count(1)
         self._asked: dict[int, asyncio.Future[ExchangeOutcome]] = {}
         self._coming = KeysAndRules()
         self._notifier = Notifier(
-            store, node, lambda: self._responder.access.keys, self._tell_states
+            store, node, views, lambda: self._responder.access.keys, self._tell_states
         )
         self._told: list[SecondaryState] | None = None
 
@@ -189,8 +192,8 @@ class Exchange:
             if not is_sent:
                 self._told = None
 
-    async def _pass_on(self, asked: Asked) -> ExchangeOutcome:
-        """Have the node carry out an update."""
+    async def _pass_on(self, asked: Asked, view_name: str) -> ExchangeOutcome:
+        """Have the node carry out an update in the view *view_name*."""
         number, octets, actor = next(self._numbers), asked.request.octets, asked.actor
         future: asyncio.Future[ExchangeOutcome] = asyncio.get_running_loop().create_future()
         self._asked[number] = future
@@ -200,6 +203,7 @@ class Exchange:
                 "octets": base64.b64encode(octets[at : at + PART_OCTETS]).decode(),
                 "address": actor.address,
                 "account": actor.name if actor.account is not None else None,
+                "view": view_name,
                 "last": at + PART_OCTETS >= len(octets),
             })  # fmt: skip
             if not is_sent:

@@ -14,6 +14,7 @@ from dns_node.diagnostics.errors import StoreError, WireError
 from dns_node.diagnostics.logs import LineLimit
 from dns_node.dns.answer import query
 from dns_node.dns.answer.signatures import BadSignature, ReplySigner, check_signature
+from dns_node.dns.answer.views import Views
 from dns_node.dns.wire.codes import (
     FORMERR,
     HEADER_SIZE_OCTETS,
@@ -38,26 +39,46 @@ from dns_node.dns.wire.rrtypes import AXFR, IXFR, SOA
 from dns_node.dns.wire.transport import UDP
 from dns_node.dns.wire.tsig import TsigKey, find_tsig
 from dns_node.store.shared_store import SharedStore
+from dns_node.transfers.client_views import choose_updated_view
 from dns_node.transfers.service.clients import find_actor
+from dns_node.transfers.service.current_views import CurrentViews
 from dns_node.transfers.service.expired_zones import ExpiredZones
-from dns_node.transfers.service.incoming_notify import NoticeIntake
+from dns_node.transfers.service.incoming_notify import NOT_COPIED, NoticeIntake
 from dns_node.transfers.service.messages import ExchangeOutcome, RelayedRequest
 from dns_node.transfers.service.outgoing import OutgoingTransfers, judge_request
 
 REASON_OCTETS_MAX: Final = 200
 
+_NO_ZONE: Final = ExchangeOutcome(NOTAUTH, "there is no such zone here")
+_PRIVATE: Final = "only the clients of other views may ask this zone"
 _KINDS: Final = {UPDATE: "update", NOTIFY: "notice", QUERY: "question"}
 _log = logging.getLogger("dns_node.exchange")
 
 
 @dataclass(frozen=True, slots=True)
 class Asked:
-    """A request that was read, who sent it, and what signs the replies."""
+    """A request that was read, who sent it, what signs the replies, and the views in force."""
 
     request: RelayedRequest
     message: Message
     actor: Actor
     signature: ReplySigner | None
+    views: Views
+
+    @property
+    def key_name(self) -> WireName | None:
+        """The key that signed the request."""
+        return None if self.signature is None else self.signature.key.name
+
+    @property
+    def view_name(self) -> str:
+        """The view of the client."""
+        return self.views.name_of(self.request.address, self.key_name)
+
+    @property
+    def is_hidden(self) -> bool:
+        """Whether the zone exists only for other views."""
+        return self.apex in self.views.hidden_from(self.view_name)
 
     @property
     def apex(self) -> WireName:
@@ -76,21 +97,23 @@ class KeysAndRules:
 
 class Responder:
     """Answers transfers, updates and notices.  *pass_on* gets the updates that some rule may
-    allow: the node process carries them out.  *notices* get those about new versions of zones."""
+    allow, each with the view that it changes: the node process carries them out.  *notices* get
+    those about new versions of zones."""
 
     def __init__(
         self,
         store: SharedStore,
         transfers: OutgoingTransfers,
-        pass_on: Callable[[Asked], Awaitable[ExchangeOutcome]],
+        pass_on: Callable[[Asked, str], Awaitable[ExchangeOutcome]],
         notices: NoticeIntake,
         expired: ExpiredZones,
+        views: CurrentViews,
     ):
         self.access = KeysAndRules()
         self.counts: Counter[str] = Counter()
         self._store, self._transfers, self._pass_on = store, transfers, pass_on
         self._refusals = LineLimit()
-        self._notices, self._expired = notices, expired
+        self._notices, self._expired, self._views = notices, expired, views
 
     async def answer(self, request: RelayedRequest) -> AsyncGenerator[bytes, None]:
         """Yield the messages that answer *request*; none for octets that are no request."""
@@ -117,7 +140,7 @@ class Responder:
             with self._store.view() as view:
                 name = None if signature is None else signature.key.name
                 actor = find_actor(view, name, request.address, self.access.rules)
-            asked = Asked(request, message, actor, signature)
+                asked = Asked(request, message, actor, signature, self._views.read(view))
             async for reply in self._route(asked):
                 yield reply if signature is None else signature.sign(reply, int(time.time()))
         except StoreError as error:
@@ -136,13 +159,16 @@ class Responder:
 
     async def _route(self, asked: Asked) -> AsyncIterator[bytes]:
         request, message = asked.request, asked.message
-        is_transfer = message.opcode == QUERY
+        is_transfer, view_name = message.opcode == QUERY, asked.view_name
         if message.opcode == UPDATE:
             self.counts["updates"] += 1
-            outcome = self._judge_update(asked) or await self._pass_on(asked)
+            view_name = self._find_updated_view(asked)
+            outcome = self._judge_update(asked) or await self._pass_on(asked, view_name)
         elif message.opcode == NOTIFY:
             self.counts["notices"] += 1
+            # The primary server of a private zone may be in any view.
             outcome = self._notices.take(asked.apex, asked.actor)
+            outcome = NOT_COPIED if asked.is_hidden and outcome.rcode != NOERROR else outcome
         elif (refusal := self._judge_transfer(asked)) is not None:
             self.counts["transfers_refused"] += 1
             outcome = refusal
@@ -150,12 +176,23 @@ class Responder:
             async for reply in self._transfers.answer(request, message):
                 yield reply
             return
-        if is_transfer or outcome.rcode == REFUSED:
-            key_name = None if asked.signature is None else asked.signature.key.name
-            self._log_refusal(request, key_name, outcome.reason)
+        if asked.is_hidden and outcome.rcode == NOTAUTH:
+            self._log_refusal(request, asked.key_name, _PRIVATE, asked.view_name)
+        elif is_transfer or outcome.rcode == REFUSED:
+            self._log_refusal(request, asked.key_name, outcome.reason, view_name)
         yield _compose_reply(request, message, outcome)
 
-    def _log_refusal(self, request: RelayedRequest, key_name: WireName | None, reason: str) -> None:
+    def _find_updated_view(self, asked: Asked) -> str:
+        if not asked.views:
+            return ""
+        with self._store.view() as view:
+            header = view.zone(asked.apex)
+        client = asked.request.address, asked.key_name
+        return choose_updated_view(asked.views, asked.apex, header, *client) if header else ""
+
+    def _log_refusal(
+        self, request: RelayedRequest, key_name: WireName | None, reason: str, view_name: str = ""
+    ) -> None:
         """Tell the operator why, since few clients show it."""
         asked = query.parse(request.octets)
         is_transfer = asked.opcode == QUERY and asked.qtype in (AXFR, IXFR)
@@ -164,6 +201,7 @@ class Responder:
         if key_name is not None:
             key = key_text(key_name)
             who += "" if key in reason else f" with the key {key}"
+        who += f" in the view {view_name}" if view_name else ""
         text = f"{what} for {name_text(asked.qname)} from {who} refused: {reason}"
         for line in self._refusals.lines((request.address, reason), text, time.monotonic()):
             _log.info(line)
@@ -175,8 +213,8 @@ class Responder:
         if asked.message.question.qtype != SOA:
             return ExchangeOutcome(FORMERR, "the zone section holds no SOA")
         with self._store.view() as view:
-            if view.zone(asked.apex) is None:
-                return ExchangeOutcome(NOTAUTH, "there is no such zone here")
+            if asked.is_hidden or view.zone(asked.apex) is None:
+                return _NO_ZONE
         zone, now_ms = plain(asked.apex), int(time.time() * 1000)
         if any(asked.actor.may_somewhere(Need(verb, zone), now_ms) for verb in ("update", "apex")):
             return None
@@ -188,8 +226,8 @@ class Responder:
         """Return why *asked* is refused, None when the client may have the zone."""
         assert asked.message.question is not None
         with self._store.view() as view:
-            if asked.message.question.qclass != IN or view.zone(asked.apex) is None:
-                return ExchangeOutcome(NOTAUTH, "there is no such zone here")
+            if asked.message.question.qclass != IN or asked.is_hidden or not view.zone(asked.apex):
+                return _NO_ZONE
         if asked.apex in self._expired.read():
             return ExchangeOutcome(SERVFAIL, "the copy here is too old", INVALID_DATA)
         if not asked.actor.may(Need("transfer", plain(asked.apex)), int(time.time() * 1000)):

@@ -13,6 +13,7 @@ from dns_node.dns.wire.messages import BULK_LIMITS, parse
 from dns_node.transfers import response
 from dns_node.transfers.response import TransferResponse
 from dns_node.transfers.service import outgoing
+from dns_node.transfers.service.current_views import CurrentViews
 from dns_node.transfers.service.messages import FramedPart, RelayedRequest
 from dns_node.transfers.service.outgoing import OutgoingTransfers, judge_request
 from dns_node.transfers.service.places import NoPlaceError, Places
@@ -60,7 +61,7 @@ async def collect(transfers, request):
 
 @pytest.fixture
 def transfers(example, tmp_path):
-    made = OutgoingTransfers(OneStore(example.writer), str(tmp_path))
+    made = OutgoingTransfers(OneStore(example.writer), str(tmp_path), CurrentViews(tmp_path))
     yield made
     made.stop()
 

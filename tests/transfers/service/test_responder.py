@@ -14,6 +14,7 @@ from dns_node.control.request import Edits
 from dns_node.dns.wire.codes import NOERROR
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrtypes import A
+from dns_node.transfers.service.current_views import CurrentViews
 from dns_node.transfers.service.expired_zones import ExpiredZones
 from dns_node.transfers.service.incoming_notify import NoticeIntake
 from dns_node.transfers.service.messages import ExchangeOutcome, RelayedRequest
@@ -29,9 +30,10 @@ class Asking:
         change = Add(parse_name("www.example.com"), A, 60, (bytes(4),))
         asyncio.run(self.node.store.change(ME, Edits((change,))))
         intake = NoticeIntake(folder, self.passed.append)
-        self.responder = Responder(self.node.store, None, self._take, intake, ExpiredZones(folder))
+        files = ExpiredZones(folder), CurrentViews(folder)
+        self.responder = Responder(self.node.store, None, self._take, intake, *files)
 
-    async def _take(self, asked):
+    async def _take(self, asked, view_name):
         self.passed.append(asked)
         return ExchangeOutcome(NOERROR)
 

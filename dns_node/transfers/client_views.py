@@ -1,0 +1,55 @@
+"""Views of other servers and programs: which records an update changes, and when a secondary
+server may have the records of another view than its own.  Pure."""
+
+from collections.abc import Sequence
+from typing import Final
+
+from dns_node.config.shared_settings import read_shared
+from dns_node.config.views_section import ViewSection
+from dns_node.dns.answer.views import Views
+from dns_node.dns.wire.rrset import WireName
+from dns_node.dns.zone.pool_choices import POOLS
+from dns_node.dns.zone.view import ZoneHeader
+from dns_node.store.history import HistoryRow
+
+DOOR: Final = "views"
+"""The door of the changes that raise serials because clients have moved to other views."""
+
+
+def choose_updated_view(
+    views: Views, apex: WireName, header: ZoneHeader, address: str, key_name: WireName | None
+) -> str:
+    """Return the view in which an update from *address*, signed with *key_name* if any, changes the
+    zone at *apex*; '' for the base zone.
+
+    Only its key gives a signed update a view: a program that publishes records goes on doing so
+    when its network becomes a view.
+    """
+    view_name = views.name_of(address) if key_name is None else views.name_of_key(key_name)
+    if apex in views.private and header.layer(view_name) is None:
+        others = (each.name for each in views.sections if each.name != view_name)
+        if all(apex in views.hidden_from(name) for name in others):
+            return ""  # Nobody else has the zone, so there is nothing to differ from.
+    return view_name
+
+
+def has_views(header: ZoneHeader) -> bool:
+    """Return whether some view differs from the zone with *header*."""
+    return any(layer.name != POOLS for layer in header.layers)
+
+
+def find_clients(sections: Sequence[ViewSection]) -> list[object]:
+    """Return what decides which view a client has, as a value to compare."""
+    return [
+        (each.name, each.networks, each.countries, each.continents, each.keys) for each in sections
+    ]
+
+
+def moves_clients(row: HistoryRow) -> bool:
+    """Return whether clients may have another view after the change in *row* than before."""
+    return row.door == DOOR or any(
+        find_clients(read_shared(each.key, each.before))
+        != find_clients(read_shared(each.key, each.after))
+        for each in row.settings
+        if each.key == "views"
+    )

@@ -1,0 +1,85 @@
+"""The setting `views` for processes beside the node.
+
+They read it from the revision of the store that they read zones from, so a private zone is never
+public for a moment.  If the node's configuration has the setting, the node leaves it in a file.
+"""
+
+import json
+import logging
+import threading
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+from dns_node.cluster.operations.settings import HasSettings
+from dns_node.config.schema import Settings
+from dns_node.config.shared_settings import is_in_file, read_shared
+from dns_node.dns.answer.views import NO_VIEWS, Views
+from dns_node.store.geo_copy import GeoCopy, Stamp, stamp_of
+from dns_node.store.private_files import replace_file
+
+SETTING: Final = "views"
+FILE: Final = "fixed-views.json"
+_KEYS: Final = ("name", "networks", "countries", "continents", "keys", "zones")
+
+_log = logging.getLogger("dns_node.exchange")
+
+
+class FixedViews:
+    """The node's side: keeps the file in *data_directory*."""
+
+    def __init__(self, data_directory: Path):
+        self._path = data_directory / FILE
+        self._settings: Settings | None = None
+
+    def keep(self, settings: Settings) -> None:
+        """Have the file agree with *settings*; raises OSError."""
+        if settings is self._settings:
+            return
+        if is_in_file(settings, SETTING):
+            found = [{key: getattr(each, key) for key in _KEYS} for each in settings.views]
+            octets = json.dumps(found).encode()
+            if not self._path.exists() or self._path.read_bytes() != octets:
+                replace_file(self._path, octets)
+        else:
+            self._path.unlink(missing_ok=True)
+        self._settings = settings
+
+
+class CurrentViews:
+    """The other side, for the node in *data_directory*.  Several threads may use it."""
+
+    def __init__(self, data_directory: Path):
+        self._path, self._geo = data_directory / FILE, GeoCopy(data_directory)
+        self._lock = threading.Lock()
+        self._source: Stamp | str | None = None
+        self._views = NO_VIEWS
+
+    def read(self, view: HasSettings) -> Views:
+        """Return the views that are in force with the store in *view*; it is the same object for as
+        long as they stay the same."""
+        with self._lock:
+            source: Stamp | str | None = view.setting(SETTING)
+            with suppress(FileNotFoundError):
+                source = stamp_of(self._path)
+                if source != self._source:
+                    self._take(source, self._path.read_text())
+            if source != self._source:
+                self._take(text := view.setting(SETTING), text)
+            if any(each.countries or each.continents for each in self._views.sections):
+                try:
+                    self._geo.follow()
+                except (OSError, ValueError) as error:
+                    _log.warning("the copy of the geo database can't be read: %s", error)
+            return self._views
+
+    def _take(self, source: Stamp | str | None, text: str | None) -> None:
+        self._source, self._views = source, Views(read_shared(SETTING, text), self._geo.find_place)
+
+
+def views_in_force(view: HasSettings, settings: Settings) -> Views:
+    """Return the views of the node with *settings*, which may be a moment behind its store in
+    *view*.  They know no countries."""
+    if is_in_file(settings, SETTING):
+        return Views(settings.views)
+    return Views(read_shared(SETTING, view.setting(SETTING)))
