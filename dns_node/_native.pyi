@@ -10,7 +10,7 @@ SOURCES: str
 
 Punt = tuple[bytes, tuple[str, int] | tuple[str, int, int, int], list[tuple[int, int, bytes]]]
 AnsweredQuery = tuple[bytes, bytes, str, int]
-Key = tuple[bytes, int, int, bool, bool]
+Key = tuple[bytes, int, int, bool, bool, int]
 Row = tuple[Key, bytes, float, int]
 
 class Core:
@@ -27,6 +27,7 @@ class Core:
     def configure_expired(self, apexes: Sequence[bytes]) -> None: ...
     def configure_geo(self, path: str | None) -> None: ...
     def configure_routes(self, suffixes: Sequence[bytes]) -> None: ...
+    def configure_scopes(self, scopes: Sequence[int]) -> None: ...
     def configure_recursion(
         self,
         recursion: Sequence[str],

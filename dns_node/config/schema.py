@@ -34,7 +34,7 @@ from dns_node.config.typed_values import (
     text,
     whole,
 )
-from dns_node.config.views_section import ViewSection
+from dns_node.config.views_section import ViewSection, is_resolving
 from dns_node.config.worker_settings import Access, Identity, Logging
 from dns_node.dns.wire.transport import ENCRYPTED
 
@@ -254,6 +254,11 @@ class Settings(General):
     base_dir: str
     advice: tuple[str, ...]
     given: tuple[str, ...] = ()
+
+    @property
+    def is_resolving(self) -> bool:
+        """Whether other names than our own are resolved for anybody."""
+        return is_resolving(self.access.recursion, self.views)
 
     def node(self, node_id: str) -> "NodeSettings":
         """Return the settings of one node, with `{id}` filled in; raises KeyError for an id that is

@@ -1,11 +1,12 @@
 """`views`: groups of clients that get answers of their own."""
 
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any
 
 from dns_node.config.block_lists import allowed_name, block_list
-from dns_node.config.recursion import RouteSection
+from dns_node.config.recursion import RecursionSection, RouteSection
 from dns_node.config.section import section_shape
 from dns_node.config.typed_values import (
     Networks,
@@ -99,3 +100,14 @@ class ViewSection:
         None,
         is_live=True,
     )
+
+
+def is_resolving(clients: Networks, views: Iterable[ViewSection]) -> bool:
+    """Return whether names are resolved for anybody: for *clients*, or for one of *views*."""
+    return bool(clients) or any(view.recursion for view in views)
+
+
+def all_block_lists(recursion: RecursionSection, views: Iterable[ViewSection]) -> list[str]:
+    """Return the block lists of *recursion* and of all *views*, each once."""
+    of_views = (entry for view in views for entry in view.block_lists or ())
+    return list(dict.fromkeys((*recursion.policy.block_lists, *of_views)))

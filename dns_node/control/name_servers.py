@@ -13,6 +13,7 @@ from typing import Final
 from dns_node.config.address import parse_address
 from dns_node.config.schema import AutoZones, Settings
 from dns_node.config.shared_settings import is_in_file
+from dns_node.config.views_section import all_block_lists
 from dns_node.control.host import Host
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import ancestors, name_text, parse_name
@@ -77,7 +78,8 @@ def _is_reachable(settings: Settings, node: str) -> bool:
 def is_local(apex: WireName, settings: Settings) -> bool:
     """Return whether nobody looks for the name servers of a zone at *apex*."""
     policy = settings.recursion.policy
-    names = (*(zone.name for zone in policy.zones), *policy.block_lists)
+    lists = all_block_lists(settings.recursion, settings.views)
+    names = (*(zone.name for zone in policy.zones), *lists)
     is_policy = name_text(apex)[:-1] in (name.lower().removesuffix(".") for name in names)
     return is_policy or not _LOCAL.isdisjoint(ancestors(apex))
 

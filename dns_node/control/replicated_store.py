@@ -310,7 +310,7 @@ class ReplicatedStore:
                 actor.name, lambda view: tuple(find_hidden_records(view, operations))
             )
             found += [RecordsHidden(records)] if records else []
-        if options.is_forced or not self._settings().access.recursion:
+        if options.is_forced or not self._settings().is_resolving:
             return tuple(found)
         with self.view() as view:
             new = find_new_zones(view, request.operations, is_name_only=options.is_name_only)
@@ -371,7 +371,7 @@ class ReplicatedStore:
         has_settings = bool(changed_settings(command.operations))
         has_zones = command.candidates or any(serial < 0 for _, serial in done.zones)
         settings = self._settings()
-        routes = settings.recursion.routes if settings.access.recursion else ()
+        routes = settings.recursion.routes if settings.is_resolving else ()
         if not has_settings and not has_zones and not routes:
             return ()
         with suppress(StoreError), self.view() as view:  # It is done, whatever happens now.
@@ -380,8 +380,7 @@ class ReplicatedStore:
                 row = view.history(done.revision)
                 gone = find_items_gone(row.settings if row else ())
                 return (*gone, *find_missing_upstreams(command, recursion))
-            is_resolving = bool(settings.access.recursion)
-            found = list(find_heirs(view, done, is_resolving=is_resolving))
+            found = list(find_heirs(view, done, is_resolving=settings.is_resolving))
             # Zones of single names are for the clients of the resolver: nobody else looks for their
             # servers.
             if not options.is_name_only:

@@ -44,8 +44,11 @@ class ClientReply(msgspec.Struct, frozen=True, gc=False):
     error: int | None = None
 
 
-def compose_reply(recurse: Recurse, outcome: Outcome, settings: AnswerSettings) -> ClientReply:
-    """Return the reply to *recurse*, whose question was resolved to *outcome*."""
+def compose_reply(
+    recurse: Recurse, outcome: Outcome, settings: AnswerSettings, scope: int = 0
+) -> ClientReply:
+    """Return the reply to *recurse*, whose question was resolved to *outcome* for the clients of
+    *scope*."""
     query, client = recurse.query, recurse.client
     edns = query.edns
     is_do, is_cd = edns is not None and edns.is_do, bool(query.flags & CD)
@@ -81,7 +84,7 @@ def compose_reply(recurse: Recurse, outcome: Outcome, settings: AnswerSettings) 
     room = client.find_room(edns) - len(opt)
     octets = _fit(message, required_size_octets, query, sent_flags, opt, room)
     reply = Reply(octets, has_cookie=bool(recurse.cookie), has_good_cookie=recurse.has_good_cookie)
-    key = MessageKey(query.qname, query.qtype, query.qclass, is_do, is_cd)
+    key = MessageKey(query.qname, query.qtype, query.qclass, is_do, is_cd, scope)
     if has_local or outcome.ttl_s <= 0 or not message or outcome.rcode > 15:
         return ClientReply(reply, key)
     kept = b"\0\0" + flags.to_bytes(2, "big") + message[4:]

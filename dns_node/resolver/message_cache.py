@@ -2,7 +2,8 @@
 
 The native core has the same cache with the same behaviour:
 
-* A reply is stored under its question and the flags DO and CD, as one message without OPT.
+* A reply is stored under its question, the flags DO and CD, and a scope, as one message without
+  OPT.
 * It expires with its shortest TTL, or earlier if a shorter time was given.  When it is sent, every
   TTL is reduced by the seconds that have passed.  The id, RD, CD and the question are copied from
   the query, so that names pointing to the question get its letter case.  AD is only set for clients
@@ -54,13 +55,15 @@ PREFETCH: Final = Prefetch()
 
 
 class MessageKey(msgspec.Struct, frozen=True, gc=False):
-    """What a reply is stored under; *qname* is in lower case."""
+    """What a reply is stored under; *qname* is in lower case.  *scope* stands for the clients that
+    may have it: views that resolve alike have the same, and clients in no view have 0."""
 
     qname: WireName
     qtype: int
     qclass: int
     is_do: bool = False
     is_cd: bool = False
+    scope: int = 0
 
 
 class MessageEntry(msgspec.Struct, gc=False):

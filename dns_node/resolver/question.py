@@ -46,9 +46,10 @@ class Forget(msgspec.Struct, frozen=True, gc=False):
 
 class Recall(msgspec.Struct, frozen=True, gc=False):
     """Find out what other workers have in their caches under *keys* (`rrset_entry.key_of`); the
-    resolution goes on with `Resolution.recalled`."""
+    resolution goes on with `Resolution.recalled`.  Only resolvers of the same *group* count."""
 
     keys: tuple[bytes, ...]
+    group: bytes = b""
 
 
 class Replied(msgspec.Struct, frozen=True, gc=False):

@@ -48,6 +48,8 @@ class ResolverState:
             believes_unproven_nxdomain=not settings.validates,
         )
         self.validator = Validator(settings) if settings.validates else None
+        self.group = b""
+        """What it has in common with the resolvers that it may believe (`recall.group_of`)."""
         self.has_others = False
         """Whether other workers can be asked for what they know (`resolver.recall`)."""
         self.learnt: set[RRsetKey] | None = None

@@ -31,19 +31,24 @@ FORGOTTEN_S: Final = 900.0
 class LostServers(msgspec.Struct, frozen=True):
     """Servers that have not answered since *since_s* (Unix time), and how many questions had no
     answer since.  *route* is the suffix of their route, '' for those that all other names need;
-    *are_forwarders*: these are resolvers and not root servers."""
+    *are_forwarders*: these are resolvers and not root servers.  *view* names the view whose own
+    routes or upstreams they are."""
 
     route: str
     are_forwarders: bool
     servers: tuple[str, ...]
     since_s: float
     unanswered: int
+    view: str = ""
 
     def __str__(self) -> str:
         if self.route:
             who = f"server of the route for {self.route}"
+        elif self.are_forwarders:
+            who = "upstream" if self.view else "resolver in recursion.upstreams"
         else:
-            who = "resolver in recursion.upstreams" if self.are_forwarders else "root server"
+            who = "root server"
+        who += f" of the view {self.view}" * bool(self.view)
         names = ", ".join(self.servers[:SHOWN_MAX])
         if len(self.servers) > SHOWN_MAX:
             names += f" and {len(self.servers) - SHOWN_MAX} more"

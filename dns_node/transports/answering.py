@@ -10,7 +10,6 @@ import msgspec
 from dns_node.config.protection import RateLimit
 from dns_node.diagnostics.errors import WireError
 from dns_node.diagnostics.metrics import INDEX, Counters
-from dns_node.dns.answer.access import NOBODY
 from dns_node.dns.answer.cookies import NO_SECRETS
 from dns_node.dns.answer.padding import pad
 from dns_node.dns.answer.query import parse
@@ -275,7 +274,7 @@ class Answering:
             else:
                 decision = respond(octets, self._view, client, self._now_s, self.settings)
                 if isinstance(decision, Recurse) and self.recursion is None:
-                    alone = msgspec.structs.replace(self.settings, recursion=NOBODY)
+                    alone = msgspec.structs.replace(self.settings, has_resolver=False)
                     decision = respond(octets, self._view, client, self._now_s, alone)
                 if not isinstance(decision, Reply) and not isinstance(decision, Drop):
                     return decision

@@ -72,7 +72,7 @@ class NativeMessageCache:
         self, key: MessageKey, message: bytes, ttl_s: int, now_s: float, error: int | None = None
     ) -> bool:
         """Keep a reply, see `MessageCache.put`."""
-        parts = (key.qname, key.qtype, key.qclass, key.is_do, key.is_cd)
+        parts = (key.qname, key.qtype, key.qclass, key.is_do, key.is_cd, key.scope)
         return self._cache.put(parts, message, ttl_s, now_s, error)
 
     def flush_name(self, qname: WireName) -> int:
@@ -98,11 +98,12 @@ class NativeMessageCache:
         """Return whose replies should be asked for again, since the last call."""
         return [
             MessageKey(
-                due[:-5],
+                due[:-7],
+                int.from_bytes(due[-7:-5], "big"),
                 int.from_bytes(due[-5:-3], "big"),
-                int.from_bytes(due[-3:-1], "big"),
                 bool(due[-1] & 1),
                 bool(due[-1] & 2),
+                int.from_bytes(due[-3:-1], "big"),
             )
             for due in self._cache.take_due()
         ]

@@ -12,8 +12,11 @@ import dns.rcode
 
 from dns_node.diagnostics.errors import WireError
 from dns_node.dns.answer.query import parse
+from dns_node.dns.wire.codes import AA, RA
+from dns_node.dns.wire.messages import parse as parse_message
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rdata import type_text
+from dns_node.dns.wire.rrtypes import SOA
 from dns_node.transports.events import Event
 
 OLD_FILES: Final = 4
@@ -99,13 +102,26 @@ def _is_trusted(directory: str) -> bool:
     return status.st_uid in (0, os.geteuid()) and not status.st_mode & 0o022
 
 
+def _find_policy_zone(reply: bytes, *, has_opt: bool) -> str | None:
+    """Return the policy zone that has rewritten *reply*, None if none has: its SOA is in the
+    additional section, also when the reply comes from a cache."""
+    if int.from_bytes(reply[2:4]) & (AA | RA) != RA or int.from_bytes(reply[10:12]) <= has_opt:
+        return None
+    try:
+        records = parse_message(reply).additional
+    except WireError:
+        return None
+    return next((name_text(record.owner) for record in records if record.rrtype == SOA), None)
+
+
 def line_of(event: Event, node: str, worker: int) -> str:
     """Return the line of one event: time, client, question, rcode, sizes, flags."""
     try:
         query = parse(event.query, event.client.transport.has_keepalive)
         name, qtype, qclass = name_text(query.qname), type_text(query.qtype), query.qclass
+        blocked_by = _find_policy_zone(event.reply, has_opt=query.edns is not None)
     except WireError:
-        name, qtype, qclass = None, None, None
+        name, qtype, qclass, blocked_by = None, None, None, None
     rcode = event.reply[3] & 15
     values = {
         "time": datetime.fromtimestamp(event.at_s, UTC).isoformat(timespec="milliseconds"),
@@ -119,6 +135,7 @@ def line_of(event: Event, node: str, worker: int) -> str:
         "type": qtype,
         "class": qclass,
         "rcode": dns.rcode.to_text(dns.rcode.Rcode.make(rcode)),
+        "blocked_by": blocked_by,
         "answers": event.reply[6] << 8 | event.reply[7],
         "truncated": bool(event.reply[2] & 2),
         "query_octets": len(event.query),

@@ -29,6 +29,7 @@ keys = st.builds(
     st.just(1),
     st.booleans(),
     st.booleans(),
+    st.sampled_from([0, 0, 0, 300]),
 )
 ttls_s = st.integers(0, 40) | st.sampled_from([0x7FFF_FFFF, 0x8000_0000, 0xFFFF_FFFF])
 messages = st.tuples(st.lists(ttls_s, max_size=4).map(tuple), st.integers(0, 12))
@@ -47,7 +48,7 @@ operations = st.lists(puts | puts | finds | finds | finds | flushes | others | w
 
 
 def parts(key):
-    return key.qname, key.qtype, key.qclass, key.is_do, key.is_cd
+    return key.qname, key.qtype, key.qclass, key.is_do, key.is_cd, key.scope
 
 
 def damaged(message, how, damage_at):

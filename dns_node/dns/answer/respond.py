@@ -6,9 +6,9 @@ question, signature, EDNS, client, class, type.  Only then the zones are searche
 A request with a well-formed COOKIE option gets one in every reply, whether its server cookie was
 good or not (RFC 7873 section 5.2.3); `rate_limit` spares clients with a good one.
 
-Clients in `AnswerSettings.recursion` see RA.  If they set RD, names outside our zones are resolved
-for them (`Recurse`), and so are those below a zone cut or a route that is closer than our zone;
-other clients get a referral, what our zone holds, or REFUSED.
+Clients that `AnswerSettings.may_recurse` see RA.  If they set RD, names outside our zones are
+resolved for them (`Recurse`), and so are those below a zone cut or a route that is closer than our
+zone; other clients get a referral, what our zone holds, or REFUSED.
 """
 
 from typing import Final
@@ -150,6 +150,18 @@ class AnswerSettings(msgspec.Struct, frozen=True):
     dns64: Prefixes = ()
     views: Views = NO_VIEWS
     client_subnet: Networks = NOBODY
+    has_resolver: bool = True
+
+    def may_recurse(self, client: Client) -> bool:
+        """Say whether *client* may have questions resolved: its view decides, else `recursion`."""
+        said = self.views.recursion.get(client.view_name)
+        return self.has_resolver and (
+            self.recursion.lists(client.address) if said is None else said
+        )
+
+    def routes_of(self, view_name: str) -> Routes:
+        """Return the suffixes of the routes for the clients of *view_name*."""
+        return self.views.routes.get(view_name, self.routes)
 
     @property
     def identity(self) -> bytes:
@@ -280,7 +292,7 @@ def respond(
     if view is None:
         return exchange.error(REFUSED, NOT_READY)
     leads_onward = exchange.may_recurse and bool(query.flags & RD)
-    routes = settings.routes if leads_onward else NO_ROUTES
+    routes = settings.routes_of(client.view_name) if leads_onward else NO_ROUTES
     qname, qtype, edns = query.qname, query.qtype, query.edns
     if settings.expired:
         zone = closest_zone_for(view, qname, qtype, routes, leads_onward=leads_onward)
@@ -291,7 +303,7 @@ def respond(
     try:
         sections = look_up(view, qname, qtype, is_do, leads_onward, routes, asker)
         if settings.dns64 and leads_onward and qtype in (AAAA, PTR):
-            sections = _with_dns64(sections, view, query, is_do, settings, asker)
+            sections = _with_dns64(sections, view, query, settings.dns64, routes, asker)
     except HashCollisionError:
         return exchange.error(SERVFAIL, OTHER_ERROR)
     if sections.onward == OWNER and query.qtype == SVCB and settings.designated:
@@ -306,15 +318,16 @@ def respond(
 
 
 def _with_dns64(
-    found: Sections, view: View, query: Query, is_do: bool, settings: AnswerSettings, asker: Asker
+    found: Sections, view: View, query: Query, prefixes: Prefixes, routes: Routes, asker: Asker
 ) -> Sections:
+    is_do = query.edns is not None and query.edns.is_do
     if is_do and query.flags & CD:
         return found  # The client validates, and needs the original data (RFC 6147 section 5.5).
 
     def ask(name: WireName, rrtype: int) -> Sections:
-        return look_up(view, name, rrtype, is_do, True, settings.routes, asker)
+        return look_up(view, name, rrtype, is_do, True, routes, asker)
 
-    return rewrite(found, query.qname, query.qtype, settings.dns64, ask, is_do)
+    return rewrite(found, query.qname, query.qtype, prefixes, ask, is_do)
 
 
 def respond_servfail(
@@ -451,7 +464,7 @@ class _Exchange:
         self.has_bad_subnet = False
         if query.edns is not None and CLIENT_SUBNET in query.edns.options:
             self._take_subnet(query.edns.options[CLIENT_SUBNET])
-        self.may_recurse = settings.recursion.lists(client.address)
+        self.may_recurse = settings.may_recurse(client)
         self.nsid = settings.identity[:IDENTITY_SIZE_OCTETS_MAX]
         self.cookie = b""
         self.has_good_cookie = self.has_bad_cookie = False

@@ -60,6 +60,16 @@ class Views:
         self.private: frozenset[WireName] = frozenset().union(*own.values())
         """The apexes of the zones that exist only for some views."""
         self._hidden = {name: self.private - zones for name, zones in own.items()}
+        self.recursion = {
+            each.name: each.recursion for each in sections if each.recursion is not None
+        }
+        """Whether names are resolved for a view, if it says so itself."""
+        self.routes = {
+            each.name: frozenset(parse_name(route.suffix) for route in each.routes)
+            for each in sections
+            if each.routes is not None
+        }
+        """The suffixes of the routes of a view, if it has its own."""
 
     def __bool__(self) -> bool:
         return bool(self.sections)

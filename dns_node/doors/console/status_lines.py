@@ -95,7 +95,7 @@ def _describe(state: NodeStatus, settings: Settings) -> dict[str, Any]:
     if state.pauses:
         found["reactor"] = state.pauses
     found["workers"] = {str(worker.number): _worker_row(worker) for worker in state.workers}
-    if settings.access.recursion:
+    if settings.is_resolving:
         found["recursion"] = recursion_row(state.counters)
         found["stages"] = stage_rows(state.counters)
     return found

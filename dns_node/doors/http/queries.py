@@ -14,7 +14,8 @@ TIMEOUT_S: Final = 4.0
 
 class Query(Struct):
     """An answered query, when (RFC 3339) and by whom; *name* and *type* are null if it was
-    malformed.  *view* is the view whose records it got, null for none."""
+    malformed.  *view* is the view whose records it got, null for none.  *blocked_by* is the
+    policy zone that replaced the answer, as `/v1/resolver/policy` names it."""
 
     time: str
     client: str
@@ -24,6 +25,7 @@ class Query(Struct):
     rcode: str
     answers: int
     view: str | None = None
+    blocked_by: str | None = None
 
 
 class Queries(Struct):

@@ -7,6 +7,7 @@ from typing import Annotated, Any, Literal
 
 from msgspec import Meta, Struct, field
 
+from dns_node.config.views_section import all_block_lists
 from dns_node.control.access.rules import Need
 from dns_node.dns.wire.names import BadText, name_text, parse_name
 from dns_node.dns.wire.rdata import parse_type
@@ -216,7 +217,8 @@ async def delete_anchor(call: Call) -> Anchors:
 async def show_policy(call: Call) -> Policy:
     """List the policy zones, their rules, and how often these were followed."""
     replies = await _ask(call, {"verb": "policy"})
-    lists = {list_name(url): url for url in call.api.settings.recursion.policy.block_lists}
+    settings = call.api.settings
+    lists = {list_name(url): url for url in all_block_lists(settings.recursion, settings.views)}
     return Policy([
         PolicyZone(
             row["name"],

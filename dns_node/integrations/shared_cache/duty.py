@@ -33,7 +33,7 @@ class SharedCacheDuty:
         """Start or end the process.  Raises StoreError while the store is closed."""
         settings, node = self._api.settings, self._api.launch.node
         section = settings.recursion.shared_cache
-        is_wanted = section.servers and settings.access.recursion and not self._api.find_silence()
+        is_wanted = section.servers and settings.is_resolving and not self._api.find_silence()
         wanted = {}
         if is_wanted and not self._member.members.is_removed:
             description = {

@@ -270,7 +270,9 @@ class NodeProcess:
         await self._workers.answering
         for _, port in dict.fromkeys((0, port) for _, port in self._addresses):
             self._say(f"Starting DNS server on port {port}...")
-        clients = ", ".join(self._api.settings.access.recursion) or "nobody"
+        settings = self._api.settings
+        views = [f"the view {view.name}" for view in settings.views if view.recursion]
+        clients = ", ".join((*settings.access.recursion, *views)) or "nobody"
         self._say(f"Other names are resolved for {clients}. To change that, set access.recursion "
                   "in the configuration, or DNS_NODE_ACCESS_RECURSION.")  # fmt: skip
 

@@ -16,11 +16,11 @@ then: that is no fault."""
 
 def merge(found: Iterable[LostServers]) -> list[LostServers]:
     """Return what the workers have *found* together, each set of servers once."""
-    sets: dict[tuple[str, bool], LostServers] = {}
+    sets: dict[tuple[str, bool, str], LostServers] = {}
     for one in found:
-        known = sets.setdefault((one.route, one.are_forwarders), one)
+        known = sets.setdefault((one.route, one.are_forwarders, one.view), one)
         if known is not one:
-            sets[one.route, one.are_forwarders] = msgspec.structs.replace(
+            sets[one.route, one.are_forwarders, one.view] = msgspec.structs.replace(
                 known,
                 since_s=min(known.since_s, one.since_s),
                 unanswered=known.unanswered + one.unanswered,
@@ -31,13 +31,19 @@ def merge(found: Iterable[LostServers]) -> list[LostServers]:
 def find_problems(found: Iterable[LostServers]) -> dict[str, str]:
     """Return the alarms that follow from what the workers have *found*, by subject."""
     return {
-        f"resolver {lost.route or ('forwarders' if lost.are_forwarders else 'root')}": (
+        _subject(lost): (
             f"NOT RESOLVED: {lost}. Clients' questions go unanswered, or are "
-            "answered late. Repair the network or the firewall, or correct `recursion`."
+            "answered late. Repair the network or the firewall, or correct "
+            f"`{'views' if lost.view else 'recursion'}`."
         )
         for lost in merge(found)
         if lost.unanswered >= UNANSWERED_MIN
     }
+
+
+def _subject(lost: LostServers) -> str:
+    servers = lost.route or ("forwarders" if lost.are_forwarders else "root")
+    return f"resolver {servers} {lost.view}".rstrip()
 
 
 class ResolverWatch:
@@ -53,7 +59,7 @@ class ResolverWatch:
         """Ask the workers, if queries to servers have failed since the last look."""
         counters = self._api.counters()
         failures = counters["upstream_timeouts"] + counters["upstream_failures"]
-        if not self._api.settings.access.recursion:
+        if not self._api.settings.is_resolving:
             self._found = []
         elif not self._is_busy and (self._found or failures != self._failures):
             self._failures, self._is_busy = failures, True

@@ -107,5 +107,5 @@ class SettingsKeeper:
     def _feed_policy(self) -> None:
         settings = self._api.settings
         level, log_format = settings.logging.level, settings.logging.format
-        zones = feed_zones(settings.recursion, settings.limits.mass_delete_percent)
+        zones = feed_zones(settings.recursion, settings.limits.mass_delete_percent, settings.views)
         self._policy.feed(zones, level, log_format)

@@ -32,27 +32,42 @@ class ResolverFiles:
 
     def __init__(self, data_directory: Path, worker: int, clock: Any, report: Report):
         self._folder = data_directory / FOLDER
-        self._cache_file = self._folder / f"cache-{worker}"
+        self._cache_name = f"cache-{worker}"
         self._anchors_file = self._folder / f"trust-anchors-{worker}"
         self._clock = clock
         self._report = report
 
-    def dump(self, cache: RRsetCache, settings: ResolverSettings, now_s: float) -> int:
-        """Write the live entries of *cache*, which was filled by *settings*; return the size in
-        octets, 0 when that failed."""
+    def dump(
+        self, cache: RRsetCache, settings: ResolverSettings, now_s: float, sight: bytes = b"",
+        number: int = 0,
+    ) -> int:  # fmt: skip
+        """Write the live entries of *cache*, which was filled by *settings* and with this *sight*
+        of our zones, as the file *number*; return the size in octets, 0 when that failed."""
         blocks = compose_blocks(cache.dump(now_s))
-        return self._write(self._cache_file, chain((_digest_of(settings),), blocks))
+        name = f"{self._cache_name}-{number}" if number else self._cache_name
+        return self._write(self._folder / name, chain((_digest_of(settings, sight),), blocks))
 
-    def load(self, cache: RRsetCache, settings: ResolverSettings) -> None:
+    def remove_further(self) -> None:
+        """Remove all cache files but the first."""
+        for path in self._further():
+            with contextlib.suppress(OSError):  # `dump` reports a folder that can't be written.
+                path.unlink()
+
+    def load(self, cache: RRsetCache, settings: ResolverSettings, sight: bytes = b"") -> None:
         """Load the file of an earlier worker, a slice at a time from now on.
 
-        A file that was written under other settings is ignored: its entries may come from servers
-        that are no longer asked.
+        Files that were written under other settings or with another *sight* are ignored: their
+        entries may come from servers that are no longer asked, or only for another view.
         """
-        with contextlib.suppress(OSError):  # there is none, or it can't be read
-            octets, digest = self._cache_file.read_bytes(), _digest_of(settings)
-            if octets.startswith(digest):
-                self._load_on(cache, parse_blocks(memoryview(octets)[len(digest) :]))
+        digest = _digest_of(settings, sight)
+        for path in (self._folder / self._cache_name, *self._further()):
+            # There may be none, or it can't be read.
+            with contextlib.suppress(OSError), path.open("rb") as file:
+                if file.read(len(digest)) == digest:
+                    self._load_on(cache, parse_blocks(memoryview(file.read())))
+
+    def _further(self) -> list[Path]:
+        return list(self._folder.glob(f"{self._cache_name}-*"))
 
     def _load_on(self, cache: RRsetCache, entries: Iterator[RRsetEntry]) -> None:
         try:
@@ -96,5 +111,5 @@ class ResolverFiles:
         return octets
 
 
-def _digest_of(settings: ResolverSettings) -> bytes:
-    return blake2b(msgspec.json.encode(settings), digest_size=16).digest()
+def _digest_of(settings: ResolverSettings, sight: bytes) -> bytes:
+    return blake2b(msgspec.json.encode(settings) + sight, digest_size=16).digest()

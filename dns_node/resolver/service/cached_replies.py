@@ -64,15 +64,16 @@ class PythonMessages(MessageCache):
 
 
 def find_cached_reply(
-    messages: Messages, recurse: Recurse, settings: AnswerSettings, now_s: float
+    messages: Messages, recurse: Recurse, settings: AnswerSettings, now_s: float, scope: int = 0
 ) -> Reply | None:
-    """Return the reply to *recurse* from a message cache of Python's, None when there is none."""
+    """Return the reply to *recurse* from a message cache of Python's, None when there is none
+    under *scope*."""
     if not isinstance(messages, PythonMessages):
         return None
     query, client = recurse.query, recurse.client
     edns = query.edns
     is_do = edns is not None and edns.is_do
-    key = MessageKey(query.qname, query.qtype, query.qclass, is_do, bool(query.flags & CD))
+    key = MessageKey(query.qname, query.qtype, query.qclass, is_do, bool(query.flags & CD), scope)
     found = messages.find(key, now_s)
     if found is None:
         return None

@@ -10,11 +10,12 @@ import msgspec
 
 from dns_node.dns.wire.names import name_text
 from dns_node.resolver.name_servers import NameServer
+from dns_node.resolver.question import Server
 from dns_node.resolver.service.existing_names import find_name
 from dns_node.resolver.service.explain import explain
-from dns_node.resolver.service.pipeline import Pipeline
 from dns_node.resolver.service.policy_tables import zone_row
 from dns_node.resolver.service.settings import wire_name
+from dns_node.resolver.service.view_pipelines import Pipelines
 from dns_node.resolver.service.worker_resolver import Resolving
 
 SendReply = Callable[[dict[str, Any]], None]
@@ -31,103 +32,115 @@ class Verbs:
 
     def run(self, message: dict[str, Any], answer: SendReply) -> None:
         """Do what *message* asks for, and call *answer* once, now or later; never raises."""
-        pipeline = self._resolving.pipeline
-        if pipeline is None:
-            answer({"is_off": True})
-            return
+        resolving, verb = self._resolving, message.get("verb")
+        pipelines, settings = resolving.pipelines, resolving.answering.settings
         try:
-            verb = message.get("verb")
-            if verb == "why":
-                explain(pipeline, self._resolving, message, answer)
-                return
-            if verb == "exists":
-                find_name(pipeline, self._resolving, message, answer)
-                return
-            answer(_VERBS[str(verb)](self, pipeline, message))
+            if verb == "why" and (pipelines or settings.views or message.keys() & {"from", "view"}):
+                explain(resolving, message, answer)
+            elif pipelines is None:
+                answer({"is_off": True})
+            elif verb == "exists":
+                find_name(pipelines.of_any_client(settings), resolving, message, answer)
+            else:
+                answer(_VERBS[str(verb)](self, pipelines, message))
         except Exception as error:
             answer({"error": f"{type(error).__name__}: {error}"})
 
-    def _flush(self, pipeline: Pipeline, message: dict[str, Any]) -> dict[str, Any]:
-        messages, resolver = pipeline.messages, pipeline.resolver
+    def _flush(self, pipelines: Pipelines, message: dict[str, Any]) -> dict[str, Any]:
+        messages, resolvers = pipelines.first.messages, pipelines.resolvers
         name = message.get("name")
         if self._resolving.sharing is not None:
             link = self._resolving.sharing.link
             link.flushed_ms = max(link.flushed_ms, int(message.get("at_ms", 0)))
-        if resolver.board is not None:
-            resolver.board.since_s = self._resolving.now_s
+        for resolver in resolvers:
+            if resolver.board is not None:
+                resolver.board.since_s = self._resolving.now_s
         match message["what"]:
             case "all":
-                return {"removed": messages.flush_all() + resolver.flush()}
+                removed = messages.flush_all() + sum(each.flush() for each in resolvers)
             case "subtree":
                 apex = wire_name(str(name))
-                return {"removed": messages.flush_subtree(apex) + resolver.flush(apex)}
+                removed = messages.flush_subtree(apex) + sum(each.flush(apex) for each in resolvers)
             case "name":
                 owner = wire_name(str(name))
-                removed = messages.flush_name(owner) + resolver.cache.flush_name(owner)
-                return {"removed": removed}
+                removed = messages.flush_name(owner)
+                removed += sum(each.cache.flush_name(owner) for each in resolvers)
             case _:
                 # Whole replies may hold a record of any type: none of them stays, but what the
                 # core alone has learnt of other types.
                 rrtype = int(message["type"])
-                if pipeline.shortcut is not None:
-                    pipeline.shortcut.feed_all()
-                removed = messages.flush_all() + resolver.cache.flush_type(rrtype)
-                return {"removed": removed}
+                if pipelines.first.shortcut is not None:
+                    pipelines.first.shortcut.feed_all()
+                removed = messages.flush_all()
+                removed += sum(each.cache.flush_type(rrtype) for each in resolvers)
+        return {"removed": removed}
 
-    def _cache(self, pipeline: Pipeline, message: dict[str, Any]) -> dict[str, Any]:
+    def _cache(self, pipelines: Pipelines, message: dict[str, Any]) -> dict[str, Any]:
         if message.get("what") == "dump":
             return {"octets": self._resolving.dump()}
         if message.get("what") == "load":
             self._resolving.load()
             return {}
-        messages, resolver = pipeline.messages, pipeline.resolver
-        cache = resolver.cache
+        messages, resolvers = pipelines.first.messages, pipelines.resolvers
+        caches = [each.cache for each in resolvers]
         return {
             "messages": len(messages),
             "message octets": messages.size_octets,
-            "rrsets": len(cache),
-            "rrset octets": cache.size_octets,
-            "rrset hits": cache.hits,
-            "rrset misses": cache.misses,
-            "evictions": cache.evictions,
-            "cuts": len(resolver.delegations),
-            "servers": len(resolver.name_servers),
+            "rrsets": sum(map(len, caches)),
+            "rrset octets": sum(cache.size_octets for cache in caches),
+            "rrset hits": sum(cache.hits for cache in caches),
+            "rrset misses": sum(cache.misses for cache in caches),
+            "evictions": sum(cache.evictions for cache in caches),
+            "cuts": sum(len(each.delegations) for each in resolvers),
+            "servers": sum(len(each.name_servers) for each in resolvers),
         }
 
-    def _nta(self, pipeline: Pipeline, message: dict[str, Any]) -> dict[str, Any]:
-        validator = pipeline.resolver.validator
-        if validator is None:
+    def _nta(self, pipelines: Pipelines, message: dict[str, Any]) -> dict[str, Any]:
+        resolvers = pipelines.resolvers
+        sets = [each.validator.negative_anchors for each in resolvers if each.validator is not None]
+        if not sets:
             return {"error": "validation is off"}
-        anchors, now_s = validator.negative_anchors, self._resolving.now_s
         if message["what"] != "list":
-            name = wire_name(str(message["name"]))
+            name, until_s = wire_name(str(message["name"])), message.get("until_s")
             if message["what"] == "add":
-                until_s = message.get("until_s")
-                anchors.add(name, None if until_s is None else float(until_s))
-            elif not anchors.remove(name):
+                for anchors in sets:
+                    anchors.add(name, None if until_s is None else float(until_s))
+            elif not sum(anchors.remove(name) for anchors in sets):
                 return {"is_unknown": True}
             # Earlier replies were validated with the other anchors.
-            pipeline.messages.flush_subtree(name)
-            pipeline.resolver.flush(name)
-        held = anchors.current(now_s)
+            pipelines.first.messages.flush_subtree(name)
+            for resolver in resolvers:
+                resolver.flush(name)
+        held = sets[0].current(self._resolving.now_s)
         return {"anchors": [[name_text(name), until_s] for name, until_s in held]}
 
-    def _upstreams(self, pipeline: Pipeline, _message: dict[str, Any]) -> dict[str, Any]:
-        settings = pipeline.resolver.settings
-        configured = {*settings.upstreams, *(s for route in settings.routes for s in route.servers)}
-        known = [one for one in pipeline.resolver.name_servers if one.asked]
+    def _upstreams(self, pipelines: Pipelines, _message: dict[str, Any]) -> dict[str, Any]:
+        configured: set[Server] = set()
+        known: list[NameServer] = []
+        for resolver in pipelines.resolvers:
+            settings = resolver.settings
+            configured.update(settings.upstreams, *(route.servers for route in settings.routes))
+            known += (one for one in resolver.name_servers if one.asked)
         known.sort(key=lambda one: (one.server not in configured, -one.asked))
         now_s = self._resolving.now_s
         return {"servers": [_server_row(one, now_s) for one in known[:SERVERS_SHOWN]]}
 
-    def _lost_servers(self, pipeline: Pipeline, _message: dict[str, Any]) -> dict[str, Any]:
-        return {"lost": msgspec.to_builtins(list(pipeline.resolver.server_sets.find_lost()))}
+    def _lost_servers(self, pipelines: Pipelines, _message: dict[str, Any]) -> dict[str, Any]:
+        return {"lost": msgspec.to_builtins(list(pipelines.find_lost()))}
 
-    def _policy(self, pipeline: Pipeline, _message: dict[str, Any]) -> dict[str, Any]:
-        return {"zones": [zone_row(zone) for zone in pipeline.policy.zones]}
+    def _policy(self, pipelines: Pipelines, _message: dict[str, Any]) -> dict[str, Any]:
+        rows = []
+        for zone in self._resolving.policy_zones.values():
+            rows.append(row := zone_row(zone))
+            if len(pipelines.by_view) > 1:
+                users = [
+                    name for name, one in pipelines.by_view.items() if zone in one.policy.zones
+                ]
+                row |= {"views": list(filter(None, users)), "is_default": "" in users}
+        return {"zones": rows}
 
 
-_VERBS: Final[dict[str, Callable[[Verbs, Pipeline, dict[str, Any]], dict[str, Any]]]] = {
+_VERBS: Final[dict[str, Callable[[Verbs, Pipelines, dict[str, Any]], dict[str, Any]]]] = {
     "flush": Verbs._flush,
     "cache": Verbs._cache,
     "nta": Verbs._nta,

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from dns_node.config.recursion import RecursionSection
+from dns_node.config.views_section import is_resolving
 from dns_node.dns.answer.access import Networks
 from dns_node.dns.answer.respond import Recurse
 from dns_node.dns.wire.rrset import WireName
@@ -47,7 +48,8 @@ class DeferredResolving:
         if self.loaded is not None:
             self.loaded.apply(clients, section)
             return
-        self._answering.recursion = self if clients.texts else None
+        views = self._answering.settings.views.sections
+        self._answering.recursion = self if is_resolving(clients.texts, views) else None
         if self._answering.native is not None:
             # It must hand their questions up, not refuse them.
             self._answering.native.configure_recursion(plain(clients.texts), 0, 0)

@@ -43,7 +43,7 @@ def find_name(
         if not isinstance(step, Resolve):
             tell(_describe(step, question))
             return
-        shared = pipeline.questions.open(step.question, False, take, is_shared=False)
+        shared = pipeline.questions.open(step.question, False, take)
         pipeline.questions.begin(shared, pipeline.resolution(shared, step.question))
 
     def take(outcome: Outcome, _: SharedQuestion) -> None:

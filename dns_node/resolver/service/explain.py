@@ -1,21 +1,38 @@
 """WHY: how the answer to a question comes about, step by step."""
 
+import os
 import time
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, Final
 
 import dns.message
 import dns.rcode
+from msgspec.structs import replace
 
-from dns_node.dns.answer.respond import Client, Recurse, Reply
-from dns_node.dns.wire.codes import RD
+from dns_node.config.views_section import all_block_lists
+from dns_node.config.worker_settings import WorkerSettings
+from dns_node.dns.answer.respond import Recurse, Reply, respond
+from dns_node.dns.answer.sections import ANSWER
+from dns_node.dns.wire.codes import RD, REFUSED
 from dns_node.dns.wire.names import name_text, parse_name
 from dns_node.dns.wire.rdata import rdata_text, type_text
+from dns_node.dns.wire.rrtypes import CNAME, SOA
+from dns_node.dns.zone.view import View
 from dns_node.resolver.policy.decision import Answered, Decision, PolicyRequest, Resolve
-from dns_node.resolver.policy.policy import PolicyCheck
 from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security
 from dns_node.resolver.resolution import Resolution
+from dns_node.resolver.server_sets import LostServers
+from dns_node.resolver.service.explain_views import (
+    Asking,
+    asking_from,
+    asking_in,
+    client_lines,
+    record_lines,
+    refusal_lines,
+    zone_lines,
+)
 from dns_node.resolver.service.pipeline import Pipeline
+from dns_node.resolver.service.policy_settings import list_name
 from dns_node.resolver.service.shared_questions import SharedQuestion
 
 if TYPE_CHECKING:
@@ -24,38 +41,79 @@ if TYPE_CHECKING:
 LINES_MAX: Final = 300
 LINE_OCTETS_MAX: Final = 180
 
-CLIENT: Final = Client("127.0.0.1", 53)
-"""On whose behalf it is asked: policy may depend on the client."""
-
 
 def explain(
-    pipeline: Pipeline,
-    resolving: "Resolving",
-    message: dict[str, Any],
-    answer: Callable[[dict[str, Any]], None],
+    resolving: "Resolving", message: dict[str, Any], answer: Callable[[dict[str, Any]], None]
 ) -> None:
-    """Resolve what *message* names (name, type, is_fresh) and tell how; *answer* gets the lines."""
+    """Resolve what *message* names (name, type, is_fresh, and from or view) and tell how; *answer*
+    gets the lines, the view with its reason, and the list that blocks."""
     qname, qtype = parse_name(str(message["name"])), int(message["type"])
-    lines = list(_local(pipeline, qname, qtype))
-    ours = _respond(pipeline, qname, qtype)
-    if not isinstance(ours, Recurse):
-        answer({"lines": [_short(line) for line in (*lines, *_own_lines(ours))][:LINES_MAX]})
+    settings, reader = resolving.answering.settings, resolving.answering.reader
+    view_name = message.get("view")
+    if view_name is not None and settings.views.section(view_name) is None:
+        names = ", ".join(each.name for each in settings.views.sections) or "none"
+        answer({"error": f"there is no view {view_name[:63]!r}; the setting views has {names}"})
         return
-    if ours.name != qname:
-        lines.append(f"our own zones lead on to {name_text(ours.name)}")
-    question = Question(ours.name, qtype)
-    ruling = pipeline.policy.check(PolicyRequest(question, CLIENT))
-    telling = _Telling(pipeline, question, ruling, lines, bool(message.get("is_fresh")), answer)
-    telling.follow(ruling.begin())
+    if reader is None:
+        answer({"error": "this node has no store yet"})
+        return
+    if "from" in message:
+        asking = asking_from(settings, message["from"])
+    else:
+        asking = asking_in(settings, view_name or "")
+    client = asking.client
+    about = (
+        {"view": client.view_name or None, "view_reason": asking.reason} if settings.views else {}
+    )
+    resolving.look_at_zones()
+    reader.renew()
+    try:
+        ours = _respond(reader, asking, qname, qtype)
+        lines = list(_zone_lines(reader, asking, Question(qname, qtype), ours))
+    finally:
+        reader.reset()
+
+    def tell(blocked_by: str | None = None) -> None:
+        answer({"lines": list(map(_short, lines[:LINES_MAX])), "blocked_by": blocked_by, **about})
+
+    if not isinstance(ours, Recurse):
+        tell()
+        return
+    assert resolving.pipelines is not None, "the client may have names resolved"
+    pipeline, question = resolving.pipelines.by_view[client.view_name], Question(ours.name, qtype)
+    _Telling(pipeline, question, asking, lines, bool(message.get("is_fresh")), tell).begin()
 
 
-def _respond(pipeline: Pipeline, qname: bytes, qtype: int) -> Reply | Recurse:
+def _respond(view: View, asking: Asking, qname: bytes, qtype: int) -> Reply | Recurse:
     """Return what our zones answer, or leave to be resolved."""
     question = qname + qtype.to_bytes(2, "big") + b"\0\1"
-    octets = b"\0\0" + RD.to_bytes(2, "big") + b"\0\1\0\0\0\0\0\0" + question
-    found = pipeline.zones.respond(octets, CLIENT, time.time())
+    octets = os.urandom(2) + RD.to_bytes(2, "big") + b"\0\1\0\0\0\0\0\0" + question
+    found = respond(octets, view, asking.client, time.time(), asking.settings)
     assert isinstance(found, Reply | Recurse), "a plain query gets nothing else"
     return found
+
+
+def _zone_lines(
+    view: View, asking: Asking, question: Question, ours: Reply | Recurse
+) -> Iterator[str]:
+    """Tell who asks what, and the part that our zones have in the answer."""
+    qname, qtype = question.qname, question.qtype
+    yield f"question {name_text(qname)} {type_text(qtype)}"
+    yield from client_lines(asking)
+    yield from zone_lines(view, asking, qname)
+    answer = ours.local.entries[ANSWER] if isinstance(ours, Recurse) else []
+    names = [entry.rrset.rdatas[0] for entry in answer if entry.rrset.rrtype == CNAME]
+    if isinstance(ours, Reply) and qtype != CNAME:
+        rrsets = dns.message.from_wire(ours.octets).answer
+        names = [parse_name(str(rrset[0].target)) for rrset in rrsets if rrset.rdtype == CNAME]
+    for name in dict.fromkeys([qname, *names]):
+        yield from record_lines(view, asking, name, qtype)
+    if isinstance(ours, Reply):
+        if ours.octets[3] & 15 == REFUSED:
+            yield from refusal_lines(asking)
+        yield from _own_lines(ours)
+    elif ours.name != qname:
+        yield f"our own zones lead on to {name_text(ours.name)}"
 
 
 def _own_lines(ours: Reply) -> Iterator[str]:
@@ -72,17 +130,6 @@ def _own_lines(ours: Reply) -> Iterator[str]:
         yield from (f"  {line}" for line in rrset.to_text().splitlines())
 
 
-def _local(pipeline: Pipeline, qname: bytes, qtype: int) -> Iterator[str]:
-    zone, route = pipeline.zones.enclosing(qname)
-    yield f"question {name_text(qname)} {type_text(qtype)}"
-    if zone is None:
-        yield "no zone of this cluster contains it"
-    else:
-        yield f"zone {name_text(zone)} of this cluster contains it"
-    if route is not None:
-        yield f"the route for {name_text(route)} is more specific, and applies"
-
-
 class _Telling:
     """An explanation in progress: resolves the policy's questions and notes each step."""
 
@@ -90,28 +137,36 @@ class _Telling:
         self,
         pipeline: Pipeline,
         question: Question,
-        ruling: PolicyCheck,
+        asking: Asking,
         lines: list[str],
         is_fresh: bool,
-        answer: Callable[[dict[str, Any]], None],
+        tell: Callable[[str | None], None],
     ):
         self._pipeline = pipeline
         self._question = question
-        self._ruling = ruling
+        self._asking = asking
+        self._ruling = pipeline.policy.check(PolicyRequest(question, asking.client))
         self._lines = lines
         self._is_fresh = is_fresh
-        self._answer = answer
+        self._tell = tell
+
+    def begin(self) -> None:
+        """Take the first step; *tell* is called after the last, with the list that blocks."""
+        self.follow(self._ruling.begin())
 
     def follow(self, step: Resolve | Decision) -> None:
         """Do what policy wants next."""
         if not isinstance(step, Resolve):
+            blocked_by = _find_list(step, self._asking.settings.config)
+            if blocked_by is not None:
+                self._lines.append(f"blocked by {blocked_by}")
             self._lines += _verdict_lines(step)
             if isinstance(step, Answered) and step.outcome.rcode == dns.rcode.SERVFAIL:
                 resolver = self._pipeline.resolver
                 route = name_text(resolver.delegations.route(self._question)).removesuffix(".")
                 lost = [one for one in resolver.server_sets.find_lost() if one.route == route]
-                self._lines += [f"cause: {one}" for one in lost]
-            self._answer({"lines": [_short(line) for line in self._lines[:LINES_MAX]]})
+                self._lines += [f"cause: {self._named(one)}" for one in lost]
+            self._tell(blocked_by)
             return
         resolution: Resolution | None = None
 
@@ -122,11 +177,30 @@ class _Telling:
             self.follow(self._ruling.take(outcome))
 
         questions = self._pipeline.questions
-        shared = questions.open(step.question, False, take, is_shared=False)
+        shared = questions.open(step.question, False, take)
         resolution = self._pipeline.resolution(
-            shared, step.question, wants_steps=True, is_refresh=self._is_fresh
-        )
+            shared, step.question, wants_steps=True, is_refresh=self._is_fresh,
+            asker=self._pipeline.asker(self._asking.client, 0),
+        )  # fmt: skip
         questions.begin(shared, resolution)
+
+    def _named(self, lost: LostServers) -> LostServers:
+        """Return *lost* with the name of the client's view, if the servers are its own."""
+        view = self._asking.settings.views.section(self._asking.client.view_name)
+        if view is None or (view.routes if lost.route else view.upstreams) is None:
+            return lost
+        return replace(lost, view=view.name)
+
+
+def _find_list(verdict: Decision, config: WorkerSettings) -> str | None:
+    """Return the block list, as the settings name it, or the policy zone that has replaced the
+    answer; None if none has."""
+    if not isinstance(verdict, Answered) or not verdict.rule:
+        return None
+    soas = (held.owner for held in verdict.outcome.additional if held.rrset.rrtype == SOA)
+    name = next(map(name_text, soas), None)
+    lists = all_block_lists(config.recursion, config.views)
+    return next((entry for entry in lists if list_name(entry) == name), name)
 
 
 def _spent_lines(resolution: Resolution) -> Iterator[str]:

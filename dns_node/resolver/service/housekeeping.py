@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from dns_node.diagnostics.metrics import INDEX, Counters
 from dns_node.resolver.service.outgoing_queries import Asks
-from dns_node.resolver.service.pipeline import Pipeline
+from dns_node.resolver.service.view_pipelines import Pipelines
 from dns_node.transports.stage_times import Stage
 
 TICK_S: Final = 0.2
@@ -36,7 +36,7 @@ class Janitor:
 
     def __init__(
         self,
-        pipeline: Pipeline,
+        pipelines: Pipelines,
         asks: Asks,
         counters: Counters,
         clock: Any,
@@ -44,7 +44,7 @@ class Janitor:
         often: Callable[[float], None],
         also: Callable[[float], None],
     ):
-        self._pipeline = pipeline
+        self._pipelines = pipelines
         self._asks = asks
         self._counters = counters
         self._clock = clock
@@ -84,24 +84,27 @@ class Janitor:
 
     def refresh_due(self) -> None:
         """Ask again for the replies that are in use and about to end."""
-        pipeline = self._pipeline
-        due = pipeline.messages.take_due()
-        if pipeline.resolver.settings.cache.prefetch:
+        first = self._pipelines.first
+        due = first.messages.take_due()
+        if first.resolver.settings.cache.prefetch:
             for key in due:
-                self._counters.add(_PREFETCHES, pipeline.refresh(key))
+                if pipeline := self._pipelines.of_scope(key.scope):
+                    self._counters.add(_PREFETCHES, pipeline.refresh(key))
 
     def sweep(self) -> None:
         """Remove some expired entries."""
         now_s = self._clock.seconds()
-        gone = self._pipeline.messages.sweep(now_s, SLOTS_MAX)
-        gone += self._pipeline.resolver.sweep(now_s, SLOTS_MAX)
+        gone = self._pipelines.first.messages.sweep(now_s, SLOTS_MAX)
+        gone += sum(resolver.sweep(now_s, SLOTS_MAX) for resolver in self._pipelines.resolvers)
         self._counters.add(_REMOVED, gone)
         self._also(now_s)
 
     def show(self) -> None:
         """Set the gauges."""
-        messages, cache = self._pipeline.messages, self._pipeline.resolver.cache
-        numbers = (len(messages), messages.size_octets, len(cache), cache.size_octets)
+        messages = self._pipelines.first.messages
+        caches = [resolver.cache for resolver in self._pipelines.resolvers]
+        octets = sum(cache.size_octets for cache in caches)
+        numbers = (len(messages), messages.size_octets, sum(map(len, caches)), octets)
         for index, number in zip(_GAUGES, numbers, strict=True):
             self._counters.put(index, number)
         self._counters.put(_UPSTREAM_IN_FLIGHT, len(self._asks))

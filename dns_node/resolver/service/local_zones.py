@@ -3,30 +3,36 @@
 from itertools import islice
 from typing import Final
 
-import msgspec
-
-from dns_node.dns.answer.access import ANYONE
-from dns_node.dns.answer.closest_zone import closer_route
 from dns_node.dns.answer.lookup import look_up
-from dns_node.dns.answer.respond import DROP, Client, Decision, respond
+from dns_node.dns.answer.pool_answer import Asker
 from dns_node.dns.answer.sections import Sections
 from dns_node.dns.wire.codes import REFUSED
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import NS
+from dns_node.dns.zone.overlay import Overlay
+from dns_node.dns.zone.view import View
 from dns_node.resolver.question import Question
+from dns_node.resolver.service.view_settings import PLAIN_SIGHT, Sight
 from dns_node.transports.answering import Answering
 
 ZONES_MAX: Final = 2000
 """Zones that are compared after a change: there may be a million."""
 
 
-class LocalZones:
-    """Looks up questions in our own zones (`resolver.resolver.LocalData`)."""
+class ZoneWatch:
+    """Notices the changes of our own zones that matter to caches."""
 
     def __init__(self, answering: Answering):
         self._answering = answering
         self._revision = -1
         self._apexes: frozenset[WireName] = frozenset()
+        self._layers: set[str] = set()
+
+    def with_records(self) -> set[str]:
+        """Return the views that have had records of their own at any look; all, if there are too
+        many zones to tell."""
+        names = {each.name for each in self._answering.settings.views.sections}
+        return names if len(self._apexes) >= ZONES_MAX else names & self._layers
 
     def have_changed(self) -> bool:
         """Say whether a zone was added or removed since the last call, among the first `ZONES_MAX`:
@@ -40,50 +46,37 @@ class LocalZones:
             if revision == self._revision:
                 return False
             is_first, self._revision = self._revision < 0, revision
-            apexes = frozenset(apex for apex, _ in islice(reader.zones(), ZONES_MAX))
+            zones = dict(islice(reader.zones(), ZONES_MAX))
         finally:
             reader.reset()
-        before, self._apexes = self._apexes, apexes
-        return apexes != before and not is_first
+        self._layers.update(layer.name for zone in zones.values() for layer in zone.layers)
+        before, self._apexes = self._apexes, frozenset(zones)
+        return self._apexes != before and not is_first
 
-    def enclosing(self, name: WireName) -> tuple[WireName | None, WireName | None]:
-        """Return the apex of our zone that encloses *name*, None when none does, and the suffix of
-        the route that is closer, None when there is none."""
-        reader = self._answering.reader
-        if reader is None:
-            return None, None
-        reader.renew()
-        try:
-            found = reader.enclosing_zone(name)
-            if found is None:
-                return None, None
-            return found[0], closer_route(reader, found, name, self._answering.settings.routes)
-        finally:
-            reader.reset()
 
-    def look_up(self, question: Question) -> Sections | None:
+class LocalZones:
+    """Looks up questions in our own zones (`resolver.resolver.LocalData`), with the routes of the
+    view *view_name* and the *sight* of its resolver."""
+
+    def __init__(self, answering: Answering, view_name: str = "", sight: Sight = PLAIN_SIGHT):
+        self._answering, self.view_name, self.sight = answering, view_name, sight
+        self._hidden = frozenset(sight.hidden)
+
+    def look_up(self, question: Question, asker: Asker) -> Sections | None:
         """Return what our zones say to *question*, with proofs: an answer, aliases that lead out of
-        them, or a referral where one of our cuts leads on; None outside of them."""
+        them, or a referral where one of our cuts leads on; None outside of them.  Pools
+        choose for *asker*."""
         reader = self._answering.reader
         if reader is None:
             return None
         reader.renew()
         try:
-            routes = self._answering.settings.routes
-            found = look_up(reader, question.qname, question.qtype, True, True, routes)
+            view: View = reader
+            if self.sight.records_of or self._hidden:
+                view = Overlay(reader, self.sight.records_of, self._hidden)
+            routes = self._answering.settings.routes_of(self.view_name)
+            found = look_up(view, question.qname, question.qtype, True, True, routes, asker)
             return None if found.rcode == REFUSED else found
-        finally:
-            reader.reset()
-
-    def respond(self, octets: bytes, client: Client, now_s: float) -> Decision:
-        """Return what a client is answered from our zones that may have all questions resolved."""
-        reader = self._answering.reader
-        if reader is None:
-            return DROP
-        settings = msgspec.structs.replace(self._answering.settings, recursion=ANYONE, query=ANYONE)
-        reader.renew()
-        try:
-            return respond(octets, reader, client, now_s, settings)
         finally:
             reader.reset()
 

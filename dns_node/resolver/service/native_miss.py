@@ -131,7 +131,7 @@ class NativeMiss:
         whether they were news."""
         resolver, now_s, has_news = self._pipeline.resolver, time.time(), False
         for is_do in (False, True):
-            key = question.qname, question.qtype, question.qclass, is_do, False
+            key = question.qname, question.qtype, question.qclass, is_do, False, 0
             if (row := self._cache.learnt(key)) is not None:
                 _, message, stored_s, _ = row
                 has_news |= give_back(resolver, question, message, stored_s, now_s, is_do=is_do)
@@ -170,7 +170,7 @@ class NativeMiss:
 
     def _give_back_all(self, rows: "list[Row]") -> None:
         resolver, now_s = self._pipeline.resolver, time.time()
-        for (qname, qtype, qclass, is_do, is_cd), message, stored_s, _ in rows:
+        for (qname, qtype, qclass, is_do, is_cd, _), message, stored_s, _ in rows:
             if not is_cd:
                 question = Question(qname, qtype, qclass)
                 give_back(resolver, question, message, stored_s, now_s, is_do=is_do)

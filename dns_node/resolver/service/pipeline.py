@@ -4,9 +4,12 @@ It never raises: on an internal fault the client gets SERVFAIL, and *report* is 
 """
 
 import time
+from collections.abc import Callable
+from functools import partial
 from typing import Any, Final, Protocol
 
 from dns_node.diagnostics.metrics import INDEX, Counters
+from dns_node.dns.answer.pool_answer import ANYBODY, Asker
 from dns_node.dns.answer.respond import Client, Recurse, Reply, respond_limited, respond_servfail
 from dns_node.dns.answer.sections import Sections
 from dns_node.dns.wire.codes import CD, SERVFAIL, TC
@@ -31,6 +34,7 @@ from dns_node.resolver.service.cached_replies import Messages, find_cached_reply
 from dns_node.resolver.service.local_zones import LocalZones, beyond_aliases
 from dns_node.resolver.service.pending_question import PendingQuestion, is_fruitless, refusal
 from dns_node.resolver.service.shared_questions import Questions, SharedQuestion
+from dns_node.resolver.service.view_settings import Sight
 from dns_node.transports.answering import Answering, Local, Send
 from dns_node.transports.stage_times import Stage
 
@@ -81,9 +85,10 @@ class Shortcut(Protocol):
 
 
 class Pipeline:
-    """Resolves for the clients of one worker (`transports.answering.Recursion`).
+    """Resolves for the clients of one view, or those in none (`transports.answering.Recursion`).
 
     *resolver* and *policy* may be replaced at any time; pending questions stay with the old ones.
+    Replies are cached under *scope*.
     """
 
     def __init__(
@@ -103,7 +108,10 @@ class Pipeline:
         self.messages = messages
         self.resolver = resolver
         self.policy = policy
-        self.is_stopping = False
+        self.scope = 0
+        self.look_at_zones: Callable[[], None] = lambda: None
+        """Gives a view a resolver of its own if it has got records of its own."""
+        self.is_asked = self.is_stopping = False
         self.shortcut: Shortcut | None = None
         self._clock = clock
         self.zones = LocalZones(answering)
@@ -113,6 +121,23 @@ class Pipeline:
         self._writer = Stage(self._counters, "cache_writer")
         self._encoder = Stage(self._counters, "encoder")
         self._sender = Stage(self._counters, "sender")
+
+    def for_view(self, view_name: str) -> "Pipeline":
+        """Return a pipeline for the clients of *view_name*, with the limits and the message cache
+        of this one.  It needs a resolver, a policy and a scope before its first question."""
+        made = Pipeline(
+            self._answering, self.admission, self.questions, self.messages, self.resolver,
+            Policy(), self._clock,
+        )  # fmt: skip
+        made.zones = LocalZones(self._answering, view_name)
+        made.look_at_zones, made.is_stopping = self.look_at_zones, self.is_stopping
+        return made
+
+    def use_resolver(self, resolver: Resolver, sight: Sight) -> None:
+        """Resolve with *resolver*, which has this *sight* of our zones, from now on."""
+        self.resolver = resolver
+        if sight != self.zones.sight:
+            self.zones = LocalZones(self._answering, self.zones.view_name, sight)
 
     def take(self, recurse: Recurse, octets: bytes, local: Local, send: Send) -> None:
         """Resolve, and have *send* called with the reply, or with None; see `Recursion.take`."""
@@ -140,7 +165,8 @@ class Pipeline:
         if self.policy.depends_on_client and self.policy.names_client(client.address):
             return False
         now_s = self._clock.seconds()
-        reply = find_cached_reply(self.messages, recurse, self._answering.settings, now_s)
+        settings = self._answering.settings
+        reply = find_cached_reply(self.messages, recurse, settings, now_s, self.scope)
         self._lookup.done(time.perf_counter() - pending.began_s)
         self._counters.add(_MISSES if reply is None else _HITS)
         if reply is not None:
@@ -160,7 +186,7 @@ class Pipeline:
             reply = self._turn_away(pending, admitted)
             pending.send(self._answering.finish_reply(pending.octets, client, pending.local, reply))
             return False
-        pending.admitted = admitted
+        pending.admitted, self.is_asked = admitted, True
         self._counters.add(_QUESTIONS)
         self._counters.add(_IN_FLIGHT)
         self._resolving.enter()
@@ -201,24 +227,33 @@ class Pipeline:
                 pending.budget = shared.resolution.budget
             assert pending.ruling is not None
             try:
-                self._follow(pending, pending.ruling.take(outcome))
+                is_void = shared.is_outdated or (shared.is_personal and has_joined)
+                self._follow(pending, step if is_void else pending.ruling.take(outcome))
             except Exception as error:
                 self._fault(pending, error)
 
-        shared = self.questions.find(step.question, is_cd)
+        shared = self.questions.find(step.question, is_cd, self.resolver)
+        has_joined = shared is not None
         if shared is not None:
             self._counters.add(_JOINED)
             self.questions.join(shared, take)
             return
-        shared = self.questions.open(step.question, is_cd, take, is_shared=True)
+        shared = self.questions.open(step.question, is_cd, take, shared_by=self.resolver)
         shared.client = pending.client
         local, pending.found = pending.found, None
-        if step.question != pending.question:
+        # With views, it may come from other records than the resolver sees (Client Subnet).
+        if step.question != pending.question or self._answering.settings.views:
             local = None
+        asker = self.asker(pending.recurse.client, pending.recurse.query.message_id)
         resolution = self.resolution(
-            shared, step.question, is_cd=is_cd, budget=pending.budget, local=local
+            shared, step.question, is_cd=is_cd, budget=pending.budget, local=local, asker=asker
         )
         self.questions.begin(shared, resolution)
+
+    def asker(self, client: Client, message_id: int) -> Asker:
+        """Return what our pools choose by, for a query of *client*."""
+        locate = partial(self._answering.settings.views.location_of, client.address)
+        return Asker(client.view_name, message_id, client.port, locate)
 
     def resolution(
         self,
@@ -230,19 +265,25 @@ class Pipeline:
         wants_steps: bool = False,
         budget: Budget | None = None,
         local: Sections | None = None,
+        asker: Asker = ANYBODY,
     ) -> Resolution:
         """Return the resolution of *question* for *shared*, not yet begun.
 
         Our own zones have their part in it, as they are then.  *local* is what they have said to
-        *question* just now, None where that is not known.
+        *question* just now, None where that is not known.  Pools choose for *asker*.
         """
+        zones = self.zones  # They belong to the resolver, whatever the view has later.
 
         def look_up(of: Question) -> Sections | None:
             if of is question and local is not None:
                 return beyond_aliases(local)
-            sections = self.zones.look_up(of)
+            sections = zones.look_up(of, asker)
+            if sections is not None and zones.view_name != zones.sight.records_of:
+                self.look_at_zones()
+                shared.is_outdated = self.zones is not zones
             if sections is not None and sections.is_authoritative:
                 shared.has_local = True
+                shared.is_personal |= sections.depends_on_view or sections.depends_on_location
             return sections
 
         return self.resolver.resolve(
@@ -314,7 +355,7 @@ class Pipeline:
 
     def _compose(self, recurse: Recurse, outcome: Outcome, may_cache: bool = False) -> Reply:
         began_s = time.perf_counter()
-        resolved = compose_reply(recurse, outcome, self._answering.settings)
+        resolved = compose_reply(recurse, outcome, self._answering.settings, self.scope)
         composed_s = time.perf_counter()
         self._encoder.done(composed_s - began_s)
         if may_cache and resolved.message and not self.policy.depends_on_client:
@@ -347,7 +388,7 @@ class Pipeline:
         """Ask again for a cached reply that is in use and about to expire; return whether that
         was begun."""
         question = Question(key.qname, key.qtype, key.qclass)
-        if self.is_stopping or self.questions.find(question, key.is_cd) is not None:
+        if self.is_stopping or self.questions.find(question, key.is_cd, self.resolver):
             return False
         if len(self.admission) >= self.admission.limits.questions // 2:
             return False  # clients first
@@ -370,7 +411,7 @@ class Pipeline:
                     self._answering.report("a reply could not be refreshed", error)
 
             # A client that joined it would get no stale answer if the servers are silent.
-            shared = self.questions.open(step.question, is_cd, take, is_shared=False)
+            shared = self.questions.open(step.question, is_cd, take)
             resolution = self.resolution(shared, step.question, is_cd=is_cd, is_refresh=True)
             self.questions.begin(shared, resolution)
         elif isinstance(step, Answered) and step.is_shared and not has_local and ruling.is_current:

@@ -2,15 +2,17 @@
 process."""
 
 import re
+from collections.abc import Iterable, Sequence
 from hashlib import sha256
 from typing import Any, Final
 from urllib.parse import urlsplit
 
 from dns_node.config.block_lists import is_zone, parse_allowed_name
 from dns_node.config.recursion import RecursionSection
-from dns_node.config.recursion_policy import PolicySection
 from dns_node.config.recursion_policy import PolicyZoneSection as ZoneSection
+from dns_node.config.views_section import ViewSection, all_block_lists
 from dns_node.dns.wire.names import name_text, parse_name
+from dns_node.dns.wire.rrset import WireName
 from dns_node.resolver.policy.name_lists import exempt, make_soa
 from dns_node.resolver.policy.policy import Policy, PolicySettings
 from dns_node.resolver.policy.rpz import FindNameServers
@@ -31,36 +33,45 @@ _ANY: Final = ("0.0.0.0/0", "::/0")
 
 
 def make_policy(
-    section: RecursionSection, find_name_servers: FindNameServers, now_s: float = 0.0
+    section: RecursionSection,
+    find_name_servers: FindNameServers,
+    now_s: float = 0.0,
+    view: ViewSection | None = None,
+    known: dict[WireName, PolicyZone] | None = None,
 ) -> Policy:
-    """Return the policy of a worker at *now_s* (Unix time); its zones are loaded later
-    (`policy_tables`)."""
-    policy = section.policy
-    zones = tuple(_zone(zone) for zone in policy.zones)
-    lists = tuple(PolicyZone(wire_name(name)) for name in _lists(policy))
-    exceptions = _exceptions(policy, now_s)
-    return Policy(policy_settings(section), (*exceptions, *zones, *lists), find_name_servers)
+    """Return the policy of a worker at *now_s* (Unix time), with the exceptions of *view*; its
+    zones are loaded later (`policy_tables`).  It uses those that are *known*, and adds others."""
+    policy, known = section.policy, {} if known is None else known
+    zones = _exceptions(_ALLOWED, policy.allowed_names, now_s)
+    if view is not None:
+        zones += _exceptions(parse_name(view.name)[:-1] + _ALLOWED, view.allowed_names, now_s)
+    zones += map(_zone, policy.zones)
+    zones += (PolicyZone(wire_name(name)) for name in _lists(section, policy.block_lists))
+    shared = tuple(known.setdefault(zone.apex, zone) for zone in zones)
+    return Policy(policy_settings(section), shared, find_name_servers)
 
 
-def _exceptions(policy: PolicySection, now_s: float) -> tuple[PolicyZone, ...]:
-    """Return the allowed names as the policy zone that comes before all others."""
-    found = map(parse_allowed_name, policy.allowed_names)
-    names = [name for name, until_s in found if until_s > now_s]
+def _exceptions(apex: WireName, allowed: Iterable[str], now_s: float) -> list[PolicyZone]:
+    """Return the *allowed* names as a policy zone, which comes before all others."""
+    names = [name for name, until_s in map(parse_allowed_name, allowed) if until_s > now_s]
     if not names:
-        return ()
-    return (PolicyZone(_ALLOWED, Table(make_table(_ALLOWED, make_soa(1), exempt(names)))),)
+        return []
+    return [PolicyZone(apex, Table(make_table(apex, make_soa(1), exempt(names))))]
 
 
-def next_end_s(section: RecursionSection, now_s: float) -> float:
-    """Return when the next exception of *section* ends (Unix time); infinity: none does."""
-    ends_s = (parse_allowed_name(text)[1] for text in section.policy.allowed_names)
+def next_end_s(section: RecursionSection, views: Iterable[ViewSection], now_s: float) -> float:
+    """Return when the next exception of *section* or *views* ends (Unix time); infinity: none
+    does."""
+    texts = (*section.policy.allowed_names, *(one for view in views for one in view.allowed_names))
+    ends_s = (parse_allowed_name(text)[1] for text in texts)
     return min((end_s for end_s in ends_s if end_s > now_s), default=float("inf"))
 
 
-def _lists(policy: PolicySection) -> dict[str, str]:
-    """Return the block lists by the names of their policy zones, without those in `zones`."""
-    found = {list_name(entry): entry for entry in policy.block_lists}
-    known = {zone.name for zone in policy.zones}
+def _lists(section: RecursionSection, entries: Iterable[str]) -> dict[str, str]:
+    """Return the block lists *entries* by the names of their policy zones, without those in
+    `zones`."""
+    found = {list_name(entry): entry for entry in entries}
+    known = {zone.name for zone in section.policy.zones}
     return {name: entry for name, entry in found.items() if name not in known}
 
 
@@ -90,9 +101,11 @@ def policy_settings(section: RecursionSection) -> PolicySettings:
     )
 
 
-def feed_zones(section: RecursionSection, loss_percent: int = 100) -> list[dict[str, Any]]:
-    """Return the zones for the start description of the feed process.  Lists from the web may lose
-    so much at once (`limits.mass_delete_percent`)."""
+def feed_zones(
+    section: RecursionSection, loss_percent: int = 100, views: Sequence[ViewSection] = ()
+) -> list[dict[str, Any]]:
+    """Return the zones for the start description of the feed process, with the lists of *views*.
+    Lists from the web may lose so much at once (`limits.mass_delete_percent`)."""
     return [
         {
             "name": zone.name,
@@ -113,7 +126,7 @@ def feed_zones(section: RecursionSection, loss_percent: int = 100) -> list[dict[
             ),
             "refresh_max_s": section.policy.block_lists_refresh_s,
         }
-        for name, entry in _lists(section.policy).items()
+        for name, entry in _lists(section, all_block_lists(section, views)).items()
     ]
 
 

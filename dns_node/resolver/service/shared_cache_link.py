@@ -51,7 +51,6 @@ class SharedCacheLink:
         self._number = self._unanswered = 0
         self._is_available = False
         self.wait_s = 0.005
-        self.group = b""
         self.flushed_ms = 0
 
     @property
@@ -82,10 +81,11 @@ class SharedCacheLink:
         self._end = end
         self._reactor.addReader(self)
 
-    def look_up(self, keys: tuple[RRsetKey, ...], take: TakeEntries) -> None:
-        """Call *take* once with the entries that have *keys*, soon: with none after `wait_s`."""
+    def look_up(self, group: bytes, keys: tuple[RRsetKey, ...], take: TakeEntries) -> None:
+        """Call *take* once with the entries of *group* that have *keys*, soon: with none after
+        `wait_s`."""
         self._number = number = self._number + 1
-        if not self.is_on or not self._send(Lookup(number, self.group, self.flushed_ms, keys)):
+        if not self.is_on or not self._send(Lookup(number, group, self.flushed_ms, keys)):
             self._reactor.callLater(0, take, ())
             return
         self._waiting[number] = take
@@ -106,10 +106,10 @@ class SharedCacheLink:
             delay_s = max(0.0, deadlines[0][0] - now_s)
             self._timer = self._reactor.callLater(delay_s, self._on_time)
 
-    def tell(self, entries: Iterable[RRsetEntry]) -> None:
-        """Hand *entries* to the other workers, as far as the process takes them."""
+    def tell(self, group: bytes, entries: Iterable[RRsetEntry]) -> None:
+        """Hand *entries* to the resolvers of *group*, as far as the process takes them."""
         for rows in _packets(entries):
-            if not self._send(Learnt(self.group, rows)):
+            if not self._send(Learnt(group, rows)):
                 return
 
     def _send(self, message: Lookup | Learnt) -> bool:

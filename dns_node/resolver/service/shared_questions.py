@@ -30,9 +30,14 @@ class SharedQuestion:
     """A question that several clients may wait for; *client* is the netblock of the first.
 
     *has_local*: our own zones have a part in the outcome, so that it may change at any moment.
+    *is_outdated*: the view turned out to have records of its own, so it has to be resolved again.
+    *is_personal*: a pool has chosen for the view or the place of the first client.
     """
 
-    __slots__ = ("client", "has_local", "key", "resolution", "takers", "tickets", "wake_s")
+    __slots__ = (
+        "client", "has_local", "is_outdated", "is_personal", "key", "resolution", "takers",
+        "tickets", "wake_s",
+    )  # fmt: skip
 
     def __init__(self, key: object):
         self.key = key
@@ -40,7 +45,7 @@ class SharedQuestion:
         self.resolution: Resolution | None = None
         self.takers: list[TakeOutcome] = []
         self.tickets: dict[int, Ticket] = {}
-        self.has_local = False
+        self.has_local = self.is_outdated = self.is_personal = False
         self.wake_s: float | None = None
 
 
@@ -64,7 +69,7 @@ class Questions:
         self._counters = counters
         self._report = report
         self._on_fault = on_fault
-        self.look_up: Callable[[tuple[bytes, ...], TakeEntries], None] = _find_nothing
+        self.look_up: Callable[[bytes, tuple[bytes, ...], TakeEntries], None] = _find_nothing
         """Asks other workers (`SharedCacheLink.look_up`)."""
         self._shared: dict[object, SharedQuestion] = {}
         self._running: set[SharedQuestion] = set()
@@ -77,19 +82,19 @@ class Questions:
         """How many resolutions go on."""
         return len(self._running)
 
-    def find(self, question: Question, is_cd: bool) -> SharedQuestion | None:
-        """Return *question* if it is being resolved, else None."""
-        return self._shared.get((question, is_cd))
+    def find(self, question: Question, is_cd: bool, resolver: object) -> SharedQuestion | None:
+        """Return *question* if *resolver* is resolving it, else None."""
+        return self._shared.get((question, is_cd, resolver))
 
     def join(self, shared: SharedQuestion, take: TakeOutcome) -> None:
         """Wait with the others."""
         shared.takers.append(take)
 
     def open(
-        self, question: Question, is_cd: bool, take: TakeOutcome, *, is_shared: bool
+        self, question: Question, is_cd: bool, take: TakeOutcome, *, shared_by: object = None
     ) -> SharedQuestion:
-        """Return a new question; where it *is_shared*, others that ask the same can join it."""
-        shared = SharedQuestion((question, is_cd) if is_shared else object())
+        """Return a new question.  Others that ask the resolver *shared_by* the same can join it."""
+        shared = SharedQuestion(object() if shared_by is None else (question, is_cd, shared_by))
         shared.takers.append(take)
         self._shared[shared.key] = shared
         return shared
@@ -129,7 +134,7 @@ class Questions:
                 if ticket is not None:
                     self._asks.forget(ticket)
             elif isinstance(action, Recall):
-                self.look_up(action.keys, partial(self._take_recalled, shared))
+                self.look_up(action.group, action.keys, partial(self._take_recalled, shared))
             else:
                 self._tell(shared, action)
         if resolution.is_over:
@@ -226,7 +231,7 @@ class Questions:
             self._set_timer(wakes[0][0])
 
 
-def _find_nothing(_keys: tuple[bytes, ...], take: TakeEntries) -> None:
+def _find_nothing(_group: bytes, _keys: tuple[bytes, ...], take: TakeEntries) -> None:
     take(())
 
 

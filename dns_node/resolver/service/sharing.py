@@ -1,15 +1,16 @@
 """What one worker has to do with the shared cache: it asks, tells, and follows its resolver."""
 
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, Final
 
 from dns_node.config.shared_cache_section import SharedCacheSection
 from dns_node.diagnostics.metrics import INDEX, Counters
-from dns_node.resolver.recall import group_of, take_learnt
+from dns_node.resolver.recall import take_learnt
+from dns_node.resolver.resolver import Resolver
 from dns_node.resolver.service.native_miss import NativeMiss
 from dns_node.resolver.service.pipeline import Pipeline
 from dns_node.resolver.service.shared_cache_link import SharedCacheLink
-from dns_node.resolver.settings import ResolverSettings
 
 BUSY_QUESTIONS_S: Final = 500
 """A worker that resolves more per second leaves this to the native core.  That is ten times as fast
@@ -26,7 +27,6 @@ class Sharing:
 
     def __init__(self, pipeline: Pipeline, reactor: Any, directory: Path, counters: Counters):
         self._pipeline = pipeline
-        self._settings: ResolverSettings | None = None
         self._counters = counters
         self._is_wanted = False
         self._counted = 0, 0.0
@@ -43,17 +43,18 @@ class Sharing:
         self._is_wanted = bool(section.servers)
         self.link.wait_s = section.wait_ms / 1000
 
-    def look(self, now_s: float, native: NativeMiss | None) -> None:
-        """Tell the others what was learnt, and find out whether they can be asked."""
+    def look(self, now_s: float, native: NativeMiss | None, more: Sequence[Resolver] = ()) -> None:
+        """Tell the others what was learnt, and find out whether they can be asked.  Views have
+        *more* resolvers, for which the core never asks."""
         resolver, link = self._pipeline.resolver, self.link
         link.look(self._is_wanted)
-        if resolver.settings is not self._settings:
-            self._settings = resolver.settings
-            link.group = group_of(resolver.settings)
-        if link.is_connected:
-            link.tell(take_learnt(resolver, now_s))
-        else:
-            resolver.learnt = None
+        for each in (resolver, *more):
+            if link.is_connected:
+                link.tell(each.group, take_learnt(each, now_s))
+            else:
+                each.learnt = None
+        for each in more:
+            each.has_others = link.is_on
         is_busy = self._is_busy(now_s) and native is not None
         if resolver.has_others != (link.is_on and not is_busy):
             resolver.has_others = not resolver.has_others

@@ -4,15 +4,14 @@ import contextlib
 import logging
 import time
 from collections.abc import Callable, Iterable
+from functools import partial
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 from dns_node.config.recursion import QuestionLimitsSection as LimitsSection
 from dns_node.config.recursion import RecursionSection as Section
-from dns_node.config.recursion import RouteSection as RouteSection
-from dns_node.config.recursion_policy import PolicySection as PolicySection
+from dns_node.config.views_section import is_resolving
 from dns_node.diagnostics.errors import StoreError
-from dns_node.diagnostics.metrics import INDEX
 from dns_node.dns.answer.access import Networks
 from dns_node.dns.wire.rrset import WireName
 from dns_node.resolver.anchor_refresh import refresh_trust_anchors
@@ -22,6 +21,7 @@ from dns_node.resolver.outage import EXPLANATION
 from dns_node.resolver.policy.decision import ZoneServers
 from dns_node.resolver.policy.known_name_servers import find_name_servers
 from dns_node.resolver.policy.policy import Policy
+from dns_node.resolver.policy.rpz_match import PolicyZone
 from dns_node.resolver.question import Outcome
 from dns_node.resolver.recall import group_of
 from dns_node.resolver.resolver import Resolver
@@ -31,6 +31,7 @@ from dns_node.resolver.service.cache_persistence import ResolverFiles
 from dns_node.resolver.service.cached_replies import Messages, PythonMessages
 from dns_node.resolver.service.datagrams import Datagrams
 from dns_node.resolver.service.housekeeping import Janitor
+from dns_node.resolver.service.local_zones import ZoneWatch
 from dns_node.resolver.service.native_miss import NativeMiss
 from dns_node.resolver.service.outgoing_queries import Asks
 from dns_node.resolver.service.own_addresses import OwnAddresses
@@ -42,13 +43,14 @@ from dns_node.resolver.service.settings import resolver_settings
 from dns_node.resolver.service.shared_questions import Questions, SharedQuestion
 from dns_node.resolver.service.sharing import Sharing
 from dns_node.resolver.service.streams import Streams
+from dns_node.resolver.service.view_pipelines import Pipelines
+from dns_node.resolver.service.view_settings import PLAIN_SIGHT, Sight, section_for, sight_of
 from dns_node.resolver.settings import ResolverSettings
 from dns_node.transports.answering import Answering
 from dns_node.transports.native import NativeMessageCache
 from dns_node.transports.native_core import load_recursion
 from dns_node.transports.stage_times import Stage
 
-_QUESTIONS: Final = INDEX["recursion_questions"]
 _log = logging.getLogger("dns_node.recursion")
 
 
@@ -66,7 +68,7 @@ class Resolving:
         worker: int = 0,
         listening: Iterable[tuple[str, int]] = (),
     ):
-        self._answering = answering
+        self.answering = answering
         self._own = OwnAddresses(listening)
         self._directory = data_directory
         self._files: ResolverFiles | None = None
@@ -78,67 +80,122 @@ class Resolving:
         self._listener = Stage(answering.counters, "listener")
         self.waiting: Callable[[], int] = lambda: 0
         """How many datagrams of clients wait to be received."""
-        self._policy_section: tuple[PolicySection, tuple[RouteSection, ...]] | None = None
+        self._rules: dict[str, object] = {}
+        """What the policy of each view was made of."""
+        self.policy_zones: dict[WireName, PolicyZone] = {}
+        """The policy zones of all views, each once."""
+        self._watch = ZoneWatch(answering)
+        self._with_records: set[str] = set()
         self._tables: PolicyTables | None = None
         self._policy_until: tuple[float, Section | None] = float("inf"), None
         """When the policy changes by itself, and the section of which it was made."""
         self._clock = clock
         self._clients = Networks(())
-        self._settings: ResolverSettings | None = None
+        self._settings: dict[str, ResolverSettings] = {}
+        """Those of each view, beginning with ''."""
         self._chance = Chance()
         self.datagrams: Datagrams | None = None
         self.streams: Streams | None = None
-        self.pipeline: Pipeline | None = None
+        self.pipelines: Pipelines | None = None
         self._native_miss: NativeMiss | None = None
         self._janitor: Janitor | None = None
         self._asks: Asks | None = None
         self.sharing: Sharing | None = None
 
+    @property
+    def pipeline(self) -> Pipeline | None:
+        """That of the clients in no view; None until names are resolved for anybody."""
+        return None if self.pipelines is None else self.pipelines.first
+
     def apply(self, clients: Networks, section: Section) -> None:
-        """Resolve for *clients* by *section* from here on."""
-        settings = resolver_settings(section)
+        """Resolve for *clients* by *section* from here on, and for the views that the worker
+        answers by as they say."""
         self.is_persistent = section.cache.persistent
         self._prefetch = Prefetch(section.cache.prefetch_uses, section.cache.prefetch_percent)
-        self.configure(clients, settings, section.limits)
-        if self.pipeline is not None and (section.policy, section.routes) != self._policy_section:
-            self._policy_section = section.policy, section.routes
-            self._use_policy(self.pipeline, section)
+        views = self.answering.settings.views.sections
+        sections = {"": section} | {view.name: section_for(section, view) for view in views}
+        settings = {name: resolver_settings(each) for name, each in sections.items()}
+        allowed = {view.name: view.allowed_names for view in views}
+        rules: dict[str, object] = {
+            name: (each.policy, each.routes, allowed.get(name, ()))
+            for name, each in sections.items()
+        }
+        self._configure(clients, settings, section.limits)
+        if self.pipelines is not None and rules != self._rules:
+            self._use_policy(self.pipelines, section)
+            self._rules = rules
+        self._number_scopes()
         if self.sharing is not None:
             self.sharing.apply(section.shared_cache)
 
     def configure(
         self, clients: Networks, settings: ResolverSettings, limits: LimitsSection
     ) -> None:
-        """Resolve for *clients* by *settings* and *limits* from here on.
+        """Resolve for *clients* by *settings* and *limits* from here on, without views.
 
         Other settings of the resolver begin with empty caches.
         """
-        is_new = settings != self._settings
+        self._configure(clients, {"": settings}, limits)
+
+    def _configure(
+        self, clients: Networks, settings: dict[str, ResolverSettings], limits: LimitsSection
+    ) -> None:
+        is_new = settings[""] != self._settings.get("")
         self._clients, self._settings = clients, settings
-        if not clients.texts:
-            self._answering.recursion = None
-            self._use_messages(settings, is_new)
+        views = self.answering.settings.views
+        is_on, is_first = is_resolving(clients.texts, views.sections), self.pipelines is None
+        if is_on and is_first:
+            self._make(settings[""])
+        if self.pipelines is not None:
+            self.pipelines.first.admission.limits = limits
+            self._arrange(self.pipelines)
+        self._use_messages(settings[""], is_new)
+        if is_first and self.is_persistent:
+            self.load()
+        self.answering.recursion = (self.pipelines if views else self.pipeline) if is_on else None
+
+    def _arrange(self, pipelines: Pipelines) -> None:
+        """Give each view a resolver with its settings and its sight of our zones."""
+        views = self.answering.settings.views
+        self._with_records = self._watch.with_records()
+        bases = {
+            name: (settings, sight_of(views, name, self._with_records))
+            for name, settings in self._settings.items()
+        }
+        if pipelines.arrange(bases, self._resolver):
+            self._forget_messages()
+        for resolver in pipelines.resolvers:
+            resolver.outstanding_max = max(1, pipelines.first.admission.limits.questions // 2)
+
+    def _number_scopes(self) -> None:
+        """Say which views share cached replies, and which hear of what the core has learnt."""
+        pipelines, core = self.pipelines, self.answering.native
+        if pipelines is None:
             return
-        if self.pipeline is None:
-            self._make(settings)
-        elif is_new:
-            self.pipeline.resolver = self._resolver(settings)
-        assert self.pipeline is not None
-        self._use_messages(settings, is_new)
-        self.pipeline.admission.limits = limits
-        self.pipeline.resolver.outstanding_max = max(1, limits.questions // 2)
-        self._answering.recursion = self.pipeline
+        pipelines.number_scopes(self._rules)
+        for pipeline in pipelines:
+            is_first = pipeline.resolver is pipelines.first.resolver
+            pipeline.shortcut = self._native_miss if is_first else None
+        if core is not None:
+            names = (*(view.name for view in self.answering.settings.views.sections), "")
+            core.configure_scopes([pipelines.by_view[name].scope for name in names])
 
     def core_changed(self) -> None:
         """The native core was loaded or lost: replies are cached where they are looked for."""
-        if self._settings is not None:
-            self._use_messages(self._settings, True)
+        if self._settings:
+            self._use_messages(self._settings[""], True)
+            self._number_scopes()
 
     def look_at_zones(self) -> None:
         """Drop cached replies when one of our zones was added or removed: their aliases may lead
-        into it."""
-        if self.pipeline is not None and self.pipeline.zones.have_changed():
+        into it.  A view that has got records of its own gets a resolver of its own."""
+        if self.pipelines is None:
+            return
+        if self._watch.have_changed():
             self._forget_messages()
+        if self._watch.with_records() != self._with_records:
+            self._arrange(self.pipelines)
+            self._number_scopes()
 
     @property
     def now_s(self) -> float:
@@ -157,8 +214,8 @@ class Resolving:
 
     def begin_stop(self) -> None:
         """Take no new questions."""
-        if self.pipeline is not None:
-            self.pipeline.is_stopping = True
+        for pipeline in self.pipelines or ():
+            pipeline.is_stopping = True
         if self._janitor is not None:
             self._janitor.stop()
 
@@ -170,91 +227,106 @@ class Resolving:
                 self.dump()
 
     def dump(self) -> int:
-        """Write the RRset cache into its file; return the size in octets."""
-        if self.pipeline is None or self._files is None:
+        """Write the RRset caches into their files; return the size in octets."""
+        if self._files is None or self.pipelines is None:
             return 0
         if self._native_miss is not None:
             self._native_miss.feed_all()
-        resolver = self.pipeline.resolver
-        return self._files.dump(resolver.cache, resolver.settings, self._clock.seconds())
+        self._files.remove_further()
+        return sum(
+            self._files.dump(resolver.cache, resolver.settings, self.now_s, sight.octets, number)
+            for number, (resolver, sight) in enumerate(self.pipelines.sights.items())
+        )
 
     def load(self) -> None:
-        """Load the file of the RRset cache, a little at a time."""
-        if self.pipeline is not None and self._files is not None:
-            resolver = self.pipeline.resolver
-            self._files.load(resolver.cache, resolver.settings)
+        """Load the files of the RRset caches, a little at a time."""
+        if self.pipelines is not None and self._files is not None:
+            for resolver, sight in self.pipelines.sights.items():
+                self._files.load(resolver.cache, resolver.settings, sight.octets)
 
     def _make(self, settings: ResolverSettings) -> None:
-        answering, clock = self._answering, self._clock
+        answering, clock = self.answering, self._clock
         self.datagrams, self.streams = Datagrams(self._chance), Streams(clock)
         self.datagrams.start(clock)
         self._asks = asks = Asks(self.datagrams, self.streams, clock)
         counters, report = answering.counters, answering.report
-        self.pipeline = Pipeline(
+        first = Pipeline(
             answering,
             Admission(answering.block),
             Questions(asks, clock, counters, report, FAULT),
             PythonMessages(0),
-            self._resolver(settings),
+            self._resolver(settings, PLAIN_SIGHT),
             Policy(),
             clock,
         )
+        first.look_at_zones = self.look_at_zones
+        self.pipelines = Pipelines(first)
         if self._directory is not None:
-            self.sharing = Sharing(self.pipeline, clock, self._directory, counters)
+            self.sharing = Sharing(first, clock, self._directory, counters)
         self._janitor = Janitor(
-            self.pipeline, asks, counters, clock, report, self._look_around, self._also
+            self.pipelines, asks, counters, clock, report, self._look_around, self._also
         )
         self._janitor.start()
-        if self.is_persistent:
-            self.load()
         with contextlib.suppress(StoreError):  # the worker's own look reports it
             # Replies that are cached from now on agree with these zones; later zones are new.
-            self.look_at_zones()
+            self._watch.have_changed()
 
-    def _resolver(self, settings: ResolverSettings) -> Resolver:
+    def _resolver(self, settings: ResolverSettings, sight: Sight) -> Resolver:
         own = self._own
         resolver = Resolver(
             settings, self._chance, lambda server: (server.address, server.port) in own
         )
-        block = self._answering.block
+        block = self.answering.block
         resolver.outage.shared = block.outage
+        resolver.group = group_of(settings, sight.octets)
         if block.workers > 1:
-            group = group_of(settings)
-            resolver.board = AnswerBoard(block.board, block.hash_key, group, self.now_s)
+            resolver.board = AnswerBoard(block.board, block.hash_key, resolver.group, self.now_s)
         if resolver.validator is not None and self._files is not None:
             resolver.validator.load_anchor_rows(self._files.anchors())
+        before = None if self.pipeline is None else self.pipeline.resolver.validator
+        if resolver.validator is not None and before is not None:
+            for name, until_s in before.negative_anchors.current(self.now_s):
+                if until_s is not None:  # by NTA, which holds for all views
+                    resolver.validator.negative_anchors.add(name, until_s)
         return resolver
 
-    def _use_policy(self, pipeline: Pipeline, section: Section) -> None:
-        """Answer by the policy of *section* from here on."""
+    def _use_policy(self, pipelines: Pipelines, section: Section) -> None:
+        """Answer by the policy of *section*, and that of each view, from here on."""
 
-        def name_servers(name: WireName) -> tuple[ZoneServers, ...]:
+        def name_servers(pipeline: Pipeline, name: WireName) -> tuple[ZoneServers, ...]:
             return find_name_servers(pipeline.resolver, name, self._clock.seconds())
 
-        now_s = time.time()
-        policy = make_policy(section, name_servers, now_s)
-        self._policy_until = next_end_s(section, now_s), section
-        before = {} if self.pipeline is None else {z.apex: z for z in self.pipeline.policy.zones}
-        for zone in policy.zones:
-            if zone.apex in before:
-                zone.hits = before[zone.apex].hits
-        self._tables = None
-        if policy.zones and self._directory is not None:
+        now_s, views = time.time(), self.answering.settings.views
+        zones: dict[WireName, PolicyZone] = {}
+        policies = {}
+        for name, pipeline in pipelines.by_view.items():
+            view = views.section(name)
+            own = section if view is None else section_for(section, view)
+            policies[pipeline] = make_policy(
+                own, partial(name_servers, pipeline), now_s, view, zones
+            )
+        self._policy_until = next_end_s(section, views.sections, now_s), section
+        for apex in zones.keys() & self.policy_zones.keys():
+            zones[apex].hits = self.policy_zones[apex].hits
+        self.policy_zones, self._tables = zones, None
+        if zones and self._directory is not None:
             directory = policy_directory(self._directory)
-            self._tables = PolicyTables(directory, policy.zones, self._forget_messages)
+            self._tables = PolicyTables(directory, tuple(zones.values()), self._forget_messages)
             self._tables.check()
         self._forget_messages()
-        pipeline.policy = policy
+        for pipeline, policy in policies.items():
+            pipeline.policy = policy
 
     def _forget_messages(self) -> None:
-        """Drop the replies that other rules have made; the RRset cache stays."""
-        if self.pipeline is not None:
-            self.pipeline.policy.rules_changed()
-            self.pipeline.messages.flush_all()
+        """Drop the replies that other rules have made; the RRset caches stay."""
+        if self.pipelines is not None:
+            for pipeline in self.pipelines:
+                pipeline.policy.rules_changed()
+            self.pipelines.first.messages.flush_all()
 
     def _use_messages(self, settings: ResolverSettings, is_new: bool) -> None:
         """Have replies cached where they are looked for: in the native core, if there is one."""
-        core, size_octets_max = self._answering.native, settings.cache.messages_mib << 20
+        core, size_octets_max = self.answering.native, settings.cache.messages_mib << 20
         if core is not None:
             stale_s = settings.cache.stale_max_s
             messages: Messages = NativeMessageCache(
@@ -272,20 +344,21 @@ class Resolving:
         else:
             messages = self.pipeline.messages
             messages.prefetch = self._prefetch
+        for pipeline in self.pipelines or ():
+            pipeline.messages = messages
         if self.pipeline is not None:
-            self.pipeline.messages = messages
             self._use_shortcut(self.pipeline, messages)
 
     def _use_shortcut(self, pipeline: Pipeline, messages: Messages) -> None:
         """Have the native core ask by itself, if there is one."""
-        core = self._answering.native
+        core = self.answering.native
         if core is None and self._native_miss is not None:
             self._native_miss.stop(self._clock)
             pipeline.shortcut = self._native_miss = None
         elif core is not None and isinstance(messages, NativeMessageCache):
             if self._native_miss is None:
                 made_of = load_recursion()
-                self._native_miss = NativeMiss(core, made_of, pipeline, self._answering)
+                self._native_miss = NativeMiss(core, made_of, pipeline, self.answering)
                 self._native_miss.start(self._clock)
             self._native_miss.messages = messages
             pipeline.shortcut = self._native_miss
@@ -293,35 +366,35 @@ class Resolving:
     def _also(self, now_s: float) -> None:
         """Do the other regular work, with each sweep of the janitor."""
         end_s, section = self._policy_until
-        if self.pipeline is not None and section is not None and time.time() >= end_s:
-            self._use_policy(self.pipeline, section)
+        if self.pipelines is not None and section is not None and time.time() >= end_s:
+            self._use_policy(self.pipelines, section)
         self.look_at_zones()
         if self._native_miss is not None:
             self._native_miss.feed()
         self._listener.wait(self.waiting())
-        pipeline = self.pipeline
-        if pipeline is not None and self._answering.counters.numbers[_QUESTIONS]:
-            # A node that nobody asks for anything asks nobody for anything.
-            self._tend_anchors(pipeline, now_s)
+        if self.pipelines is not None:
+            # A resolver that nobody asks for anything asks nobody for anything.
+            asked = {each.resolver: each for each in self.pipelines if each.is_asked}
+            for number, pipeline in enumerate(asked.values()):
+                self._tend_anchors(pipeline, now_s, saves=not number)
 
     def _look_around(self, now_s: float) -> None:
         """Do the work of each of the janitor's ticks."""
-        self._look_for_outage(now_s)
+        assert self.pipelines is not None, "the janitor is made with them"
+        resolvers = self.pipelines.resolvers
+        for resolver in resolvers:
+            self._look_for_outage(self.pipelines.first, resolver, now_s)
         if self._tables is not None:
             self._tables.check()
         if self.sharing is not None:
-            self.sharing.look(now_s, self._native_miss)
+            self.sharing.look(now_s, self._native_miss, resolvers[1:])
 
-    def _look_for_outage(self, now_s: float) -> None:
+    def _look_for_outage(self, pipeline: Pipeline, resolver: Resolver, now_s: float) -> None:
         """Ask the servers on which all else depends, if that is due, whether they can be
         reached."""
-        pipeline = self.pipeline
-        if pipeline is None:
-            return
-        resolver = pipeline.resolver
         probes = filter(None, [probe_root_servers(resolver, now_s)])
         for resolution in (*probes, *probe_lost_servers(resolver, now_s)):
-            shared = pipeline.questions.open(resolution.question, False, _ignore, is_shared=False)
+            shared = pipeline.questions.open(resolution.question, False, _ignore)
             pipeline.questions.begin(shared, resolution)
         is_on = resolver.outage.take_change(now_s)
         if is_on and resolver.server_sets.root is not None:
@@ -337,19 +410,19 @@ class Resolving:
         elif found is False:
             _log.warning("the root servers can be reached again; names are resolved as usual")
 
-    def _tend_anchors(self, pipeline: Pipeline, now_s: float) -> None:
-        """Check the trust anchors that are due, and save their state (RFC 5011)."""
+    def _tend_anchors(self, pipeline: Pipeline, now_s: float, *, saves: bool) -> None:
+        """Check the trust anchors that are due (RFC 5011); one resolver *saves* their state."""
         validator = pipeline.resolver.validator
         if validator is None:
             return
-        if validator.has_changed_anchors and self._files is not None:
+        if saves and validator.has_changed_anchors and self._files is not None:
             self._files.dump_anchors(validator.anchor_rows())
         if self._tending is not None and self._tending.resolution is not None:
             return
         resolution = refresh_trust_anchors(pipeline.resolver, now_s)
         if resolution is not None:
             question = resolution.question
-            self._tending = pipeline.questions.open(question, False, _ignore, is_shared=False)
+            self._tending = pipeline.questions.open(question, False, _ignore)
             pipeline.questions.begin(self._tending, resolution)
 
 

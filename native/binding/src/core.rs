@@ -129,6 +129,12 @@ impl Core {
         Ok(())
     }
 
+    /// The scope of the cached replies of each view, then of the clients in none.  Until this follows
+    /// `configure`, a node with views hands up all that is to be resolved.
+    fn configure_scopes(&mut self, scopes: Vec<u16>) {
+        self.server.settings.scopes = scopes;
+    }
+
     /// Who may have what is in the message cache, which holds at most *cache_octets_max*, and what
     /// is over for *stale_s*.  *prefetch*: the uses that make a reply due for a refresh, and the part
     /// of its lifetime that may be left then, in percent.

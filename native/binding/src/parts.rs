@@ -14,18 +14,18 @@ use pyo3::types::PyBytes;
 
 import_exception!(dns_node.diagnostics.errors, StoreError);
 
-/// A key as Python writes it: name in lower case, type, class, DO, CD.
-pub type KeyParts<'a> = (&'a [u8], u16, u16, bool, bool);
+/// A key as Python writes it: name in lower case, type, class, DO, CD, scope.
+pub type KeyParts<'a> = (&'a [u8], u16, u16, bool, bool, u16);
 
 /// The key.
 pub fn native_key<'a>(parts: &KeyParts<'a>) -> Key<'a> {
-    let &(qname, qtype, qclass, is_do, is_cd) = parts;
-    Key { qname, qtype, qclass, is_do, is_cd }
+    let &(qname, qtype, qclass, is_do, is_cd, scope) = parts;
+    Key { qname, qtype, qclass, is_do, is_cd, scope }
 }
 
 /// A reply of the message cache: its key, the message, when it was put, and for how long.
 pub type RowParts<'py> =
-    ((Bound<'py, PyBytes>, u16, u16, bool, bool), Bound<'py, PyBytes>, f64, u32);
+    ((Bound<'py, PyBytes>, u16, u16, bool, bool, u16), Bound<'py, PyBytes>, f64, u32);
 
 /// The same from what the cache says.
 pub fn row_parts<'py>(
@@ -33,19 +33,20 @@ pub fn row_parts<'py>(
     (key, message, stored_s, ttl_s): (Key<'_>, &[u8], f64, u32),
 ) -> RowParts<'py> {
     let qname = PyBytes::new(python, key.qname);
-    let key = (qname, key.qtype, key.qclass, key.is_do, key.is_cd);
+    let key = (qname, key.qtype, key.qclass, key.is_do, key.is_cd, key.scope);
     (key, PyBytes::new(python, message), stored_s, ttl_s)
 }
 
 /// The key that `turn::Replies` wrote.
 pub fn due_key(due: &[u8]) -> Option<Key<'_>> {
-    let (qname, [a, b, c, d, flags]) = due.split_last_chunk()?;
+    let (qname, [a, b, c, d, e, f, flags]) = due.split_last_chunk()?;
     Some(Key {
         qname,
         qtype: u16::from_be_bytes([*a, *b]),
         qclass: u16::from_be_bytes([*c, *d]),
         is_do: flags & 1 != 0,
         is_cd: flags & 2 != 0,
+        scope: u16::from_be_bytes([*e, *f]),
     })
 }
 

@@ -38,6 +38,8 @@ pub struct Key<'a> {
     pub is_do: bool,
     /// Whether CD was set.
     pub is_cd: bool,
+    /// The clients that may have it: views that resolve alike have the same number.
+    pub scope: u16,
 }
 
 /// The query that a kept reply answers.
@@ -66,6 +68,7 @@ pub struct CachedReply {
     qclass: u16,
     is_do: bool,
     is_cd: bool,
+    scope: u16,
     was_due: bool,
     uses: u32,
 }
@@ -97,6 +100,7 @@ impl CachedReply {
             qclass: key.qclass,
             is_do: key.is_do,
             is_cd: key.is_cd,
+            scope: key.scope,
             was_due: false,
             uses: 0,
         })
@@ -132,6 +136,7 @@ impl CachedReply {
         self.qtype == key.qtype
             && self.is_do == key.is_do
             && self.is_cd == key.is_cd
+            && self.scope == key.scope
             && self.qclass == key.qclass
             && *self.qname == *key.qname
     }
@@ -144,6 +149,7 @@ impl CachedReply {
             qclass: self.qclass,
             is_do: self.is_do,
             is_cd: self.is_cd,
+            scope: self.scope,
         };
         (key, &self.message, self.stored_s, self.ttl_s)
     }

@@ -116,7 +116,9 @@ impl<'x> Exchange<'x> {
         scratch.facts.has_cookie = cookie.is_there();
         scratch.facts.has_good_cookie = cookie.is_good;
         let view = settings.config.views.view_of(client.address, &settings.geo);
-        let may_recurse = settings.config.access.recursion.lists(client.address);
+        let may_recurse = view
+            .recursion
+            .unwrap_or_else(|| settings.config.access.recursion.lists(client.address));
         scratch.view_number = if view.name.is_empty() { 0 } else { view.number as u8 + 1 };
         let mut exchange = Exchange {
             query,

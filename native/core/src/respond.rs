@@ -205,7 +205,8 @@ impl Exchange<'_> {
         let entries = recycle(std::mem::take(&mut scratch.entries));
         let mut sections = Sections::new(&mut scratch.names, entries);
         let leads_onward = self.may_recurse && query.flags & RD != 0;
-        let routes = if leads_onward { self.settings.routes.as_slice() } else { &[] };
+        let routes = self.view.routes.as_ref().unwrap_or(&self.settings.routes);
+        let routes = if leads_onward { routes.as_slice() } else { &[] };
         let (message_id, port) = (u16::from_be_bytes(query.message_id), self.client.port);
         let view_name = self.records_of.as_bytes();
         let asker = Asker { view_name, message_id, port, locate: &|| self.location() };
@@ -214,7 +215,9 @@ impl Exchange<'_> {
         let scope = self.scope(sections.depends_on_view, sections.depends_on_location);
         let Sections { rcode, is_authoritative, subject, onward, mut entries, .. } = sections;
         if found.is_ok() && onward.is_some() {
-            scratch.is_to_resolve = entries.is_empty();
+            let scope = self.settings.scope_of(self.view);
+            scratch.is_to_resolve = entries.is_empty() && scope.is_some();
+            scratch.scope = scope.unwrap_or_default();
             // Python knows the way where a route leads out of one of our zones.
             scratch.is_outside =
                 rcode == REFUSED && (routes.is_empty() || !has_zone(view, scratch.owners.name())?);

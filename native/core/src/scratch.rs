@@ -20,6 +20,8 @@ pub struct Scratch {
     pub(crate) is_to_resolve: bool,
     /// None of our zones encloses the name of that question.
     pub(crate) is_outside: bool,
+    /// The scope of the cached replies that its client may have.
+    pub(crate) scope: u16,
 }
 
 impl Default for Scratch {
@@ -34,6 +36,7 @@ impl Default for Scratch {
             view_number: 0,
             is_to_resolve: false,
             is_outside: false,
+            scope: 0,
         }
     }
 }

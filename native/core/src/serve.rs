@@ -314,6 +314,7 @@ impl Server {
             misses.configure(config.recursion.clone());
         }
         self.settings.config = config;
+        self.settings.scopes.clear(); // the views may have other numbers now
         self.secrets_version = u64::MAX; // there may be cookies now, or none any more
     }
 

@@ -3,6 +3,7 @@
 use crate::config::{Identity, WorkerSettings};
 use crate::cookies::CookieSecrets;
 use crate::geo::Geo;
+use crate::views::View;
 
 /// The settings that answers depend on (`AnswerSettings` of `dns_node.dns.answer.respond`).
 #[derive(Clone, Debug)]
@@ -15,6 +16,8 @@ pub struct Settings {
     pub expired: Vec<Vec<u8>>,
     /// The suffixes whose names other servers answer for clients of the resolver, sorted.
     pub routes: Vec<Vec<u8>>,
+    /// The scope of each view's cached replies, by its number; empty until Python has said it.
+    pub scopes: Vec<u16>,
     /// The secrets of server cookies; without any, COOKIE options are ignored.
     pub cookie_secrets: CookieSecrets,
     /// Where addresses are.
@@ -22,6 +25,15 @@ pub struct Settings {
 }
 
 impl Settings {
+    /// The scope of the cached replies that the clients of *view* may have, if it is known.
+    #[inline]
+    pub fn scope_of(&self, view: &View) -> Option<u16> {
+        if self.config.views.is_empty() {
+            return Some(0);
+        }
+        self.scopes.get(view.number).copied()
+    }
+
     /// What NSID and id.server return; empty is not told.
     pub fn server_id(&self) -> &[u8] {
         self.config.identity.server_id.as_deref().unwrap_or_default().as_bytes()
@@ -43,6 +55,7 @@ impl Default for Settings {
             has_relay: false,
             expired: Vec::new(),
             routes: Vec::new(),
+            scopes: Vec::new(),
             cookie_secrets: CookieSecrets::default(),
             geo: Geo::default(),
         }

@@ -46,8 +46,8 @@ pub struct Replies {
     pub cache: MessageCache,
     /// Some of those whose replies came without Python since it asked last, in the same form.
     pub learnt: Vec<Vec<u8>>,
-    /// Questions whose replies are due for a refresh: name in lower case, type, class, and an octet
-    /// of DO (1) and CD (2).
+    /// Questions whose replies are due for a refresh: name in lower case, type, class, scope, and an
+    /// octet of DO (1) and CD (2).
     pub due: Vec<Vec<u8>>,
 }
 
@@ -227,7 +227,7 @@ impl<'a> Turn<'a> {
     /// Answer *query* from the message cache, or have it wait for a server's answer.
     fn find_cached(&mut self, query: &[u8], client: &Client, room: &mut [u8]) -> Decision {
         let mut lower = [0; 255];
-        let Some((parsed, key)) = read_key(query, client, &mut lower) else {
+        let Some((parsed, key)) = read_key(query, client, self.scratch.scope, &mut lower) else {
             return Decision::Punt;
         };
         if let Some(size) = self.compose_cached(&parsed, &key, client, room) {
@@ -236,8 +236,8 @@ impl<'a> Turn<'a> {
         }
         self.tally.add(Counter::MessageCacheMisses, 1);
         let Some(misses) = &mut self.misses else { return Decision::Punt };
-        if !self.scratch.is_outside {
-            // One of our zones leads there: Python knows how.
+        if !self.scratch.is_outside || key.scope != 0 {
+            // One of our zones leads there, or the view resolves in its own way: Python knows how.
             return Decision::Punt;
         }
         if self.replies.cache.has_error(&key) {
@@ -284,7 +284,7 @@ impl<'a> Turn<'a> {
         room: &mut [u8],
     ) -> Option<Decision> {
         let mut lower = [0; 255];
-        let (parsed, key) = read_key(query, client, &mut lower)?;
+        let (parsed, key) = read_key(query, client, 0, &mut lower)?;
         let size = self.compose_cached(&parsed, &key, client, room)?;
         if facts.has_good_cookie {
             return Some(Decision::Reply(size));
@@ -320,6 +320,7 @@ impl<'a> Turn<'a> {
 fn read_key<'q>(
     query: &'q [u8],
     client: &Client,
+    scope: u16,
     lower: &'q mut [u8; 255],
 ) -> Option<(Query<'q>, Key<'q>)> {
     let parsed = Query::parse(query, client.transport).ok()?;
@@ -335,6 +336,7 @@ fn read_key<'q>(
         qclass: parsed.qclass,
         is_do: parsed.edns.is_some_and(|edns| edns.is_do),
         is_cd: parsed.flags & CD != 0,
+        scope,
     };
     Some((parsed, key))
 }
@@ -344,6 +346,7 @@ pub(crate) fn compose_due(key: &Key<'_>) -> Vec<u8> {
     let mut due = key.qname.to_vec();
     due.extend(key.qtype.to_be_bytes());
     due.extend(key.qclass.to_be_bytes());
+    due.extend(key.scope.to_be_bytes());
     due.push(u8::from(key.is_do) | u8::from(key.is_cd) << 1);
     due
 }

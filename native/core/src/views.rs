@@ -17,6 +17,13 @@ struct Section {
     countries: Vec<String>,
     continents: Vec<String>,
     zones: Vec<String>,
+    recursion: Option<bool>,
+    routes: Option<Vec<Route>>,
+}
+
+#[derive(Deserialize)]
+struct Route {
+    suffix: String,
 }
 
 /// A group of clients.
@@ -28,6 +35,10 @@ pub struct View {
     pub name: String,
     /// The apexes of the zones that don't exist for its clients, in wire form, sorted.
     pub hidden: Vec<Vec<u8>>,
+    /// Whether its clients may have questions resolved; None: `access.recursion` decides.
+    pub recursion: Option<bool>,
+    /// The suffixes of its own routes, sorted; None: it has those of `recursion`.
+    pub routes: Option<Vec<Vec<u8>>>,
 }
 
 /// The views of a node.
@@ -120,13 +131,22 @@ impl TryFrom<Vec<Section>> for Views {
                 number,
                 name: section.name,
                 hidden: hidden.cloned().collect(),
+                recursion: section.recursion,
+                routes: section.routes.as_deref().map(suffixes).transpose()?,
             });
         }
-        views.others = View { number: nobody.into(), name: String::new(), hidden: private };
+        views.others = View { number: nobody.into(), hidden: private, ..View::default() };
         views.ipv4 = Ranges::of(ipv4, nobody);
         views.ipv6 = Ranges::of(ipv6, nobody);
         Ok(views)
     }
+}
+
+fn suffixes(routes: &[Route]) -> Result<Vec<Vec<u8>>, &'static str> {
+    let found = routes.iter().map(|route| wire_name(&route.suffix));
+    let mut found = found.collect::<Option<Vec<_>>>().ok_or("not a name")?;
+    found.sort_unstable();
+    Ok(found)
 }
 
 /// The first and the last address of a network, and the number of its view.

@@ -8,7 +8,7 @@ from twisted.internet.task import Clock
 from dns_node.resolver.service import native_miss
 from dns_node.resolver.service.native_miss import STEP_ROWS, STEP_S, NativeMiss
 
-LEARNT = [((b"\1%c\0" % letter, 1, 1, False, False), b"", 0.0, 60) for letter in range(97, 117)]
+LEARNT = [((b"\1%c\0" % letter, 1, 1, False, False, 0), b"", 0.0, 60) for letter in range(97, 117)]
 
 
 @pytest.fixture

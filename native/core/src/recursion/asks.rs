@@ -66,7 +66,7 @@ impl Ask {
     /// The key of the reply in the message cache.
     pub fn key(&self) -> Key<'_> {
         let (qname, is_do, is_cd) = (&self.qname[..], self.is_do, self.is_cd);
-        Key { qname, qtype: self.qtype, qclass: 1, is_do, is_cd }
+        Key { qname, qtype: self.qtype, qclass: 1, is_do, is_cd, scope: 0 }
     }
 }
 

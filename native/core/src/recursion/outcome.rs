@@ -127,7 +127,8 @@ impl Misses {
         }
         let qclass =
             u16::from_be_bytes([question[question.len() - 2], question[question.len() - 1]]);
-        let key = Key { qname: sent.qname, qtype: sent.qtype, qclass, is_do, is_cd: false };
+        let key =
+            Key { qname: sent.qname, qtype: sent.qtype, qclass, is_do, is_cd: false, scope: 0 };
         self.composer.compose(&self.reading, key, &self.config.cache)
     }
 

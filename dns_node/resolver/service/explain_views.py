@@ -1,0 +1,181 @@
+"""The part of WHY that is about views: who the client is, and what our zones have for it.  Pure."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from ipaddress import ip_address, ip_network
+
+import msgspec
+
+from dns_node.dns.answer.access import ANYONE, NOBODY
+from dns_node.dns.answer.closest_zone import closer_route
+from dns_node.dns.answer.respond import AnswerSettings, Client
+from dns_node.dns.answer.views import Views
+from dns_node.dns.wire.names import ancestors, name_text, parse_name
+from dns_node.dns.wire.netblock import address_octets
+from dns_node.dns.wire.rdata import type_text
+from dns_node.dns.wire.rrset import WireName
+from dns_node.dns.wire.rrtypes import AAAA, ANY, CNAME, NS, A
+from dns_node.dns.zone.differences import hidden_types, own_records
+from dns_node.dns.zone.pool_choices import POOL, POOLS, Choice, parse_choices, parse_members
+from dns_node.dns.zone.view import View, ZoneHeader
+
+_LOCAL = "127.0.0.1"
+
+
+class Asking(msgspec.Struct, frozen=True):
+    """The *client* on whose behalf WHY asks, the *reason* why it is in its view or in none, and the
+    *settings* by which it is answered."""
+
+    client: Client
+    reason: str
+    settings: AnswerSettings
+
+
+def asking_from(settings: AnswerSettings, address: str) -> Asking:
+    """Return the client at *address*."""
+    name = settings.views.name_of(address)
+    reason = _reason(settings.views, name, address)
+    return Asking(Client(address, 53, view_name=name), reason, settings)
+
+
+def asking_in(settings: AnswerSettings, view_name: str) -> Asking:
+    """Return a client of *view_name* ('': of no view) that the lists of `access` let in, unless
+    they let in nobody."""
+    alone = [
+        replace(each, networks=(_LOCAL,) * (each.name == view_name), countries=(), continents=())
+        for each in settings.views.sections
+    ]
+    recursion = ANYONE if settings.recursion.texts or not alone else NOBODY
+    made = msgspec.structs.replace(settings, views=Views(alone), query=ANYONE, recursion=recursion)
+    reason = "you named it" if view_name else "give from=ADDRESS or view=NAME to ask as another"
+    return Asking(Client(_LOCAL, 53, view_name=view_name), reason, made)
+
+
+def _reason(views: Views, view_name: str, address: str) -> str:
+    section = views.section(view_name)
+    if section is None:
+        return f"no view has {address}"
+    parsed = ip_address(address)
+    for text in section.networks:
+        if text == "any" or parsed in ip_network(text, strict=False):
+            return f"{address} is in its network {text}"
+    place = views.find_place(address_octets(address))
+    if place.country in section.countries:
+        return f"{address} is in its country {place.country}"
+    return f"{address} is on its continent {place.continent}"
+
+
+def client_lines(asking: Asking) -> Iterator[str]:
+    """Tell which view the client is in, if there are views, and whether it may ask."""
+    client, settings = asking.client, asking.settings
+    if settings.views:
+        where = f"the view {client.view_name}" if client.view_name else "no view"
+        yield f"the client is in {where}: {asking.reason}"
+    if not settings.query.lists(client.address):
+        yield f"{client.address} is not in access.query"
+
+
+def refusal_lines(asking: Asking) -> Iterator[str]:
+    """Tell why other names are not resolved for the client, if they aren't."""
+    client, settings = asking.client, asking.settings
+    if settings.may_recurse(client):
+        return
+    if client.view_name in settings.views.recursion:
+        yield f"names are not resolved for the view {client.view_name}: its recursion is false"
+    else:
+        yield "names are not resolved for this client: it is not in access.recursion"
+
+
+def zone_lines(view: View, asking: Asking, name: WireName) -> Iterator[str]:
+    """Tell which of our zones has *name* for the client, and which ones it can't see."""
+    client, settings = asking.client, asking.settings
+    views = settings.views
+    seen = views.zones_for(view, client.view_name)
+    zone = seen.enclosing_zone(name)
+    for apex in ancestors(name):
+        if apex in views.private and view.zone(apex) is not None:
+            owners = [one.name for one in views.sections if apex in map(parse_name, one.zones)]
+            is_hidden = apex in views.hidden_from(client.view_name)
+            effect = "; it does not exist for this client" * is_hidden
+            yield f"zone {name_text(apex)} is private to {', '.join(owners)}{effect}"
+        if zone is not None and apex == zone[0]:
+            break
+    if zone is None:
+        yield "no zone of this cluster contains it"
+        return
+    yield f"zone {name_text(zone[0])} of this cluster contains it"
+    routes = settings.routes_of(client.view_name)
+    if settings.may_recurse(client) and (route := closer_route(seen, zone, name, routes)):
+        yield f"the route for {name_text(route)} is more specific, and applies"
+
+
+def record_lines(view: View, asking: Asking, name: WireName, qtype: int) -> Iterator[str]:
+    """Tell what the client's view or a pool has to do with the records of *name*."""
+    view_name = asking.client.view_name
+    seen = asking.settings.views.zones_for(view, view_name)
+    zone = seen.enclosing_zone(name)
+    header = None if zone is None else view.zone(zone[0])
+    if zone is None or header is None or not header.layers:
+        return
+    layer = header.layer(view_name)
+    for owner in _sources(seen, zone, name):
+        own = (layer and view.node(layer.zone_id, owner)) or {}
+        types = (NS,) if owner != name and owner[:2] != b"\1*" else (qtype, CNAME, NS)
+        at, hidden = name_text(owner), hidden_types(own)
+        records = [rrtype for rrtype in own_records(own) if rrtype in types or qtype == ANY]
+        for rrtype in records:
+            yield f"the view {view_name} has {type_text(rrtype)} records of its own at {at}"
+        if ANY in hidden and qtype in types:
+            yield f"the view {view_name} hides the base zone's records at {at}"
+        for rrtype in sorted(hidden.intersection(types) - {ANY}):
+            yield f"the view {view_name} hides the {type_text(rrtype)} records at {at}"
+        if qtype in (A, AAAA) and qtype in types and not (records or hidden & {qtype, ANY}):
+            yield from _pool_lines(view, header, asking, owner, qtype)
+
+
+def _sources(seen: View, zone: tuple[WireName, ZoneHeader], name: WireName) -> Iterator[WireName]:
+    """Yield the names that may decide on *name*: itself, wildcards as far up as it could come from
+    one, and the names above it, which may be delegated."""
+    apex, header = zone
+    yield name
+    is_found = seen.node(header.zone_id, name) is not None
+    for above in list(ancestors(name))[1:]:
+        if len(above) < len(apex):
+            return
+        if not is_found:
+            yield (wildcard := b"\1*" + above)
+            is_found = any(seen.node(header.zone_id, each) for each in (wildcard, above))
+        if above != apex:
+            yield above
+
+
+def _pool_lines(
+    view: View, header: ZoneHeader, asking: Asking, owner: WireName, qtype: int
+) -> Iterator[str]:
+    layer = header.layer(POOLS)
+    pool = None if layer is None else view.node(layer.zone_id, owner)
+    if layer is None or not pool or POOL not in pool:
+        return
+    rrset = (view.node(header.zone_id, owner) or {}).get(qtype)
+    members = [
+        one for one in parse_members(pool[POOL].rdatas[0]) if (len(one) == 4) == (qtype == A)
+    ]
+    count = sum(one in rrset.rdatas for one in members) if rrset else 0
+    yield f"the pool at {name_text(owner)} publishes {count} of {len(members)} members"
+    row = view.node(layer.published_id, owner) or {}
+    if choices := [each for each in parse_choices(row) if each.rrset.rrtype == qtype]:
+        yield f"the pool chooses {_choice(choices, asking)}"
+
+
+def _choice(choices: list[Choice], asking: Asking) -> str:
+    """Return how `pool_answer` picks among *choices*."""
+    client, which = asking.client, "all members"
+    if any(each.view and each.view == client.view_name for each in choices):
+        which = f"the members for the view {client.view_name}"
+    elif any(each.location for each in choices):
+        here = asking.settings.views.location_of(client.address)
+        which = "all members, as the client's location is unknown"
+        if here is not None:
+            which = f"the members nearest to the client, at {here[0]:.2f}, {here[1]:.2f}"
+    is_drawn = any(each.weight for each in choices)
+    return f"one address by weight, for each query, from {which}" if is_drawn else which

@@ -1,0 +1,94 @@
+"""The pipelines of a worker: one for each view, and one for the clients in no view.
+
+Views share a resolver, with its caches, if they ask the same servers and see our zones alike.  If
+they have the same policy too, they share cached replies: they have the same *scope*.
+"""
+
+from collections.abc import Callable, Iterator, Mapping
+
+from msgspec.structs import replace
+
+from dns_node.dns.answer.respond import AnswerSettings, Recurse
+from dns_node.resolver.resolver import Resolver
+from dns_node.resolver.server_sets import LostServers
+from dns_node.resolver.service.pipeline import Pipeline
+from dns_node.resolver.service.view_settings import Sight
+from dns_node.resolver.settings import ResolverSettings
+from dns_node.transports.answering import Local, Send
+
+Basis = tuple[ResolverSettings, Sight]
+"""All that the caches of a resolver depend on."""
+
+
+class Pipelines:
+    """The pipelines by the names of their views (`transports.answering.Recursion`); *first* is that
+    of ''."""
+
+    def __init__(self, first: Pipeline):
+        self.first = first
+        self.by_view = {"": first}
+
+    def __iter__(self) -> Iterator[Pipeline]:
+        return iter(self.by_view.values())
+
+    @property
+    def resolvers(self) -> list[Resolver]:
+        """Each resolver once, beginning with that of the clients in no view."""
+        return list(dict.fromkeys(pipeline.resolver for pipeline in self))
+
+    @property
+    def sights(self) -> dict[Resolver, Sight]:
+        """The same with their sights of our zones."""
+        return {pipeline.resolver: pipeline.zones.sight for pipeline in self}
+
+    def take(self, recurse: Recurse, octets: bytes, local: Local, send: Send) -> None:
+        """Resolve as the client's view does; see `Recursion.take`."""
+        pipeline = self.by_view.get(recurse.client.view_name)
+        if pipeline is None:  # The view has just been removed: the client will ask again.
+            send(None)
+        else:
+            pipeline.take(recurse, octets, local, send)
+
+    def of_scope(self, scope: int) -> Pipeline | None:
+        """Return a pipeline that caches its replies under *scope*; None if none does any more."""
+        return next((pipeline for pipeline in self if pipeline.scope == scope), None)
+
+    def of_any_client(self, settings: AnswerSettings) -> Pipeline:
+        """Return the first pipeline whose clients may have names resolved."""
+        views = (view.name for view in settings.views.sections if view.recursion)
+        return self.first if settings.recursion.texts else self.by_view[next(views, "")]
+
+    def find_lost(self) -> Iterator[LostServers]:
+        """Yield the sets of servers that don't answer; those of a view's own with its name."""
+        usual, seen = self.first.resolver.settings, set()
+        for name, pipeline in self.by_view.items():
+            if pipeline.resolver in seen:
+                continue
+            seen.add(pipeline.resolver)
+            own = pipeline.resolver.settings
+            has_upstreams = (own.mode, own.upstreams) != (usual.mode, usual.upstreams)
+            for lost in pipeline.resolver.server_sets.find_lost():
+                is_own = own.routes != usual.routes if lost.route else has_upstreams
+                yield replace(lost, view=name) if is_own else lost
+
+    def arrange(
+        self, bases: Mapping[str, Basis], make: Callable[[ResolverSettings, Sight], Resolver]
+    ) -> bool:
+        """Have a pipeline for each view in *bases*, with a resolver that fits; return whether
+        anything has changed.  Resolvers that still fit keep their caches; *make* returns others."""
+        known = {(each.resolver.settings, each.zones.sight): each.resolver for each in self}
+        before, self.by_view = self.by_view, {}
+        is_changed = before.keys() != bases.keys()
+        for name, basis in bases.items():
+            if basis not in known:
+                known[basis] = make(*basis)
+            pipeline = self.by_view[name] = before.get(name) or self.first.for_view(name)
+            is_changed |= pipeline.resolver is not known[basis]
+            pipeline.use_resolver(known[basis], basis[1])
+        return is_changed
+
+    def number_scopes(self, rules: Mapping[str, object]) -> None:
+        """Give the same scope to pipelines with the same resolver and the same *rules*."""
+        scopes: dict[object, int] = {}
+        for name, pipeline in self.by_view.items():
+            pipeline.scope = scopes.setdefault((pipeline.resolver, rules.get(name)), len(scopes))
