@@ -7,18 +7,22 @@ from dataclasses import dataclass
 
 from dns_node.cluster.operations import command
 from dns_node.cluster.operations.command import Command
+from dns_node.cluster.operations.layers import InView, PutInLayer
 from dns_node.cluster.operations.records import find_additions
 from dns_node.cluster.operations.settings import changed_settings
 from dns_node.config.cluster_settings import PRIVATE
 from dns_node.config.recursion import RecursionSection
 from dns_node.config.schema import Settings
+from dns_node.control.known_views import find_private
 from dns_node.control.name_servers import LOCALHOST, NOBODY, are_named, read_name_servers
 from dns_node.dns.answer.closest_zone import Routes, closer_route
 from dns_node.dns.wire.names import is_subdomain, parent
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import AAAA, NS, A
+from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.view import View
 from dns_node.store.history import KeyDiff
+from dns_node.store.rows import StateView
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,9 +115,18 @@ class ItemsGone:
     items: tuple[str, ...]
 
 
+@dataclass(frozen=True, slots=True)
+class ZoneUnseen:
+    """The view called *view_name* has got records in the zone at *apex*, which is private to other
+    views."""
+
+    apex: WireName
+    view_name: str
+
+
 Consequence = (
     NamesReleased | NamesInherited | LocalNameServer | NamesHidden | RecordsHidden | NamesRouted
-    | NoUpstreams | ItemsGone | NameServersFound | NoServerAddress
+    | NoUpstreams | ItemsGone | NameServersFound | NoServerAddress | ZoneUnseen
 )  # fmt: skip
 
 
@@ -123,6 +136,24 @@ def find_missing_upstreams(made: Command, recursion: RecursionSection) -> Iterat
     is_about_them = "recursion.mode" in changed or "recursion.upstreams" in changed
     if is_about_them and recursion.mode != "recursive" and not recursion.upstreams:
         yield NoUpstreams(recursion.mode)
+
+
+def find_unseen(view: StateView, made: Command, settings: Settings) -> Iterator[ZoneUnseen]:
+    """Yield the zones in which the command *made* has given records to a view that can't see
+    them."""
+    additions = [
+        each
+        for each in made.operations
+        if isinstance(each, InView | PutInLayer) and any(each.find_added_names())
+    ]
+    private = find_private(settings.views) if additions else {}
+    found = {}
+    for each in additions if private else ():
+        name = each.view_name if isinstance(each, InView) else each.layer
+        zone = each.find_edited_zone(view, set())
+        if zone and name != POOLS and name not in private.get(zone[0], (name,)):
+            found[ZoneUnseen(zone[0], name)] = None
+    yield from found
 
 
 def find_items_gone(changes: Iterable[KeyDiff]) -> Iterator[ItemsGone]:

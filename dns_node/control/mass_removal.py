@@ -14,6 +14,10 @@ from dns_node.cluster.operations.zones import ZONES_MIN
 from dns_node.diagnostics.errors import Problem
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
+from dns_node.dns.zone.differences import HIDDEN, merge
+from dns_node.dns.zone.nsec_chain import without_signing
+from dns_node.dns.zone.pool_choices import POOLS
+from dns_node.dns.zone.view import ZoneHeader
 from dns_node.store.history import RRsetDiff
 from dns_node.store.rows import StateView
 
@@ -23,11 +27,12 @@ CURE = "If that is meant, add force."
 @dataclass(frozen=True, slots=True)
 class Loss:
     """What a change removes: *zones_dropped* of *zones* in the store, and of zones that stay
-    (apex, records removed, records before)."""
+    (apex, records removed, records before).  *in_views* has the same after the name of a view."""
 
     zones_dropped: int = 0
     zones: int = 0
     records: tuple[tuple[WireName, int, int], ...] = ()
+    in_views: tuple[tuple[str, WireName, int, int], ...] = ()
 
 
 NO_LOSS = Loss()
@@ -40,9 +45,10 @@ def find_mass_removal(loss: Loss, percent: int, *, zones_min: int = ZONES_MIN) -
     if dropped >= zones_min and dropped * 100 > percent * zones:
         what = f"{dropped} of the {zones} zones would be dropped"
         return _problem(what, dropped, zones, percent)
-    for apex, removed, records in loss.records:
+    for view_name, apex, removed, records in (*(("", *z) for z in loss.records), *loss.in_views):
         if removed >= RECORDS_MIN and removed * 100 > percent * records:
             what = f"{removed} of the {records} records of {name_text(apex)} would be removed"
+            what += f" from the view {view_name}" if view_name else ""
             return _problem(what, removed, records, percent)
     return None
 
@@ -63,7 +69,7 @@ def find_loss(view: StateView, outcome: Outcome, effects: Effects) -> Loss:
         return NO_LOSS
     dropped = sum(diff.zone_id_after == 0 for diff in effects.history.zones)
     zones = sum(1 for _ in view.zones()) if dropped >= ZONES_MIN else 0
-    return Loss(dropped, zones, tuple(_losses(view, effects)))
+    return Loss(dropped, zones, tuple(_losses(view, effects)), tuple(_view_losses(view, effects)))
 
 
 def may_remove_much(operations: Sequence[Operation]) -> bool:
@@ -84,6 +90,34 @@ def _losses(view: StateView, effects: Effects) -> Iterator[tuple[WireName, int, 
             yield diff.apex, before.records - header.records, before.records
         else:
             yield diff.apex, sum(map(_count_removed, diff.diff)), before.records
+
+
+def _view_losses(view: StateView, effects: Effects) -> Iterator[tuple[str, WireName, int, int]]:
+    """Yield (view, apex, records removed, records before) of every view that is edited.  It loses
+    its own records that go, and those of the base zone that it begins to hide."""
+    assert effects.history is not None
+    for diff in effects.history.zones:
+        header = view.zone(diff.apex)
+        for change in diff.layers:
+            if header is None or change.name == POOLS or not change.edited:
+                continue
+            removed = sum(
+                _count_hidden(view, header, entry)
+                if entry.rrtype == HIDDEN
+                else _count_removed(entry)
+                for entry in change.edited
+            )
+            layer = header.layer(change.name)
+            records = header.records + (layer.edited.records if layer else 0)
+            yield change.name, diff.apex, removed, records
+
+
+def _count_hidden(view: StateView, header: ZoneHeader, entry: RRsetDiff) -> int:
+    base = without_signing(view.node(header.zone_id, entry.owner))
+    before, after = (
+        merge(base, {HIDDEN: rrset} if rrset else {}) for rrset in (entry.before, entry.after)
+    )
+    return sum(len(rrset.rdatas) for rrtype, rrset in before.items() if rrtype not in after)
 
 
 def _count_removed(entry: RRsetDiff) -> int:

@@ -98,6 +98,7 @@ def prepare(
     if rights.problems:
         return Refused(rights.problems, is_forbidden=True)
     if edits.operations and not rights.operations:
+        check_views(view, edits.operations, given.settings)
         names = (name_text(each.owner) for each in edits.operations if isinstance(each, Remove))
         notes = tuple(f"not there: {name}" for name in names)
         return Done(view.revision(), has_changed=False, notes=notes)

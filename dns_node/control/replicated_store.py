@@ -36,6 +36,7 @@ from dns_node.control.consequences import (
     find_missing_upstreams,
     find_routed,
     find_unnamed_servers,
+    find_unseen,
 )
 from dns_node.control.domain_guard import Known, find_new_zones, may_make_zones, refuse_hiding
 from dns_node.control.extent import Extent, find_extent
@@ -372,7 +373,8 @@ class ReplicatedStore:
         has_zones = command.candidates or any(serial < 0 for _, serial in done.zones)
         settings = self._settings()
         routes = settings.recursion.routes if settings.is_resolving else ()
-        if not has_settings and not has_zones and not routes:
+        has_private = any(each.zones for each in settings.views)
+        if not has_settings and not has_zones and not routes and not has_private:
             return ()
         with suppress(StoreError), self.view() as view:  # It is done, whatever happens now.
             if has_settings:
@@ -386,5 +388,6 @@ class ReplicatedStore:
             if not options.is_name_only:
                 found += find_unnamed_servers(view, command, done, settings)
             suffixes = frozenset(parse_name(route.suffix) for route in routes)
+            found += find_unseen(view, command, settings)
             return (*found, *find_routed(view, command, suffixes))
         return ()

@@ -10,6 +10,7 @@ from typing import Final
 from dns_node.cluster.operations.draft import Draft, DraftZone
 from dns_node.cluster.operations.effects import LayerChange
 from dns_node.cluster.operations.settings import zone_limits
+from dns_node.cluster.operations.wording import rrset_name
 from dns_node.dns.wire.names import is_subdomain, name_text
 from dns_node.dns.wire.rrset import Node, WireName
 from dns_node.dns.wire.rrtypes import DNAME, SOA
@@ -113,11 +114,39 @@ def change_layers(
             if row != (store.node(layer.published_id, owner) or {})
         }
         changes.append(LayerChange(layer, edited, published))
+        if name != POOLS and zone.published is not None and layer in zone.published.layers:
+            _note_missed(draft, store, zone, layer, edited, changed)
         if edited or published:
             own = rrset_diffs(edited, _nodes_at(store, layer.zone_id, edited))
             derived = rrset_diffs(published, _nodes_at(store, layer.published_id, published))
             diffs.append(LayerDiff(name, layer.zone_id, own, derived))
     return changes, tuple(diffs)
+
+
+def _note_missed(
+    draft: Draft, store: View, zone: DraftZone, layer: Layer, edited: Nodes, changed: Nodes
+) -> None:
+    """Add a note if the view of *layer* does not get all that has *changed* in the base zone,
+    except at the names that are *edited* in it too."""
+    assert zone.published is not None
+    stored = (
+        dict(store.walk(layer.zone_id)) if zone.is_new else _nodes_at(store, layer.zone_id, changed)
+    )
+    missed = []
+    for owner, own in stored.items():
+        if not own or owner in edited:
+            continue
+        old = without_signing(store.node(zone.published.zone_id, owner))
+        new = without_signing(changed.get(owner, store.node(zone.zone_id, owner)))
+        shared = {*merge(old, own), *merge(new, own)}.difference(own)
+        types = {*old, *new} - shared
+        missed += [(owner, t) for t in sorted(types) if old.get(t) != new.get(t)]
+    if missed:
+        more = f" and {len(missed) - 1} more" if len(missed) > 1 else ""
+        draft.note(
+            f"the view {layer.name} does not get the change of {rrset_name(*missed[0])}{more}: it "
+            "has records of its own there, or hides these"
+        )
 
 
 def _nodes_at(store: View, zone_id: int, owners: Iterable[WireName]) -> dict[WireName, Node]:

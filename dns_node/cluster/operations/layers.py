@@ -7,7 +7,7 @@ from typing import Final, Self
 from dns_node.cluster.operations.draft import Draft, DraftZone
 from dns_node.cluster.operations.foreign_zones import may_exchange
 from dns_node.cluster.operations.needs import Grounds, Need, ZoneFound, plain
-from dns_node.cluster.operations.operation import ITEM_OCTETS, SLOW, LogOperation
+from dns_node.cluster.operations.operation import ITEM_OCTETS, RECORDS_MIN, SLOW, LogOperation
 from dns_node.cluster.operations.records import Add, Remove, Replace, edit_node, zone_of
 from dns_node.cluster.operations.well_formed import find_bad_row, is_name, is_record
 from dns_node.cluster.operations.wording import rrset_name
@@ -103,6 +103,9 @@ class InView(_LayerOperation, frozen=True, tag="in view"):
             if other in merge(base, after) and other not in after:
                 draft.note(f"{view} still has the base zone's {rrset_name(owner, other)}")
 
+    def count_removed(self) -> int:
+        return self.edit.count_removed()
+
     def needs(self, grounds: Grounds) -> Iterator[Need]:
         return self.edit.needs(grounds)
 
@@ -148,6 +151,9 @@ class Hide(_LayerOperation, frozen=True, tag="hide"):
         hidden = hidden_types(own) | {self.rrtype}
         edit_node(own, self._removal)
         own.update(with_hidden(own, hidden))
+
+    def count_removed(self) -> int:
+        return self._removal.count_removed()
 
     def needs(self, grounds: Grounds) -> Iterator[Need]:
         return self._removal.needs(grounds)
@@ -204,6 +210,9 @@ class PutInLayer(_LayerOperation, frozen=True, tag="layer"):
 
     def count_items(self) -> int:
         return 1 + len(self.rrsets)
+
+    def count_removed(self) -> int:
+        return 0 if self.layer == POOLS else RECORDS_MIN
 
     def needs(self, grounds: Grounds) -> Iterator[Need]:
         for owner, rrtype, _ in self.rrsets:

@@ -2,18 +2,23 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import TypeGuard
+
+from msgspec.structs import replace
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import Precondition
+from dns_node.cluster.operations.layers import Hide, InView
 from dns_node.cluster.operations.needs import Grounds, Need
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.control.request import Actor
 from dns_node.diagnostics.errors import Problem
 from dns_node.dns.wire.rdata import type_text
-from dns_node.dns.wire.rrset import WireName
+from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import ANY
-from dns_node.dns.zone.nsec_chain import OF_SIGNER
-from dns_node.dns.zone.view import View
+from dns_node.dns.zone.differences import hidden_types, merge, own_records
+from dns_node.dns.zone.nsec_chain import without_signing
+from dns_node.dns.zone.view import View, ZoneHeader
 from dns_node.store.rows import StateView
 
 PROBLEMS_MAX = 100
@@ -43,7 +48,7 @@ def judge_rights(
     the signatures of a zone, with *is_name_only* new zones hold single names.
 
     Whoever may not delete a name with all that could be there may delete it with all that is there:
-    then the operations name its types.
+    then the operations name its types.  The same goes for hiding it from a view.
     """
     if actor.rules is None or actor.may(Need("all"), now_ms):
         return Judgement((), operations)
@@ -58,14 +63,11 @@ def judge_rights(
     for number, operation in enumerate(operations, 1):
         parts: Sequence[Operation] = (operation,)
         missing = find_missing(operation)
-        if (
-            missing
-            and isinstance(operation, Remove)
-            and operation.rrtype == ANY
-            and actor.may_some_type(missing, now_ms)
-        ):
+        if missing and _is_of_whole_name(operation) and actor.may_some_type(missing, now_ms):
             parts = _name_types(view, operation, made)
             missing = next(filter(None, map(find_missing, parts)), None)
+        if not missing and isinstance(operation, InView):
+            missing = next(filter(None, map(find_missing, _find_displaced(view, operation))), None)
         made += parts
         if missing:
             where = f"change {number}" if len(operations) > 1 else ""
@@ -75,17 +77,62 @@ def judge_rights(
     return Judgement(tuple(problems), tuple(made), tuple(grounds.conditions.values()))
 
 
-def _name_types(view: StateView, removal: Remove, before: Sequence[Operation]) -> Sequence[Remove]:
+def _is_of_whole_name(operation: Operation) -> TypeGuard[Remove | InView | Hide]:
+    edit = operation.edit if isinstance(operation, InView) else operation
+    return isinstance(edit, Remove | Hide) and edit.rrtype == ANY
+
+
+def _name_types(
+    view: StateView, removal: Remove | InView | Hide, before: Sequence[Operation]
+) -> Sequence[Operation]:
     """Return the removal of a whole name as one for each type that is there after the operations
     *before* it.  That of an apex stays whole: it has rights of its own."""
-    owner = removal.owner
+    edit = removal.edit if isinstance(removal, InView) else removal
     found = removal.find_edited_zone(view, set())
-    if found is None or found[0] == owner:
+    if found is None or found[0] == edit.owner:
         return (removal,)
-    types = set(view.node(found[1].zone_id, owner) or ()) - OF_SIGNER
-    added = (each for each in before if isinstance(each, Add | Replace))
-    types |= {each.rrtype for each in added if each.owner == owner}
-    return [Remove(owner, rrtype, zone=removal.zone) for rrtype in sorted(types)]
+    view_name = "" if isinstance(removal, Remove) else removal.view_name
+    base, own = _find_nodes(view, found[1], view_name, edit.owner)
+    if isinstance(removal, InView) and not removal.is_as_seen:
+        types = {*own_records(own), *hidden_types(own)} | _added(before, edit.owner, view_name)
+    else:
+        types = {*merge(base, own), *_added(before, edit.owner, "")}
+        types |= _added(before, edit.owner, view_name)
+    if isinstance(removal, InView):
+        return [replace(removal, edit=replace(removal.edit, rrtype=t)) for t in sorted(types)]
+    if isinstance(removal, Hide) and not types:
+        return (removal,)  # It would only hide what others add later.
+    return [replace(removal, rrtype=rrtype) for rrtype in sorted(types)]
+
+
+def _added(operations: Sequence[Operation], owner: WireName, view_name: str) -> set[int]:
+    """Return the types that *operations* add at *owner* in a view ('': in the base zone)."""
+    if view_name:
+        in_views = (each for each in operations if isinstance(each, InView))
+        operations = [each.edit for each in in_views if each.view_name == view_name]
+    added = (each for each in operations if isinstance(each, Add | Replace))
+    return {each.rrtype for each in added if each.owner == owner}
+
+
+def _find_nodes(
+    view: View, header: ZoneHeader, view_name: str, owner: WireName
+) -> tuple[Node, Node]:
+    """Return what people have put at *owner* in the base zone, and in a view."""
+    layer = header.layer(view_name)
+    own = None if layer is None else view.node(layer.zone_id, owner)
+    return without_signing(view.node(header.zone_id, owner)), own or {}
+
+
+def _find_displaced(view: StateView, operation: InView) -> Sequence[Remove]:
+    """Return as removals what *operation* keeps from the view besides its own type: where a CNAME
+    clashes with other records, those of the view win."""
+    edit = operation.edit
+    found = None if isinstance(edit, Remove) else edit.find_edited_zone(view, set())
+    if found is None:
+        return ()
+    base, own = _find_nodes(view, found[1], operation.view_name, edit.owner)
+    after = merge(base, {**own, edit.rrtype: RRset(edit.rrtype, 0, ())})
+    return [Remove(edit.owner, t, zone=edit.zone) for t in merge(base, own) if t not in after]
 
 
 def find_forbidden_import(

@@ -19,6 +19,7 @@ from dns_node.control.consequences import (
     NoServerAddress,
     NoUpstreams,
     RecordsHidden,
+    ZoneUnseen,
 )
 from dns_node.control.extent import Extent
 from dns_node.control.name_servers import SETTING, suggest_server
@@ -213,6 +214,11 @@ def describe_consequence(consequence: Consequence) -> Iterator[str]:
             yield (
                 f"warning: clients of the resolver get {name_text(owner)} from other servers: the "
                 f"route for {name_text(suffix)} is more specific than the zone"
+            )
+        case ZoneUnseen(apex, view_name):
+            yield (
+                f"warning: clients of the view {view_name} don't get these records: the zone "
+                f"{name_text(apex)} is private to other views"
             )
         case ItemsGone(setting, items):
             rest = f" and {len(items) - ITEMS_NAMED} more" if len(items) > ITEMS_NAMED else ""

@@ -1,7 +1,10 @@
 """Views over HTTP."""
 
+import json
+
 import pytest
 
+from dns_node.config.shared_settings import in_force
 from tests.control.layered_node import VIEWS
 from tests.doors.http.conftest import Client
 
@@ -126,3 +129,62 @@ def test_views_are_listed_as_far_as_the_account_may_read(client, node):
     assert other.ask("DELETE", "/v1/views/office/records")[0] == 403
     assert client.ask("DELETE", "/v1/views/office/records?zone=example.com")[0] == 200
     assert listed(client, f"{ZONE}/rrsets?view=office&differences=true") == []
+
+
+def test_a_change_of_the_base_zone_names_the_views_that_do_not_get_it(client):
+    def notes(*edits):
+        return [
+            each for each in change(client, *edits, dry_run=True)[1]["notes"] if "office" in each
+        ]
+
+    assert notes(edit("replace", "www", "A", "192.0.2.9"))
+    assert notes(edit("add", "shop", "TXT", "hidden"))
+    assert notes(edit("remove", "www", "A"))
+    assert not notes(edit("add", "www", "TXT", "shared"), edit("add", "new", "A", "192.0.2.9"))
+    assert not notes(edit("remove", "www", "TXT"))
+
+
+def test_records_for_a_view_that_can_not_see_the_zone_get_a_warning(client, node):
+    views = [{**VIEWS[0], "zones": ["example.com"]}, VIEWS[1]]
+    node.settings = in_force(node.settings, {"views": json.dumps(views)})
+    for name, notes in (("office", 0), ("lab", 1)):
+        assert len(change(client, edit("add", "x", "TXT", "x", view=name))[1]["notes"]) == notes
+
+
+@pytest.mark.parametrize(
+    ("wanted", "status"),
+    [
+        (edit("add", "www", "TXT", "own", view="lab"), 200),
+        (edit("add", "www", "A", "10.0.0.1", view="lab"), 403),
+        (edit("hide", "www", "TXT", view="lab"), 200),
+        (edit("hide", "www", "ANY", view="lab"), 403),
+        (edit("hide", "note", "ANY", view="lab"), 200),
+        (edit("hide", "nothing", "ANY", view="lab"), 403),
+        (edit("remove", "note", "ANY", view="office"), 200),
+        (edit("remove", "www", "ANY", view="office"), 403),
+        (edit("remove", "www", "ANY", view="lab"), 200),
+        (edit("remove", "www", "ANY", view="nobody"), 409),
+        (edit("remove", "shop", "ANY", view="office"), 403),
+        (edit("add", "note", "CNAME", "example.net.", view="lab"), 200),
+        (edit("add", "www", "CNAME", "example.net.", view="lab"), 403),
+    ],
+)
+def test_an_account_for_some_types_changes_only_these_in_a_view(client, node, wanted, status):
+    change(client, edit("add", "note", "TXT", "a"), edit("add", "note", "TXT", "b", view="office"))
+    limited = Client(node, "allow update on example.com types TXT,CNAME", name="limited")
+    assert change(limited, wanted)[0] == status
+
+
+def test_hiding_a_name_with_limited_rights_leaves_later_types_alone(client, node):
+    change(client, edit("add", "note", "TXT", "a"))
+    limited = Client(node, "allow update on example.com types TXT", name="limited")
+    assert change(limited, edit("hide", "note", "ANY", view="lab"))[0] == 200
+    change(client, edit("add", "note", "A", "192.0.2.9"))
+    found = listed(client, f"{ZONE}/rrsets?view=lab&name=note")
+    assert found == [("note", "A", "base"), ("note", "TXT", "hidden")]
+
+
+def test_the_preview_of_a_deleted_zone_shows_its_views_only_to_readers(node):
+    limited = Client(node, "allow drop on example.com", name="limited")
+    status, reply = limited.ask("DELETE", f"{ZONE}?dry_run=true")
+    assert (status, reply["extent"]["first"]) == (200, [])
