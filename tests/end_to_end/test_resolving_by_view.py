@@ -242,6 +242,22 @@ def test_a_flush_is_for_all_views(home: Home) -> None:
     assert f":{home.other.port}" in "\n".join(home.cluster.say(0, "UPSTREAMS").lines)
 
 
+def test_views_that_change_places_keep_their_own_answers(home: Home) -> None:
+    name = "moved.games.test-zone"
+    wanted = {"kids": "NXDOMAIN", "teens": "NXDOMAIN", "lab": OTHER, "branch": USUAL}
+    assert {view_name: home.gets(view_name, name) for view_name in wanted} == wanted
+    before = views(home.other)
+    before[0]["block_lists"] = ["games.rpz"]
+    home.cluster.done(0, "SETTINGS", "views", json.dumps(before[::-1]))
+
+    def is_turned() -> bool:
+        zones = home.send("GET", "resolver/policy", b"")[1]["zones"]
+        return ["teens", "kids"] in [zone["views"] for zone in zones]
+
+    eventually(is_turned, 10, "the new order")
+    assert {view_name: home.gets(view_name, name) for view_name in wanted} == wanted
+
+
 def test_why_and_uploads_refuse_a_client_that_can_not_be(home: Home) -> None:
     for client in ("view=nobody", "from=tablet", "view=kids&from=127.0.0.2"):
         assert home.send("GET", f"resolver/explain?name=a.example&{client}", b"")[0] in (409, 422)

@@ -127,7 +127,7 @@ class Pipeline:
         of this one.  It needs a resolver, a policy and a scope before its first question."""
         made = Pipeline(
             self._answering, self.admission, self.questions, self.messages, self.resolver,
-            Policy(), self._clock,
+            self.policy, self._clock,
         )  # fmt: skip
         made.zones = LocalZones(self._answering, view_name)
         made.look_at_zones, made.is_stopping = self.look_at_zones, self.is_stopping

@@ -78,7 +78,7 @@ class Pipelines:
         anything has changed.  Resolvers that still fit keep their caches; *make* returns others."""
         known = {(each.resolver.settings, each.zones.sight): each.resolver for each in self}
         before, self.by_view = self.by_view, {}
-        is_changed = before.keys() != bases.keys()
+        is_changed = list(before) != list(bases)  # The order numbers the scopes.
         for name, basis in bases.items():
             if basis not in known:
                 known[basis] = make(*basis)

@@ -120,11 +120,13 @@ class Resolving:
             name: (each.policy, each.routes, allowed.get(name, ()))
             for name, each in sections.items()
         }
-        self._configure(clients, settings, section.limits)
-        if self.pipelines is not None and rules != self._rules:
-            self._use_policy(self.pipelines, section)
-            self._rules = rules
-        self._number_scopes()
+        try:
+            self._configure(clients, settings, section.limits)
+            if self.pipelines is not None and rules != self._rules:
+                self._use_policy(self.pipelines, section)
+                self._rules = rules
+        finally:  # Whatever fails, no view may get the replies of another.
+            self._number_scopes()
         if self.sharing is not None:
             self.sharing.apply(section.shared_cache)
 
