@@ -48,7 +48,7 @@ def settings_of(**given) -> dict:
     found = {"access": {"recursion": []}, "identity": {"server_id": "0"}}
     for name, value in given.items():
         section, keys = (SECTIONS[name], {name: value}) if name in SECTIONS else (name, value)
-        found[section] = {**found.get(section, {}), **keys}
+        found[section] = {**found.get(section, {}), **keys} if isinstance(keys, dict) else keys
     return found
 
 
