@@ -8,7 +8,9 @@ from twisted.internet import reactor
 from twisted.internet.defer import Deferred
 from twisted.internet.task import deferLater
 
+from dns_node.cluster.operations.settings import PutSetting
 from dns_node.control.access.accounts import make_account
+from dns_node.control.request import Edits
 from dns_node.dns.wire.names import parse_name
 from dns_node.doors.http.router import HttpRequest, Router
 from dns_node.doors.zone_files.import_plan import STAGED_NAMES_MIN
@@ -110,3 +112,36 @@ class BlockListTest(FileCase):
     async def say(self, line: str) -> None:
         """Make a change on the console."""
         assert not (reply := await session_at(self.node).handle(line)).exit_status, reply
+
+    def test_a_view_keeps_the_lists_that_it_followed_beside_the_new_one(self) -> Deferred[None]:
+        """And no other client follows the new one."""
+        self.node.close()
+        self.node = FakeNode(
+            self.folder / "other", recursion={"policy": {"block_lists": ["a.rpz"]}}
+        )
+
+        async def story() -> None:
+            views = json.dumps([{"name": "kids", "networks": ["10.0.0.0/8"]}])
+            await self.node.store.change(ME, Edits((PutSetting("views", views),)))
+            assert (await self.put("ads.example", "?view=kids"))[0] == 200
+            with self.node.store.view() as view:
+                assert json.loads(view.setting("views"))[0]["block_lists"] == [
+                    "a.rpz",
+                    "office.rpz",
+                ]
+            assert self.state() == (3, None)
+
+        return Deferred.fromCoroutine(story())
+
+    def test_a_view_in_the_file_must_name_the_list_there(self) -> Deferred[None]:
+        """Else the upload would block nothing."""
+        self.node.close()
+        views = [{"name": "kids", "networks": ["10.0.0.0/8"], "block_lists": ["office.rpz"]}]
+        self.node = FakeNode(self.folder / "other", views=views)
+
+        async def story() -> None:
+            assert (await self.put("ads.example", "?view=kids", "more.rpz"))[0] == 409
+            assert (await self.put("ads.example", "?view=kids"))[0] == 200
+            assert self.state() == (3, None)
+
+        return Deferred.fromCoroutine(story())
