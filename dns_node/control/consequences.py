@@ -147,7 +147,7 @@ def find_unseen(view: StateView, made: Command, settings: Settings) -> Iterator[
         if isinstance(each, InView | PutInLayer) and any(each.find_added_names())
     ]
     private = find_private(settings.views) if additions else {}
-    found = {}
+    found: dict[ZoneUnseen, None] = {}
     for each in additions if private else ():
         name = each.view_name if isinstance(each, InView) else each.layer
         zone = each.find_edited_zone(view, set())

@@ -207,7 +207,8 @@ def find_extent(
             deleted, of_deleted = deleted + 1, of_deleted + store.records(diff, before)
             _show_zone(count, "-", store.rows(before))
         for name, entries in store.compare_layers(diff):
-            count.take_layer(name, entries)
+            # What a deleted zone has hidden does not come to light.
+            count.take_layer(name, (each for each in entries if after or each.rrtype != HIDDEN))
     return Extent(
         created, deleted, count.added, count.removed + of_deleted, count.changed, records_created,
         (*count.lines["-"], *count.lines["+"]), count.hidden, count.unhidden, count.pools,

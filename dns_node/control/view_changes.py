@@ -62,7 +62,7 @@ async def _change(
     plan: Callable[[LmdbReader], Edits],
 ) -> Answer:
     # The plan tells which names there are, so the right to change some of them is not enough.
-    need = Need("update", apex and plain(apex))
+    need = Need("update", None if apex is None else plain(apex))
     if not actor.may(need, store.now_ms()):
         refused = Refused.because(f"{actor.name} has no right to update {need.zone or 'all zones'}")
         return Refused(refused.problems, is_forbidden=True)

@@ -134,7 +134,7 @@ def find_past_layers(
             before.setdefault(diff.zone_id, {}).update(earlier)
         if change.has_other_layers or not (change.zone_id_before and change.zone_id_after):
             restored[change.zone_id_after], dead = layers, view.dead_zone(change.zone_id_before)
-            layers = restored.get(change.zone_id_before, ids_in(dead and dead.header))
+            layers = restored.get(change.zone_id_before, ids_in(dead.header if dead else None))
             layers = layers if change.zone_id_before else {}
         elif change.zone_id_before != change.zone_id_after:
             restored[change.zone_id_after] = {}

@@ -1,17 +1,18 @@
 """Views on the console."""
 
+import asyncio
 import json
 
 import pytest
 
-from dns_node.control.request import Actor
+from dns_node.control.request import Actor, Edits
 from dns_node.doors.console.completion import complete
 from dns_node.doors.console.conversation import Conversation
 from dns_node.doors.console.session import Session
 from dns_node.doors.http.json_session import JsonSession
 from dns_node.doors.zone_files.managed_files import ManagedFiles
-from tests.control.layered_node import VIEWS
-from tests.doors.fake_node import FakeNode, ask, dialog
+from tests.control.layered_node import VIEWS, put_pool
+from tests.doors.fake_node import ME, FakeNode, ask, dialog
 
 
 @pytest.fixture
@@ -221,11 +222,29 @@ def test_records_of_a_view_that_is_gone_are_listed_and_can_be_dropped(console):
 def test_previews_of_drop_and_undo_show_the_records_of_views(console):
     revision = do(console, "ADD: nas.example.com 60 A 10.0.0.7 view=office")[-1].split()[-1]
     assert any("- nas." in line for line in do(console, f"UNDO {revision} dry-run"))
-    assert any("- nas." in line for line in do(console, "DROP example.com dry-run"))
+    preview = do(console, "HIDE shop.example.com view=lab", "DROP example.com dry-run")
+    assert any("- nas." in line for line in preview)
+    assert not any(line.startswith("  +") for line in preview)
     dropped = do(console, "DROP example.com")[-1].split()[-1]
     assert any("+ nas." in line for line in do(console, f"UNDO {dropped} dry-run"))
     back = do(console, f"UNDO example.com {int(revision) - 1} dry-run")
     assert not any("nas." in line for line in back)
+
+
+def test_a_pool_shows_where_its_addresses_do(console, node):
+    pool = put_pool("www.example.com", {"address": "192.0.2.1"})
+    revision = asyncio.run(node.store.change(ME, Edits((pool,)))).revision
+    do(console, "ADD: www.example.com A 10.0.0.7 view=office")
+    for line, is_told in (
+        ("SHOW www.example.com A", True),
+        ("SHOW www.example.com A view=lab", True),
+        ("SHOW www.example.com A view=office", False),
+        ("SHOW shop.example.com", False),
+        ("EXPORT example.com", True),
+        ("HISTORY 2", True),
+        (f"UNDO {revision} dry-run", True),
+    ):
+        assert any("pool" in each for each in do(console, line)) == is_told, line
 
 
 def test_views_are_completed(console, node):

@@ -150,8 +150,10 @@ def describe_extent(extent: Extent | None) -> messages.Extent | None:
     """Return how much a change does as JSON has it."""
     if extent is None:
         return None
-    rare = {name: getattr(extent, name) or UNSET for name in ("hidden", "unhidden", "pools")}
-    return messages.Extent(**asdict(extent) | rare)
+    fields = asdict(extent)
+    for name in ("hidden", "unhidden", "pools"):
+        fields[name] = fields[name] or UNSET
+    return messages.Extent(**fields)
 
 
 ENDPOINTS = (
