@@ -11,11 +11,18 @@ from typing import Any
 
 from dns_node.config.repeated_keys import find_repeated_key
 from dns_node.config.typed_values import Reading, Shape, boolean, read_loosely, refuse_octets, whole
-from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.errors import InputError, Problem
 
 DEFAULT = "default"
 """The word that resets a setting to its default."""
 VALUE_CHARACTERS_MAX = 60_000
+
+VIEWS = "views"
+VIEWS_OCTETS_MAX = 1 << 20
+"""The one setting that may be large: it has room for 20,000 networks of any length.  Apply checks
+this, so another size needs another schema."""
+VIEWS_TEXT_MAX = 2 * VIEWS_OCTETS_MAX
+"""As people write it, with spaces."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,16 +77,21 @@ def parse_setting(setting: ClusterSetting, text: str) -> str | None:
         return None
     raw = read_loosely(text, setting.shape)
     reading = Reading("/")
-    if len(text) > VALUE_CHARACTERS_MAX:
-        reading.refuse(setting.name, f"the value is longer than {VALUE_CHARACTERS_MAX} characters.")
+    most = VIEWS_TEXT_MAX if setting.name == VIEWS else VALUE_CHARACTERS_MAX
+    if len(text) > most:
+        reading.refuse(setting.name, f"the value is longer than {most} characters.")
     elif setting.name not in SETTINGS and (key := find_repeated_key(f"[{text}]")) is not None:
         reading.refuse(setting.name, f"the key {json.dumps(key[:80])} appears twice in one object.")
     elif setting.name in SETTINGS or not refuse_octets(raw, setting.name, reading):
         # Apply reads those in SETTINGS: what it says about them is the same on every release.
         setting.shape.read(raw, setting.name, reading)
-    if not reading.problems:
-        return None if raw == setting.default else json.dumps(raw, separators=(",", ":"))
-    raise InputError(reading.problems)
+    if reading.problems:
+        raise InputError(reading.problems)
+    stored = json.dumps(raw, separators=(",", ":"))
+    if len(stored) > VIEWS_OCTETS_MAX:
+        what = f"the value takes more than {VIEWS_OCTETS_MAX >> 20} MiB."
+        raise InputError([Problem(setting.name, what, "Merge networks that are neighbours.")])
+    return None if raw == setting.default else stored
 
 
 @cache

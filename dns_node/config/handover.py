@@ -13,8 +13,8 @@ from dns_node.config.worker_settings import WorkerSettings
 
 LOOPBACK: Final = ipaddress.ip_address("127.0.0.1")
 _SECTIONS: Final = [each.name for each in fields(WorkerSettings) if each.name != "ports"]
-_INLINE_SIZE_OCTETS_MAX = 60_000
-"""A start description is passed in one environment string, which Linux limits to 128 KiB."""
+_INLINE_SIZE_OCTETS_MAX = 8 << 20
+"""Half of what a message to the supervisor may have."""
 
 
 def node_arguments(launch: Launch) -> dict[str, Any]:
@@ -22,7 +22,7 @@ def node_arguments(launch: Launch) -> dict[str, Any]:
 
     They contain the whole launch: somebody may have edited or broken the configuration file since
     it was read, and a node that restarts after a crash must not fail because of that.  Only a
-    launch that is too large for a start description is passed by its command line instead.
+    launch that is too large for a message is passed by its command line instead.
     """
     whole = msgspec.to_builtins(launch)
     if len(json.dumps(whole)) <= _INLINE_SIZE_OCTETS_MAX:

@@ -11,6 +11,8 @@ from dns_node.config.nodes import ZoneFile
 from dns_node.config.schema import Settings
 from dns_node.config.section import leaves
 
+_SHOWN_CHARACTERS_MAX = 4000
+
 
 @dataclass(frozen=True, slots=True)
 class KeyDifference:
@@ -22,6 +24,8 @@ class KeyDifference:
 
     def __str__(self) -> str:
         if any(self.path.endswith(name) for name in PRIVATE):
+            return f"{self.path} has changed"
+        if len(self.before) + len(self.after) > _SHOWN_CHARACTERS_MAX:
             return f"{self.path} has changed"
         return f"{self.path}: {self.before} -> {self.after}"
 

@@ -34,6 +34,7 @@ from dns_node.config.typed_values import (
     text,
     whole,
 )
+from dns_node.config.view_checks import view_list
 from dns_node.config.views_section import ViewSection, is_resolving
 from dns_node.config.worker_settings import Access, Identity, Logging
 from dns_node.dns.wire.transport import ENCRYPTED
@@ -182,7 +183,7 @@ class General:
         is_live=True,
     )  # fmt: skip
     views: tuple[ViewSection, ...] = setting(
-        list_of(section_shape(ViewSection)),
+        view_list(),
         "Groups of clients that get answers of their own. A client belongs to the first that fits.",
         [],
         is_live=True,

@@ -7,10 +7,10 @@ them.  If a node's configuration file has the key, the file counts on that node.
 import dataclasses
 import json
 from collections.abc import Iterator, Mapping
-from functools import cache
+from functools import cache, lru_cache
 from typing import Any
 
-from dns_node.config.cluster_settings import PRIVATE, QUIET, SETTINGS, ClusterSetting
+from dns_node.config.cluster_settings import PRIVATE, QUIET, SETTINGS, VIEWS, ClusterSetting
 from dns_node.config.schema import General, Settings
 from dns_node.config.typed_values import UNREADABLE, Reading, refuse_octets
 from dns_node.diagnostics.errors import InputError, Problem
@@ -109,6 +109,16 @@ def _read(setting: ClusterSetting, text: str | None) -> tuple[Any, str]:
     """
     if text is None:
         return _default(setting.name), ""
+    return _read_views(text) if setting.name == VIEWS else _read_text(setting, text)
+
+
+@lru_cache(maxsize=2)
+def _read_views(text: str) -> tuple[Any, str]:
+    """They may be large, and are asked for whenever any setting changes."""
+    return _read_text(LIVE[VIEWS], text)
+
+
+def _read_text(setting: ClusterSetting, text: str) -> tuple[Any, str]:
     reading = Reading("/")
     try:
         raw = json.loads(text)

@@ -124,9 +124,17 @@ class ZoneUnseen:
     view_name: str
 
 
+@dataclass(frozen=True, slots=True)
+class ViewHasRecords:
+    """The view *view_name* is gone, but the zones *apexes* still have records for it."""
+
+    view_name: str
+    apexes: tuple[WireName, ...]
+
+
 Consequence = (
     NamesReleased | NamesInherited | LocalNameServer | NamesHidden | RecordsHidden | NamesRouted
-    | NoUpstreams | ItemsGone | NameServersFound | NoServerAddress | ZoneUnseen
+    | NoUpstreams | ItemsGone | NameServersFound | NoServerAddress | ZoneUnseen | ViewHasRecords
 )  # fmt: skip
 
 

@@ -31,6 +31,7 @@ from dns_node.control.setting_use import check_settings, check_views
 from dns_node.control.signing.large_zones import find_exchanged, find_large
 from dns_node.control.signing.signed_layers import sign_layers
 from dns_node.control.signing.zone_signing import sign_command
+from dns_node.control.view_guard import find_exposure, views_unchanged
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
@@ -85,7 +86,7 @@ def prepare(
     A change that would remove much is refused unless it is forced.  Raises InputError for a request
     that can't be carried out.
     """
-    actor, own_rights = _as_it_is_now(view, actor)
+    actor, assumed = _as_it_is_now(view, actor)
     edits = _find_edits(view, request)
     if view.meta().schema < ZONE_SINCE:
         edits = replace(edits, operations=tuple(_without_zones(view, edits.operations)))
@@ -108,6 +109,10 @@ def prepare(
         if not options.is_forced and (claim := find_claim(view, edits.operations)):
             return Refused((claim,), needs_force=True)
         check_settings(edits.operations, given.settings)
+        if not options.is_forced:
+            if exposure := find_exposure(view, edits.operations):
+                return _unforced(exposure)
+            assumed += views_unchanged(view, edits.operations)
         edits = seal_settings(view, edits, given.keys)
         edits = find_large(view, edits, given.keys, now_s, is_forced=options.is_forced)
     check_views(view, edits.operations, given.settings)
@@ -121,9 +126,9 @@ def prepare(
         tried = Done(view.revision(), has_changed=True, notes=(note,))
         return tried if options.is_dry_run else edits
     operation_id = options.operation or given.operation_id
-    # This node may be behind: the change is not made if rights or zones are others by now.
-    if own_rights or rights.conditions:
-        more = (*own_rights, *rights.conditions)
+    # This node may be behind: the change is not made if rights, zones or views are others by now.
+    if assumed or rights.conditions:
+        more = (*assumed, *rights.conditions)
         edits = replace(edits, preconditions=(*edits.preconditions, *more))
     command = compose(
         view, actor, edits, options, given.settings, given.host, given.now_ms, operation_id

@@ -7,7 +7,9 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 import msgspec
 
+from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.protection import RateLimit
+from dns_node.config.stored_views import listed_zones
 from dns_node.diagnostics.errors import WireError
 from dns_node.diagnostics.metrics import INDEX, Counters
 from dns_node.dns.answer.cookies import NO_SECRETS
@@ -51,6 +53,10 @@ class StoreReader(View, Protocol):
 
     def reset(self) -> None:
         """Let go of the pages of the revision."""
+        ...
+
+    def setting(self, name: str) -> str | None:
+        """Return the value of a cluster setting as JSON, None when it has its default."""
         ...
 
 
@@ -127,6 +133,9 @@ class Answering:
         self._has_store_fault = False
         self._now_s = 0.0
         self._now_us = 0
+        self._views_seen: tuple[int, int] | None = None
+        self._stored_views: str | None = None
+        self._private: frozenset[WireName] = frozenset()
 
     def begin(self) -> None:
         """Move to the newest revision of the store."""
@@ -140,9 +149,26 @@ class Answering:
         if self.reader is not None:
             try:
                 self.reader.renew()
+                self._follow_private_zones(self.reader)
             except Exception as error:
                 self._has_store_fault = True
                 self.report("the store can't be read", error)
+
+    def _follow_private_zones(self, reader: StoreReader) -> None:
+        """Hide the zones that are private by the store itself.  A worker's settings are a moment
+        behind it, or after a start older still, and leave out views that can't be read.  The core
+        hands up all queries until it is told about the setting that it finds in the store."""
+        seen = reader.revision(), int(self._now_s)  # A new store may have the same revision.
+        if seen == self._views_seen:
+            return
+        stored = reader.setting(VIEWS)
+        if self._views_seen is None or stored != self._stored_views:
+            self._private = listed_zones(stored)
+            views = self.settings.views.hiding(self._private)
+            self.settings = msgspec.structs.replace(self.settings, views=views)
+            if self.native is not None:
+                self.native.configure_private(stored, list(self._private))
+        self._views_seen, self._stored_views = seen, stored
 
     def end(self) -> None:
         """Let go of the revision, so that an idle worker pins no pages."""
@@ -231,7 +257,9 @@ class Answering:
     def configure(self, settings: AnswerSettings) -> None:
         """Answer by *settings* from the next batch on; the secrets of cookies come from the
         block."""
-        self.settings = settings
+        views = settings.views.hiding(self._private)
+        self.settings = msgspec.structs.replace(settings, views=views)
+        self._views_seen = None
         self.limiter.use(settings.config.rate_limit)
         self._secrets_version = -1
         if self.native is not None:

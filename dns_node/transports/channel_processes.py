@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from dns_node.processes.supervisor.launch import start_text
+from dns_node.processes.supervisor.launch import passed_start, start_text
 from dns_node.processes.supervisor.pipe import make_pair
 from dns_node.processes.supervisor.process import child_environment, end_text
 from dns_node.processes.supervisor.restart_plan import RestartPlan
@@ -38,10 +38,11 @@ class _ChannelProcess:
         descriptor = self._pair.far.fileno()
         description = {**start.description, "parent": os.getpid(), "channel": descriptor}
         # A process group of its own: signals from the terminal are for the node.
-        self._process = subprocess.Popen(
-            (sys.executable, "-P", "-m", module), env=child_environment(start_text(description)),
-            stdin=subprocess.DEVNULL, pass_fds=(descriptor,), process_group=0,
-        )  # fmt: skip
+        with passed_start(start_text(description)) as (value, more):
+            self._process = subprocess.Popen(
+                (sys.executable, "-P", "-m", module), env=child_environment(value),
+                stdin=subprocess.DEVNULL, pass_fds=(descriptor, *more), process_group=0,
+            )  # fmt: skip
         self.channel.send(start.message)
         reactor.addReader(self.channel)
 

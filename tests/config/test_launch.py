@@ -9,6 +9,7 @@ import pytest
 from dns_node.config.handover import launch_from, node_arguments, worker_settings
 from dns_node.config.launch import Arguments, data_dir_of, prepare
 from dns_node.diagnostics.errors import InputError
+from dns_node.processes.supervisor.pipe import LONG_MESSAGE_OCTETS_MAX
 
 CONFIG = {
     "nodes": {
@@ -95,7 +96,7 @@ def test_ten_thousand_zone_files_still_fit_a_start_description(tmp_path):
     path.write_text(json.dumps({**CONFIG, "zone_files": files}))
     launch = prepare(Arguments(node_id="1", config=str(path)))
     handed = json.dumps(node_arguments(launch))
-    assert len(handed) < 60_000
+    assert len(handed) < LONG_MESSAGE_OCTETS_MAX
     assert launch_from(json.loads(handed)) == launch
 
 

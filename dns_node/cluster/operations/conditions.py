@@ -12,6 +12,7 @@ from dns_node.cluster.operations.wording import (
     rrset_text,
     shortened,
 )
+from dns_node.config.cluster_settings import VIEWS
 from dns_node.dns.wire.names import ROOT, name_text
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import SOA
@@ -226,6 +227,8 @@ class SettingIs(Condition, frozen=True, tag="setting"):
         now, default = view.setting(self.name), "the default"
         if now == self.value:
             return ""
+        if self.name == VIEWS:
+            return "setting views has changed meanwhile"  # It may be too long to quote.
         return f"setting {self.name} is {now or default} by now, not {self.value or default}"
 
 

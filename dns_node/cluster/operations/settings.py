@@ -6,20 +6,25 @@ from typing import Final, Protocol
 
 from dns_node.cluster.operations.draft import Draft
 from dns_node.cluster.operations.needs import Grounds, Need
-from dns_node.cluster.operations.operation import LogOperation
+from dns_node.cluster.operations.operation import ITEM_OCTETS, SLOW, LogOperation
 from dns_node.cluster.operations.well_formed import is_id
 from dns_node.config.cluster_settings import (
     RECORDS_PER_TYPE,
     SETTINGS,
     TYPES_PER_NAME,
+    VIEWS,
+    VIEWS_OCTETS_MAX,
     parse_setting,
     read_setting,
 )
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone.check import ZoneLimits
-from dns_node.store.rows import VALUE_OCTETS_MAX
+from dns_node.store.rows import VALUE_OCTETS_MAX, StateView
 
 SHARED_OCTETS_MAX = 32 * 1024
+"""For all settings together, except `views`."""
+VIEWS_SINCE: Final = 3
+"""Older releases would answer private zones to everybody."""
 FLUSH: Final = "resolver.flush "
 ANCHOR: Final = "resolver.nta "
 ORDERS: Final = (FLUSH, ANCHOR)
@@ -43,10 +48,13 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
     is_repeatable = True
 
     def find_fault(self) -> str:
-        is_right = is_id(self.name) and len((self.value or "").encode()) <= VALUE_OCTETS_MAX
+        most = VIEWS_OCTETS_MAX if self.name == VIEWS else VALUE_OCTETS_MAX
+        is_right = is_id(self.name) and len((self.value or "").encode()) <= most
         return "" if is_right else "name or value is too long"
 
     def needed_schema(self) -> int:
+        if self.name == VIEWS and self.value is not None:
+            return VIEWS_SINCE
         return SETTINGS[self.name].since if self.name in SETTINGS else self.since
 
     def carry_out(self, draft: Draft) -> None:
@@ -59,7 +67,11 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
             except InputError as error:
                 draft.refuse(" ".join(str(error).split("\n")))
                 return
-        elif value is not None and _shared_octets(draft, name) + len(value) > SHARED_OCTETS_MAX:
+        elif (
+            value is not None
+            and name != VIEWS
+            and _shared_octets(draft, name) + len(value) > SHARED_OCTETS_MAX
+        ):
             draft.refuse(
                 f"all settings of the cluster together would exceed {SHARED_OCTETS_MAX} octets; "
                 "every process gets them at its start"
@@ -71,6 +83,9 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
         if now == value:
             draft.note(f"exists already: setting {name}")
 
+    def preparation_octets(self, view: StateView, *, is_judged: bool, is_forced: bool) -> int:
+        return SLOW if self.name == VIEWS else ITEM_OCTETS
+
     def needs(self, grounds: Grounds) -> Iterator[Need]:
         yield Need("resolver" if self.name.startswith(ORDERS) else "settings")
 
@@ -81,9 +96,11 @@ def changed_settings(operations: Iterable[LogOperation]) -> dict[str, str | None
 
 
 def _shared_octets(draft: Draft, name: str) -> int:
-    """Return the size of all settings but *name*, as the command has them so far."""
+    """Return the size of all settings but *name* and `views`, as the command has them so far."""
     stored = dict(draft.view.settings()) | {key: new for key, (_, new) in draft.settings.items()}
-    return sum(len(key) + len(value or "") for key, value in stored.items() if key != name)
+    return sum(
+        len(key) + len(value or "") for key, value in stored.items() if key not in (name, VIEWS)
+    )
 
 
 def zone_limits(settings: HasSettings) -> ZoneLimits:

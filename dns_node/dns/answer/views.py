@@ -6,6 +6,7 @@ view name ''.
 
 from bisect import bisect_right
 from collections.abc import Callable, Sequence
+from copy import copy
 from typing import Final
 
 import msgspec
@@ -41,7 +42,8 @@ def find_no_place(address: bytes) -> Place:
 
 
 class Views:
-    """The views in *sections*; false if there are none.  *find_place* asks the geo database."""
+    """The views in *sections*; false if there are none, and no private zones.
+    *find_place* asks the geo database."""
 
     def __init__(self, sections: Sequence[ViewSection] = (), find_place: FindPlace = find_no_place):
         self.sections, self.find_place = tuple(sections), find_place
@@ -56,7 +58,7 @@ class Views:
             self._continents |= dict.fromkeys(section.continents, number)
         by_place = [*self._countries.values(), *self._continents.values()]
         self._first_by_place = min(by_place, default=len(sections))
-        own = {each.name: frozenset(map(parse_name, each.zones)) for each in sections}
+        own = self._own = {each.name: frozenset(map(parse_name, each.zones)) for each in sections}
         self.private: frozenset[WireName] = frozenset().union(*own.values())
         """The apexes of the zones that exist only for some views."""
         self._hidden = {name: self.private - zones for name, zones in own.items()}
@@ -72,7 +74,15 @@ class Views:
         """The suffixes of the routes of a view, if it has its own."""
 
     def __bool__(self) -> bool:
-        return bool(self.sections)
+        return bool(self.sections or self.private)
+
+    def hiding(self, apexes: frozenset[WireName]) -> "Views":
+        """Return these views with the zones at *apexes* private too, in place of those of an
+        earlier call.  No client sees such a zone unless its view lists it."""
+        views = copy(self)
+        views.private = apexes.union(*self._own.values())
+        views._hidden = {name: views.private - zones for name, zones in self._own.items()}
+        return views
 
     def name_of(self, address: str, key_name: WireName | None = None) -> str:
         """Return the view of a client at *address* (as a socket writes it) whose request has a good

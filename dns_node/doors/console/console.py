@@ -21,7 +21,7 @@ from dns_node.diagnostics.printable import printable_lines
 from dns_node.doors.console.completion import complete
 from dns_node.doors.console.progress import SHOWN_EVERY_S, ProgressLine
 from dns_node.doors.console.replies import VerbReply
-from dns_node.doors.console.session import LINE_SIZE_OCTETS_MAX, Session
+from dns_node.doors.console.session import LONG_LINE_OCTETS_MAX, Session
 
 HISTORY_LINES = 1000
 PROMPT = "dns-node> "
@@ -174,7 +174,7 @@ class Console:
                 if not is_skipping:
                     yield _text(piece)
                 is_skipping = False
-            if len(rest) > LINE_SIZE_OCTETS_MAX:
+            if len(rest) > LONG_LINE_OCTETS_MAX:
                 if not is_skipping:
                     yield _text(rest)
                 rest, is_skipping = b"", True
@@ -268,4 +268,4 @@ class _LogStream:
 
 
 def _text(octets: bytes) -> str:
-    return octets[: LINE_SIZE_OCTETS_MAX + 1].decode(errors="surrogateescape").rstrip("\r")
+    return octets[: LONG_LINE_OCTETS_MAX + 1].decode(errors="surrogateescape").rstrip("\r")

@@ -24,8 +24,8 @@ DONE, REFUSED, UNKNOWN, NO_NODE = 0, 1, 2, 3
 REPLY_TIMEOUT_S = 120.0
 """A node that is at work says so every few seconds: one that is silent so long hangs."""
 COMPLETION_TIMEOUT_S = 2.0
-SENT_CHARACTERS_MAX = 128 * 1024
-"""Twice what a line may have.  The rest of a longer one is not sent: the node refuses it anyway."""
+SENT_CHARACTERS_MAX = (2 << 20) + 1
+"""More than a line may have.  The rest of a longer one is not sent: the node refuses it anyway."""
 
 
 def run_ctl(

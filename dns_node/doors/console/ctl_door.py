@@ -32,7 +32,8 @@ from dns_node.transports.sending import write_now
 QUEUE_MAX = 1024
 """Lines that a client may send ahead of the replies; the reading pauses there."""
 CONNECTIONS_MAX = 256
-REQUEST_OCTETS_MAX = 1 << 20
+REQUEST_OCTETS_MAX = 8 << 20
+"""Room for a line that sets `views`, with its quotes escaped."""
 """More than `ctl` sends: it cuts a line that is too long, and the session refuses it."""
 
 TellingProgress = Callable[[Session], contextlib.AbstractContextManager[None]]

@@ -19,6 +19,7 @@ from dns_node.control.consequences import (
     NoServerAddress,
     NoUpstreams,
     RecordsHidden,
+    ViewHasRecords,
     ZoneUnseen,
 )
 from dns_node.control.extent import Extent
@@ -223,6 +224,11 @@ def describe_consequence(consequence: Consequence) -> Iterator[str]:
         case ItemsGone(setting, items):
             rest = f" and {len(items) - ITEMS_NAMED} more" if len(items) > ITEMS_NAMED else ""
             yield f"{setting} no longer has {', '.join(items[:ITEMS_NAMED])}{rest}"
+        case ViewHasRecords(view_name, apexes):
+            yield (
+                f"warning: the view {view_name} is gone, but still has records in "
+                f"{_listed(apexes)}; no client gets them until it is back"
+            )
         case NoUpstreams(mode):
             yield (
                 f"warning: the mode {mode} needs upstreams, and there are none; until then names "

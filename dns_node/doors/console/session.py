@@ -1,7 +1,9 @@
 """One conversation with a door: lines in, one reply to each."""
 
 import logging
+import re
 
+from dns_node.config.cluster_settings import VIEWS_TEXT_MAX
 from dns_node.control.slices import Slices
 from dns_node.diagnostics.errors import DnsNodeError, StoreError
 from dns_node.diagnostics.printable import printable
@@ -13,6 +15,9 @@ from dns_node.doors.console.requests import Change, Request
 from dns_node.doors.console.verbs import VERBS, Verb, parse_line
 
 LINE_SIZE_OCTETS_MAX = 64 * 1024
+LONG_LINE_OCTETS_MAX = VIEWS_TEXT_MAX
+"""For the verb SETTINGS, because `views` may be large."""
+_IS_SETTINGS = re.compile(r"\s*settings\b", re.IGNORECASE)
 TRANSACTION_LINES_MAX = 100_000
 LINES_AT_ONCE = 100
 """Lines of a reply that are composed between two looks at the clock."""
@@ -99,8 +104,9 @@ class Session:
                      if text and not self.talk.is_silent else ())  # fmt: skip
 
     def _parse(self, line: str) -> Request | None:
-        if len(line.encode(errors="replace")) > LINE_SIZE_OCTETS_MAX:
-            most = f"at most {LINE_SIZE_OCTETS_MAX} octets are taken."
+        octets_max = LONG_LINE_OCTETS_MAX if _IS_SETTINGS.match(line) else LINE_SIZE_OCTETS_MAX
+        if len(line.encode(errors="replace")) > octets_max:
+            most = f"at most {octets_max} octets are taken."
             raise bad_line(f"line {self.talk.lines} is too long; {most}")
         return parse_line(line, self.talk.api.settings.default_ttl_s)
 

@@ -22,7 +22,7 @@ from dns_node.cluster.operations.layers import Hide, InView
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.zones import DropZone
-from dns_node.config.cluster_settings import parse_setting, shown_value
+from dns_node.config.cluster_settings import VIEWS, VIEWS_TEXT_MAX, parse_setting, shown_value
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import find_setting
 from dns_node.control.access.rights import PROBLEMS_MAX
@@ -205,8 +205,9 @@ def _spell_name(text: str) -> bytes:
 
 def _setting(name: str, value: msgspec.Raw) -> PutSetting:
     setting, given = find_setting(name), bytes(value)
-    if len(given) > VALUE_OCTETS_MAX:
-        raise InputError([Problem(name, f"the value has more than {VALUE_OCTETS_MAX} octets.")])
+    most = VIEWS_TEXT_MAX if setting.name == VIEWS else VALUE_OCTETS_MAX
+    if len(given) > most:
+        raise InputError([Problem(name, f"the value has more than {most} octets.")])
     try:
         text = None if given == b"null" else parse_setting(setting, given.decode())
     except RecursionError:

@@ -49,6 +49,7 @@ from dns_node.integrations.directadmin.router import PanelRouter
 from dns_node.processes.node.dns_certificate import DnsCertificate
 from dns_node.processes.node.edge_return import EdgeReturn
 from dns_node.processes.node.first_administrator import make_first_administrator
+from dns_node.processes.node.geo_watch import GeoWatch
 from dns_node.processes.node.interfaces import Interfaces, route_metrics
 from dns_node.processes.node.own_reactor import prepare
 from dns_node.processes.node.protection import Protection
@@ -143,6 +144,7 @@ class NodeProcess:
         block = SharedBlock(mmap.mmap(start["limits"], 0))
         self._protection = Protection(reactor, self._api, self._member, block)
         self._certificate = DnsCertificate(launch, lambda: self._api.settings)
+        self._geo = GeoWatch(Path(node.data_dir), lambda: self._api.settings)
         watch = Watch(reactor, self._member, self._api.alarms, self._find_problems)
         self._upkeep = Upkeep(
             reactor, self._api, self._member, self._workers, watch, self._keeper.replace
@@ -322,6 +324,7 @@ class NodeProcess:
         found |= {door.ports.door: door.ports.problem for door in self._doors}
         found["workers"] = self._keeper.find_problem()
         found["worker settings"] = self._keeper.find_unapplied()
+        found["geo database"] = self._geo.look()
         found["certificate"] = self._certificate.find_problem()
         return {subject: text for subject, text in found.items() if text}
 

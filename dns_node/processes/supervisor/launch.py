@@ -3,6 +3,8 @@
 import json
 import os
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -10,7 +12,8 @@ START_VARIABLE = "DNS_NODE_START"
 """The environment variable that contains a child's start description (one JSON object)."""
 
 START_SIZE_OCTETS_MAX = 100_000
-"""Below Linux's limit of 128 KiB for one environment string."""
+"""Below Linux's limit of 128 KiB for one environment string.  In place of a longer description,
+the variable has the number of a descriptor from which to read it."""
 
 EXIT_CONFIGURATION = 78
 """EX_CONFIG of sysexits(3): the node has reported the problem, and a restart can't help."""
@@ -62,12 +65,21 @@ class SupervisedNode:
 
 
 def start_text(description: dict[str, Any]) -> str:
-    """Return the JSON text of a child's start description; ValueError when it is too large for an
-    environment variable."""
-    text = json.dumps(description, separators=(",", ":"))
-    if len(text) > START_SIZE_OCTETS_MAX:
-        raise ValueError(f"the start description has {len(text)} octets")
-    return text
+    """Return the JSON text of a child's start description."""
+    return json.dumps(description, separators=(",", ":"))
+
+
+@contextmanager
+def passed_start(text: str) -> Iterator[tuple[str, tuple[int, ...]]]:
+    """Yield the value of `START_VARIABLE` for the description *text*, and the descriptors that the
+    child has to inherit for it.  Raises OSError."""
+    if len(text) <= START_SIZE_OCTETS_MAX:
+        yield text, ()
+        return
+    with open(os.memfd_create("start"), "w+b") as file:
+        file.write(text.encode())
+        file.seek(0)
+        yield str(file.fileno()), (file.fileno(),)
 
 
 def read_start(environment: dict[str, str]) -> dict[str, Any]:
@@ -76,5 +88,8 @@ def read_start(environment: dict[str, str]) -> dict[str, Any]:
     Raises KeyError when no supervisor started this process.
     """
     description = json.loads(environment.pop(START_VARIABLE))
+    if isinstance(description, int):
+        with open(description, "rb") as file:
+            description = json.load(file)
     assert isinstance(description, dict)
     return description

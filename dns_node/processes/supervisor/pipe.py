@@ -13,6 +13,8 @@ from dataclasses import dataclass
 from typing import Any
 
 MESSAGE_SIZE_OCTETS_MAX = 64 * 1024
+"""A longer message is put into a file in memory, and the descriptor of that is sent."""
+LONG_MESSAGE_OCTETS_MAX = 16 << 20
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +42,7 @@ def make_pair() -> Pair:
 def compose_control_message(message: dict[str, Any]) -> bytes:
     """Return the octets of one message; ValueError when it is too large for a channel."""
     octets = json.dumps(message, separators=(",", ":")).encode() + b"\n"
-    if len(octets) > MESSAGE_SIZE_OCTETS_MAX:
+    if len(octets) > LONG_MESSAGE_OCTETS_MAX:
         raise ValueError(f"a control message of {len(octets)} octets")
     return octets
 
@@ -57,8 +59,14 @@ def parse_control_message(octets: bytes) -> dict[str, Any]:
 def send(end: socket.socket, message: dict[str, Any]) -> bool:
     """Send one message from *end*.  Return False when it was dropped because the other side does
     not read."""
+    octets = compose_control_message(message)
     try:
-        return end.send(compose_control_message(message)) > 0
+        if len(octets) <= MESSAGE_SIZE_OCTETS_MAX:
+            return end.send(octets) > 0
+        with open(os.memfd_create("message"), "wb") as file:
+            file.write(octets)
+            file.flush()
+            return socket.send_fds(end, [b"{}"], [file.fileno()]) > 0
     except (BlockingIOError, ConnectionError):
         return False
 
@@ -72,7 +80,11 @@ def tell(descriptor: int, message: dict[str, Any]) -> None:
 def receive(end: socket.socket) -> dict[str, Any] | None:
     """Return the next message at *end*, None when there is none."""
     try:
-        octets = end.recv(MESSAGE_SIZE_OCTETS_MAX)
+        octets, descriptors, _, _ = socket.recv_fds(end, MESSAGE_SIZE_OCTETS_MAX, 1)
     except (BlockingIOError, ConnectionError):
         return None
+    for descriptor in descriptors:
+        with contextlib.suppress(OSError):
+            octets = os.pread(descriptor, LONG_MESSAGE_OCTETS_MAX, 0) or octets
+        os.close(descriptor)
     return parse_control_message(octets) if octets else None

@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from dns_node.diagnostics.errors import InputError, Problem, this_user
-from dns_node.processes.supervisor.launch import START_VARIABLE
+from dns_node.processes.supervisor.launch import START_VARIABLE, passed_start
 
 PR_SET_PDEATHSIG = 1
 PR_SET_NAME = 15
@@ -96,14 +96,15 @@ def start_child(
     terminal's keys; others get their own group and no stdin.  Raises OSError when it can't be
     started.
     """
-    return subprocess.Popen(
-        command,
-        env=child_environment(start, is_foreground=is_foreground),
-        stdin=None if is_foreground else subprocess.DEVNULL,
-        pass_fds=tuple(descriptors),
-        process_group=None if is_foreground else 0,
-        preexec_fn=_tie(os.getpid()),  # safe: the supervisor has no threads
-    )
+    with passed_start(start) as (value, more):
+        return subprocess.Popen(
+            command,
+            env=child_environment(value, is_foreground=is_foreground),
+            stdin=None if is_foreground else subprocess.DEVNULL,
+            pass_fds=(*descriptors, *more),
+            process_group=None if is_foreground else 0,
+            preexec_fn=_tie(os.getpid()),  # safe: the supervisor has no threads
+        )
 
 
 def _tie(parent_pid: int) -> Callable[[], None]:

@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 from typing import Any, Final
 
+from dns_node.processes.supervisor.launch import passed_start
 from dns_node.processes.supervisor.process import child_environment, end_text
 from dns_node.resolver.service.policy_tables import forget_others, policy_directory
 
@@ -83,12 +84,13 @@ class PolicyProcess:
             self._process = None
 
     def _spawn(self) -> None:
-        environment = child_environment(json.dumps(self._start))
         try:
             # A process group of its own: signals from the terminal are for the node.
-            self._process = subprocess.Popen(
-                _COMMAND, env=environment, stdin=subprocess.DEVNULL, process_group=0
-            )
+            with passed_start(json.dumps(self._start)) as (value, descriptors):
+                self._process = subprocess.Popen(
+                    _COMMAND, env=child_environment(value), stdin=subprocess.DEVNULL,
+                    pass_fds=descriptors, process_group=0,
+                )  # fmt: skip
         except OSError as error:
             self._fail(f"can't be started: {error}")
             return

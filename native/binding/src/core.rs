@@ -122,6 +122,12 @@ impl Core {
         self.server.settings.routes = suffixes;
     }
 
+    /// The setting `views` in the store, and the zones that it lists.  All queries are handed up
+    /// while the store has another one; `configure` forgets both.
+    fn configure_private(&mut self, stored: Option<&str>, apexes: Vec<Vec<u8>>) {
+        self.server.configure_private(stored.map(str::as_bytes), apexes);
+    }
+
     /// The node's copy of the geo database; None: there is none.
     fn configure_geo(&mut self, path: Option<PathBuf>) -> PyResult<()> {
         let geo = path.map_or_else(|| Ok(Geo::default()), |path| Geo::open(&path));

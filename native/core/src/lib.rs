@@ -57,6 +57,7 @@ pub mod snapshot;
 pub mod socket;
 pub mod spelling;
 pub mod store;
+pub mod stored_views;
 pub mod transport;
 pub mod tree;
 pub mod turn;

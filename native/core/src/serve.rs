@@ -22,6 +22,7 @@ use crate::settings::Settings;
 use crate::shared_block::SharedBlock;
 use crate::socket::{Datagrams, BATCH_SIZE_MAX};
 use crate::store::{Store, StoreError};
+use crate::stored_views::StoredViews;
 use crate::transport::Transport;
 use crate::turn::{Limiter, Replies, Responder, Turn};
 use crate::witness::Witness;
@@ -84,6 +85,7 @@ pub struct Server {
     /// The questions to servers; None: everything is handed up.
     pub misses: Option<Box<Misses>>,
     store: Option<Store>,
+    stored_views: StoredViews,
     datagrams: Datagrams,
     outbox: Outbox,
     stream: Box<[u8]>,
@@ -109,6 +111,7 @@ impl Server {
             limiter: Limiter { limits: RateLimit::default(), block },
             replies: Replies { cache: MessageCache::new(0), due: Vec::new(), learnt: Vec::new() },
             store: None,
+            stored_views: StoredViews::default(),
             misses: None,
             datagrams: Datagrams::new(),
             outbox: Outbox::default(),
@@ -126,6 +129,7 @@ impl Server {
     /// Answer from *store* from here on; None: from none.
     pub fn use_store(&mut self, store: Option<Store>) {
         self.store = store;
+        self.stored_views.forget_store();
     }
 
     /// The store that is answered from.
@@ -315,7 +319,14 @@ impl Server {
         }
         self.settings.config = config;
         self.settings.scopes.clear(); // the views may have other numbers now
+        self.stored_views = StoredViews::default();
         self.secrets_version = u64::MAX; // there may be cookies now, or none any more
+    }
+
+    /// The store has *stored* as the setting `views`, which lists the zones at *apexes*.
+    pub fn configure_private(&mut self, stored: Option<&[u8]>, apexes: Vec<Vec<u8>>) {
+        self.settings.config.views.hide(apexes);
+        self.stored_views = StoredViews::new(stored);
     }
 
     /// Ask servers by *misses* from here on.
@@ -346,8 +357,10 @@ impl Server {
     /// A turn at *now*; *may_wait*: its clients can be answered later.
     fn turn(&mut self, now: Now, may_wait: bool) -> (Turn<'_>, &mut Datagrams, &mut [u8]) {
         self.take_secrets(now.s as u64);
+        let is_current =
+            self.store.as_ref().is_none_or(|store| self.stored_views.is_current(store));
         let turn = Turn {
-            responder: self.responder,
+            responder: if is_current { self.responder } else { HAND_UP },
             settings: &self.settings,
             view: self.store.as_ref().and_then(Store::snapshot),
             scratch: &mut self.scratch,
@@ -376,6 +389,11 @@ impl Server {
         self.tally = Tally::default();
     }
 }
+
+const HAND_UP: Responder = |_, _, _, _, _, scratch, _| {
+    scratch.is_to_resolve = false;
+    Decision::Punt
+};
 
 /// The first message of a stream, when it is whole (RFC 1035 section 4.2.2).
 fn framed(octets: &[u8]) -> Option<&[u8]> {

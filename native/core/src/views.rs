@@ -39,6 +39,8 @@ pub struct View {
     pub recursion: Option<bool>,
     /// The suffixes of its own routes, sorted; None: it has those of `recursion`.
     pub routes: Option<Vec<Vec<u8>>>,
+    /// Those of the zones that it lists.
+    zones: Vec<Vec<u8>>,
 }
 
 /// The views of a node.
@@ -59,6 +61,18 @@ impl Views {
     /// No views; what the generated defaults call.
     pub fn of(_none: &[()]) -> Self {
         Views::default()
+    }
+
+    /// Hide the zones at *private*, and those that views list, from all views that don't list them.
+    pub fn hide(&mut self, mut private: Vec<Vec<u8>>) {
+        private.extend(self.named.iter().flat_map(|view| view.zones.iter().cloned()));
+        private.sort_unstable();
+        private.dedup();
+        for view in &mut self.named {
+            let hidden = private.iter().filter(|apex| view.zones.binary_search(apex).is_err());
+            view.hidden = hidden.cloned().collect();
+        }
+        self.others.hidden = private;
     }
 
     /// Say whether there is no view.
@@ -122,20 +136,18 @@ impl TryFrom<Vec<Section>> for Views {
             zones.sort_unstable();
             own.push(zones);
         }
-        let mut private = own.concat();
-        private.sort_unstable();
-        private.dedup();
         for (number, (section, zones)) in sections.into_iter().zip(own).enumerate() {
-            let hidden = private.iter().filter(|apex| zones.binary_search(apex).is_err());
             views.named.push(View {
                 number,
                 name: section.name,
-                hidden: hidden.cloned().collect(),
+                hidden: Vec::new(),
+                zones,
                 recursion: section.recursion,
                 routes: section.routes.as_deref().map(suffixes).transpose()?,
             });
         }
-        views.others = View { number: nobody.into(), hidden: private, ..View::default() };
+        views.others.number = nobody.into();
+        views.hide(Vec::new());
         views.ipv4 = Ranges::of(ipv4, nobody);
         views.ipv6 = Ranges::of(ipv6, nobody);
         Ok(views)

@@ -63,6 +63,9 @@ class DictView:
         self.by_id = {zone.zone_id: zone for zone in zones}
         self.lists = {zone.zone_id | LIST_BIT: _list_of(zone) for zone in zones}
 
+    def setting(self, name):
+        return None
+
     def revision(self) -> int:
         return 1
 

@@ -1,0 +1,47 @@
+"""What the stored setting `views` says, read so that a mistake in it makes no zone public."""
+
+import json
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Any, Final
+
+from dns_node.dns.wire.names import parse_name
+from dns_node.dns.wire.rrset import WireName
+
+_EVERYBODY: Final = ("any", "0.0.0.0/0", "::/0")
+
+
+def listed_zones(stored: str | None) -> frozenset[WireName]:
+    """Return the apexes of the zones that any view lists in the JSON *stored*."""
+    return frozenset(apex for view in _views(stored) for apex in _zones(view))
+
+
+def private_zones(stored: str | None) -> frozenset[WireName]:
+    """Return those of them that no view for all addresses lists."""
+    for_all = (v for v in _views(stored) if any(n in _EVERYBODY for n in _items(v, "networks")))
+    return listed_zones(stored).difference(*map(_zones, for_all))
+
+
+def view_names(stored: str | None) -> list[str]:
+    """Return the names of the views in the JSON *stored*."""
+    return [view["name"] for view in _views(stored) if isinstance(view.get("name"), str)]
+
+
+def _views(stored: str | None) -> list[dict[str, Any]]:
+    try:
+        found = json.loads(stored or "[]")
+    except (ValueError, RecursionError):
+        return []
+    return [each for each in found if isinstance(each, dict)] if isinstance(found, list) else []
+
+
+def _items(view: dict[str, Any], key: str) -> list[str]:
+    found = view.get(key)
+    items = found if isinstance(found, list) else [found]
+    return [each for each in items if isinstance(each, str)]
+
+
+def _zones(view: dict[str, Any]) -> Iterator[WireName]:
+    for text in _items(view, "zones"):
+        with suppress(ValueError):
+            yield parse_name(text)

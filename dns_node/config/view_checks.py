@@ -1,0 +1,77 @@
+"""Mistakes in `views` that only the whole list shows."""
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterator, Sequence
+from itertools import islice
+from typing import Any, Final
+
+from dns_node.config.network_ranges import Ranges, first_owners, spans_of
+from dns_node.config.section import section_shape
+from dns_node.config.typed_values import UNREADABLE, Reading, Shape, list_of
+from dns_node.config.views_section import ViewSection
+from dns_node.diagnostics.errors import Problem
+
+VIEWS_MAX: Final = 64
+PROBLEMS_MAX: Final = 20
+
+
+def view_list() -> Shape:
+    """A list of views.  One whose views contradict each other is refused, but can still be read:
+    if it is stored already, the first view that fits wins."""
+    inner = list_of(section_shape(ViewSection))
+
+    def read(value: Any, path: str, reading: Reading) -> Any:
+        if isinstance(value, list) and len(value) > VIEWS_MAX:
+            return reading.refuse(path, f"there are {len(value)} views; {VIEWS_MAX} are allowed.")
+        views = inner.read(value, path, reading)
+        if views is not UNREADABLE:
+            reading.problems += islice(_find_mistakes(views, path), PROBLEMS_MAX)
+        return views
+
+    return Shape(inner.expected, read, is_list=True)
+
+
+def _find_mistakes(views: Sequence[ViewSection], path: str) -> Iterator[Problem]:
+    ranges = first_owners([view.networks for view in views])
+    taken: dict[tuple[str, str], int] = {}
+    for number, view in enumerate(views):
+        here = f"{path}.{number}"
+        if taken.setdefault(("name", view.name), number) != number:
+            yield Problem(f"{here}.name", f"two views are called {view.name}.", "Rename one.")
+        if not (view.networks or view.countries or view.continents or view.keys):
+            cure = "Give it networks, countries, continents or keys."
+            yield Problem(here, f"the view {view.name} has no clients.", cure)
+        for key in ("keys", "countries", "continents"):
+            for item in getattr(view, key):
+                if (first := taken.setdefault((key, item), number)) != number:
+                    what = f"{item} belongs to the view {views[first].name} already."
+                    yield Problem(f"{here}.{key}", what, "Remove it from one of them.")
+        for at, text in enumerate(view.networks):
+            if number not in (owners := _owners_within(ranges, text, number)):
+                yield _never_fits(f"{here}.networks.{at}", text, view, views[min(owners)])
+        if places := (*view.countries, *view.continents):
+            owners = _owners_within(ranges, "any", number)
+            if max(owners) < number:
+                yield _never_fits(here, places[0], view, views[max(owners)])
+
+
+def _owners_within(ranges: dict[int, Ranges], network: str, wanted: int) -> set[int]:
+    """Return the numbers of the views that have addresses of *network*, or only the one that is
+    *wanted* if it has the first address."""
+    found: set[int] = set()
+    for size, first, end in spans_of(network):
+        starts, owners = ranges[size]
+        at = bisect_right(starts, first) - 1
+        if owners[at] == wanted:
+            return {wanted}
+        found.update(owners[at : bisect_left(starts, end)])
+    return found
+
+
+def _never_fits(where: str, clients: str, view: ViewSection, earlier: ViewSection) -> Problem:
+    return Problem(
+        where,
+        f"{clients} of the view {view.name} overlaps with the view {earlier.name}, which comes "
+        "first, so no client can match it.",
+        "Put the view with the narrower network first.",
+    )

@@ -1,0 +1,85 @@
+"""Keeps the node's copy of the geo database (`store.geo_copy`) equal to the operator's file."""
+
+import logging
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, Final
+
+from twisted.internet.defer import Deferred
+from twisted.internet.threads import deferToThread
+
+from dns_node.config.schema import Settings
+from dns_node.store.generation import GEO_COPY
+from dns_node.store.geo_copy import Stamp, stamp_of, take_copy
+
+AGAIN_LOOKS: Final = 60
+"""A file that could not be copied is tried again after so many looks, even if it is the same."""
+
+_log = logging.getLogger("dns_node")
+
+
+class GeoWatch:
+    """Call `look` once a second.  *settings* returns those in force; *run* calls a function beside
+    the reactor."""
+
+    def __init__(
+        self,
+        data_directory: Path,
+        settings: Callable[[], Settings],
+        run: Callable[..., Deferred[Any]] = deferToThread,
+    ):
+        self._directory, self._settings, self._run = data_directory, settings, run
+        self._seen: Stamp | None = None
+        self._tried: Stamp | None = None
+        self._is_copying = False
+        self._failure = ""
+        self._failed_looks = 0
+
+    def look(self) -> str:
+        """Copy the file if it has changed; return the text of an alarm, '' for none."""
+        settings = self._settings()
+        if settings.geo_database is None:
+            self._seen, self._tried, self._failure = None, None, ""
+            return _describe_missing(settings)
+        if not self._is_copying:
+            self._follow(Path(settings.geo_database))
+        if not self._failure:
+            return ""
+        meanwhile = "The last good one stays in use."
+        if not (self._directory / GEO_COPY).exists():
+            meanwhile = "Until it can, no client has a country or a location."
+        what = f"the geo database {settings.geo_database} can't be used"
+        return f"{what}: {self._failure}. {meanwhile}"
+
+    def _follow(self, path: Path) -> None:
+        try:
+            stamp = stamp_of(path)
+        except OSError as error:
+            self._tried, self._failure = None, error.strerror or str(error)
+            return
+        # A file that differs from that of the last look may still be being written.
+        is_settled, self._seen = self._seen in (None, stamp), stamp
+        self._failed_looks += bool(self._failure)
+        if is_settled and (stamp != self._tried or self._failed_looks >= AGAIN_LOOKS):
+            self._tried, self._is_copying, self._failed_looks = stamp, True, 0
+            copying = self._run(take_copy, path, self._directory)
+            copying.addCallbacks(self._on_copied, self._on_failure, (path,))
+
+    def _on_copied(self, kind: str, path: Path) -> None:
+        self._is_copying, self._failure = False, ""
+        _log.info("loaded the geo database %s (%r)", path, kind[:80])
+
+    def _on_failure(self, failure: Any) -> None:
+        error = failure.value
+        self._is_copying = False
+        self._failure = getattr(error, "strerror", None) or str(error) or type(error).__name__
+
+
+def _describe_missing(settings: Settings) -> str:
+    names = [view.name for view in settings.views if view.countries or view.continents]
+    if not names:
+        return ""
+    return (
+        "this node has no geo database, so it finds no clients by country or continent for these "
+        f"views: {', '.join(names)}. Set geo_database in its configuration file."
+    )
