@@ -14,19 +14,25 @@ SECONDS_MAX: Final = 5.0
 
 class QuerySample:
     """Keeps the first queries that *answering* answers within *seconds*, and then gives them to
-    *on_end* as the query log would have them.  Only then do they cost anything."""
+    *on_end* as the query log would have them.  Only then do they cost anything.  With a
+    *view_name*, it keeps only those of that view."""
 
     def __init__(
-        self, clock: Any, answering: Answering, seconds: float, on_end: Callable[[list[Any]], None]
+        self,
+        clock: Any,
+        answering: Answering,
+        seconds: float,
+        on_end: Callable[[list[Any]], None],
+        view_name: str | None = None,
     ):
-        self._answering, self._on_end = answering, on_end
+        self._answering, self._on_end, self._view_name = answering, on_end, view_name
         self._events: list[Event] = []
         answering.sinks = [*answering.sinks, self]
         clock.callLater(min(seconds, SECONDS_MAX), self._end)
 
     def put(self, event: Event) -> bool:
         """Keep the query, if there is room; return True: none is lost by that."""
-        if len(self._events) < QUERIES_MAX:
+        if len(self._events) < QUERIES_MAX and self._view_name in (None, event.view_name):
             self._events.append(event)
         return True
 

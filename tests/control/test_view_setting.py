@@ -83,7 +83,7 @@ def test_twenty_views_of_a_thousand_networks_leave_room_for_the_other_settings(n
     client = Client(node, "allow all")
     assert client.ask("PUT", "/v1/settings/views", {"value": many("3fff:fff")})[0] == 200
     assert say(node, "SETTINGS access.query 10.0.0.0/8").exit_status == 0
-    assert say(node, "UNDO 3").exit_status == 0
+    assert say(node, "UNDO 4").exit_status == 0
     assert "2001:db8:1000:" in say(node, "SETTINGS views").lines[-1]
 
 
@@ -109,7 +109,12 @@ def test_a_change_that_makes_a_private_zone_public_needs_force(node, line):
     reply = say(node, line)
     assert reply.exit_status == 1
     assert "corp.example" in str(reply.lines) and "none.example" not in str(reply.lines)
-    assert say(node, line.replace(" ", " force ", 1)).exit_status == 0
+    assert say(node, f"{line} force").exit_status == 0
+
+
+def test_force_is_still_a_value_of_other_settings(node):
+    assert say(node, "SETTINGS identity.version brute force").exit_status == 0
+    assert say(node, "SETTINGS identity.version").lines[-1].endswith('"brute force"')
 
 
 def test_a_private_zone_moves_to_another_view_without_force(node):

@@ -74,6 +74,14 @@ def test_a_worker_takes_many_networks_at_its_start_and_later(folder):
         assert [rcode(send(worker.port, f"127.0.0.{n}")) for n in (2, 3)] == ["REFUSED", "NOERROR"]
 
 
+def test_a_sample_has_only_the_queries_of_the_view_that_was_asked_for(folder):
+    with WorkerProcess(folder, views=[OFFICE]) as worker:
+        worker.send({"do": "recursion", "verb": "sample", "token": 1, "view": "office"})
+        for source in ("127.0.0.3", "127.0.0.2"):
+            rcode(send(worker.port, source))
+        assert [each["client"] for each in worker.receive()["reply"]["queries"]] == ["127.0.0.2"]
+
+
 def test_the_client_behind_a_proxy_has_the_view_of_its_country_also_in_the_log(folder):
     geo_in(folder)
     log = folder / "queries"

@@ -28,7 +28,15 @@ USAGE = "SETTINGS [all | name [value | default | add item | remove item]]"
 TRIES_MAX = 5
 """Others may change the list at the same time."""
 _EDIT = re.compile(r"(add|remove)\s+(.+)", re.DOTALL | re.IGNORECASE)
+_GUARDED = re.compile(
+    r'\s*(?:(?:force|dry-run|[a-z-]+=(?:"[^"]*"|[^\s"]*))\s+){0,8}views\b', re.IGNORECASE
+)
 _LINE = re.compile(r"([^\s=]+)(?:\s*=\s*|\s+|$)(.*)", re.DOTALL)
+
+
+def is_guarded(text: str) -> bool:
+    """Return whether *text* is about `views`.  With other settings, ``force`` may be a value."""
+    return _GUARDED.match(text) is not None
 
 
 def read_settings(text: str, default_ttl_s: int) -> Change | EditList | ShowSettings:

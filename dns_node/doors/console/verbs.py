@@ -88,6 +88,10 @@ class Verb:
         """Whether it takes the data of a record, which may hold any octets."""
         return self.name in ("ADD", "REMOVE", "REPLACE")
 
+    def may_force(self, text: str) -> bool:
+        """Return whether ``force`` is an option in the *text* after the verb."""
+        return FORCE in self.options and (self.name != "SETTINGS" or settings_verb.is_guarded(text))
+
 
 async def _kv(talk: Conversation, request: Request) -> VerbReply:
     if isinstance(request.value, GetKey):
@@ -169,7 +173,7 @@ def parse_line(line: str, default_ttl_s: int = 3600) -> Request | None:
     if not verb.options:
         return Request(verb.name, verb.read(rest, default_ttl_s))
     rest, options, given = split_options(
-        rest, may_force=FORCE in verb.options, may_add=NAME_ONLY in verb.options, scope=verb.scope
+        rest, may_force=verb.may_force(rest), may_add=NAME_ONLY in verb.options, scope=verb.scope
     )
     return Request(verb.name, verb.read(rest, default_ttl_s), options, given)
 
@@ -306,8 +310,9 @@ _ALL = (
          "Without a name it lists those that were changed. That is also an export: give its\n"
          "lines to the console of this or another cluster. Nearly all keys of the configuration\n"
          "that change live can be set, and apply on every node at once; HISTORY shows it, UNDO\n"
-         "reverses it. On a node whose file has the key, the file counts.",
-         settings_verb.read_settings, settings_verb.settings, True, NAMES),
+         "reverses it. On a node whose file has the key, the file counts. A change of views\n"
+         "that makes a private zone public needs force.",
+         settings_verb.read_settings, settings_verb.settings, True, (*NAMES, FORCE)),
     Verb("DNSSEC", dnssec_verb.USAGE, "sign a zone, or show its DS record",
          dnssec_verb.DETAILS, dnssec_verb.read_dnssec, dnssec_verb.dnssec, True,
          ("reason", "force", "wait"), places=dnssec_verb.PLACES),

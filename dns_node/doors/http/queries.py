@@ -34,10 +34,17 @@ class Queries(Struct):
     queries: list[Query]
 
 
+class Filter(Struct, forbid_unknown_fields=True):
+    """Only the queries of this *view*."""
+
+    view: str | None = None
+
+
 async def sample_queries(call: Call) -> Queries:
     """Watch the queries of this node for a second, and return some of them."""
     call.require(Need("read"))
-    replies = await call.api.ask_workers({"verb": "sample", "seconds": SAMPLED_S}, TIMEOUT_S)
+    request = {"verb": "sample", "seconds": SAMPLED_S, "view": call.query.view}
+    replies = await call.api.ask_workers(request, TIMEOUT_S)
     if not replies:
         raise HttpError.of(503, "No worker has replied.")
     rows = [row for reply in replies.values() for row in reply["queries"]]
@@ -46,4 +53,4 @@ async def sample_queries(call: Call) -> Queries:
     return Queries([Query(**{name: row.get(name) for name in fields}) for row in rows])
 
 
-ENDPOINTS = (Endpoint("GET", "/v1/queries", sample_queries, Queries, is_survey=True),)
+ENDPOINTS = (Endpoint("GET", "/v1/queries", sample_queries, Queries, Filter, is_survey=True),)

@@ -90,6 +90,9 @@ PLANS = {
         },
     ),
     "web-page.md": Plan(),
+    "views.md": Plan(
+        before={"ctl ADD: intranet": "ip address add 10.0.0.9/8 dev lo"},
+    ),
     "dnssec.md": Plan(
         before={"$ cat anchors": ANCHORS},
         left_out={
