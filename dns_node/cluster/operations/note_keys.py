@@ -5,17 +5,19 @@ So notes change together with the records, and an account that may change a reco
 note.
 """
 
+import re
 from typing import Final
 
 from dns_node.cluster.operations.needs import SIGNING, Need, plain
+from dns_node.config.views_section import VIEW_NAME
 from dns_node.dns.wire.names import BadText, name_text, parse_name
 from dns_node.dns.wire.rdata import parse_type, type_text
 from dns_node.dns.wire.rrset import WireName
 from dns_node.store.rows import KEY_OCTETS_MAX
 
 PREFIX: Final = "powerdns "
-"""A zone follows, and for a note about records also their name and type.  Blanks separate them:
-names write theirs as ``\\032``."""
+"""A zone or its variant follows, and for a note about records also their name and type.  Blanks
+separate them: names write theirs as ``\\032``."""
 
 AWAITED: Final = "when it is there"
 """The note about a zone that is to be signed as soon as it arrives."""
@@ -26,10 +28,28 @@ Subject = tuple[WireName, WireName | None, int | None]
 """What a note is about: a zone, or the records of one type at a name in it."""
 
 
-def zone_key(apex: WireName) -> str:
-    """Return the key of the note about the zone at *apex*; those of its records begin with it and a
-    blank."""
-    return f"{PREFIX}{name_text(apex)}"
+def variant_text(apex: WireName, view_name: str) -> str:
+    """Return PowerDNS's name for the zone at *apex* in a view: ``example.com..office``."""
+    return f"{name_text(apex)}.{view_name}" if view_name else name_text(apex)
+
+
+def split_variant(text: str) -> tuple[str, str]:
+    """Return the zone and the view ('': none) in what `variant_text` wrote."""
+    zone, _, view_name = text.rpartition("..")
+    is_escaped = (len(zone) - len(zone.rstrip("\\"))) % 2
+    is_variant = ".." in text and not is_escaped and is_view(view_name)
+    return (f"{zone}.", view_name) if is_variant else (text, "")
+
+
+def is_view(name: str) -> bool:
+    """Return whether a view can have this *name*."""
+    return re.fullmatch(VIEW_NAME, name) is not None
+
+
+def zone_key(apex: WireName, view_name: str = "") -> str:
+    """Return the key of the note about the zone at *apex*, or its variant for a view; those of its
+    records begin with it and a blank."""
+    return f"{PREFIX}{variant_text(apex, view_name)}"
 
 
 def signing_key(apex: WireName) -> str:
@@ -37,10 +57,10 @@ def signing_key(apex: WireName) -> str:
     return f"{SIGNING}{name_text(apex)}"
 
 
-def record_key(apex: WireName, owner: WireName, rrtype: int) -> str | None:
+def record_key(apex: WireName, owner: WireName, rrtype: int, view_name: str = "") -> str | None:
     """Return the key of the note about the records of *rrtype* at *owner* in the zone *apex*; None
     if the names are too long for one."""
-    key = f"{zone_key(apex)} {name_text(owner)} {type_text(rrtype)}"
+    key = f"{zone_key(apex, view_name)} {name_text(owner)} {type_text(rrtype)}"
     return key if len(key.encode()) <= KEY_OCTETS_MAX else None
 
 
@@ -50,9 +70,10 @@ def parse_key(key: str) -> Subject | None:
     if not key.startswith(PREFIX) or len(fields) not in (2, 4):
         return None
     try:
+        apex = parse_name(split_variant(fields[1])[0])
         if len(fields) == 2:
-            return parse_name(fields[1]), None, None
-        return parse_name(fields[1]), parse_name(fields[2]), parse_type(fields[3])
+            return apex, None, None
+        return apex, parse_name(fields[2]), parse_type(fields[3])
     except BadText:
         return None
 

@@ -1,20 +1,23 @@
 """From what a request says about records to one atomic change."""
 
 import logging
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 from dns_node.cluster.operations.command import Operation
-from dns_node.cluster.operations.conditions import Precondition
+from dns_node.cluster.operations.conditions import Precondition, find_unmet
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
+from dns_node.cluster.operations.layers import InView
 from dns_node.cluster.operations.note_keys import record_key
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.control.answer import Answer, Done, Refused, Unknown
 from dns_node.control.request import Edits, Options
+from dns_node.diagnostics.errors import InputError
 from dns_node.dns.wire.names import BadText, name_text
 from dns_node.dns.wire.rdata import type_text
-from dns_node.dns.wire.rrset import WireName
-from dns_node.dns.wire.rrtypes import AAAA, ALIAS, CNAME, DNAME, DS, A
+from dns_node.dns.wire.rrset import RRset, WireName
+from dns_node.dns.wire.rrtypes import AAAA, ALIAS, CNAME, DNAME, DS, SOA, A
+from dns_node.dns.wire.soa import with_serial
 from dns_node.doors.console.replies import warnings_on
 from dns_node.doors.http.endpoint import Call
 from dns_node.doors.http.messages import ProblemItem
@@ -26,35 +29,59 @@ from dns_node.store.reader import LmdbReader
 
 REASON: Final = "PowerDNS API"
 
+TRIES_MAX: Final = 30
+"""Terraform sends ten requests at once, and one of them wins each time."""
+
 _HOW_TO_FORCE: Final = "If that is meant, add force=true to the query of the URL."
 
 _log = logging.getLogger("dns_node.powerdns")
 
 
 def operations_for(
-    view: LmdbReader, apex: WireName, edits: Sequence[RRsetEdit]
+    view: LmdbReader, apex: WireName, edits: Sequence[RRsetEdit], view_name: str = ""
 ) -> Iterator[Operation]:
-    """Yield what *edits* of the zone at *apex* come to; HttpError for one that can't be made."""
+    """Yield what *edits* of the zone at *apex*, or of its variant for a view, come to; HttpError
+    for one that can't be made."""
+    if view_name:
+        check_soa(view, apex, edits)
     notes: dict[tuple[WireName, int], RecordNote] = {}
     for edit in edits:
         is_removed = edit.change == "DELETE" or edit.rdatas == ()
-        if edit.rrtype == ALIAS and is_removed and _has_alias(view, edit.owner):
+        if edit.rrtype == ALIAS and is_removed and not view_name and _has_alias(view, edit.owner):
             # Its addresses go with it, unless the request has others.
             written = {(each.owner, each.rrtype) for each in edits if each.rdatas}
             for rrtype in (A, AAAA):
                 if (edit.owner, rrtype) not in written:
                     yield Remove(edit.owner, rrtype, zone=apex)
         subject = edit.owner, edit.rrtype
-        before = notes.get(subject) or read_record_note(view, apex, *subject)
+        before = notes.get(subject) or read_record_note(view, apex, *subject, view_name)
         notes[subject] = note_after(edit, before)
         if edit.rdatas is not None or edit.change == "DELETE":
-            if _is_below_other_zone(view, apex, edit):
+            if view_name:
+                if edit.rrtype != SOA:
+                    yield InView(view_name, _operation(edit, None).in_zone(apex), is_as_seen=True)
+            elif _is_below_other_zone(view, apex, edit):
                 yield _operation(edit, apex)
             else:
                 is_of_parent = (edit.rrtype, edit.owner) == (DS, apex)
                 yield _operation(edit, None).in_zone(None if is_of_parent else apex)
     for subject, note in notes.items():
-        yield from write_note(view, record_key(apex, *subject), note, subject)
+        yield from write_note(view, record_key(apex, *subject, view_name), note, subject)
+
+
+def check_soa(view: LmdbReader, apex: WireName, edits: Sequence[RRsetEdit]) -> None:
+    """Return if *edits* of a variant leave the SOA of the zone at *apex* as it is, but for its
+    serial; otherwise raise HttpError."""
+    header = view.zone(apex)
+    soa = ((header and view.node(header.zone_id, apex)) or {}).get(SOA)
+    for edit in edits:
+        if edit.rrtype != SOA or (edit.rdatas is None and edit.change != "DELETE"):
+            continue
+        is_one = edit.owner == apex and edit.change != "PRUNE" and len(edit.rdatas or ()) == 1
+        given = with_serial(RRset(SOA, 0, edit.rdatas or ()), 0) if is_one else None
+        if soa is None or given is None or given.rdatas != with_serial(soa, 0).rdatas:
+            what = f"A variant has the SOA of its zone; change that of {name_text(apex)}"
+            raise HttpError.of(422, what)
 
 
 def _has_alias(view: LmdbReader, owner: WireName) -> bool:
@@ -117,6 +144,25 @@ async def make(
     look at once whether they find what they wrote.  HttpError unless it is made."""
     edits, options = Edits(tuple(operations), conditions), options_of(call)
     return answered(await change_patiently(call.api.store, call.actor, edits, options))
+
+
+async def make_planned(call: Call, plan: Callable[[LmdbReader], Edits]) -> Done:
+    """As `make`, for the change that *plan* finds in the store; it is planned again if others were
+    quicker.  *plan* may raise InputError and HttpError."""
+    for tries_left in reversed(range(TRIES_MAX)):
+        with call.api.store.view() as view:
+            try:
+                edits = plan(view)
+            except InputError as error:
+                raise HttpError(422, *items_of(error.problems)) from None
+        try:
+            return await make(call, edits.operations, edits.preconditions)
+        except HttpError as error:
+            with call.api.store.view() as view:
+                is_overtaken = error.status == 422 and find_unmet(view, edits.preconditions)
+            if not is_overtaken or not tries_left:
+                raise
+    raise AssertionError("the last try returns or raises")
 
 
 def options_of(call: Call) -> Options:

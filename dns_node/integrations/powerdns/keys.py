@@ -24,7 +24,7 @@ from dns_node.doors.http.problems import HttpError
 from dns_node.doors.http.router import HttpReply
 from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.changes import REASON, answered
-from dns_node.integrations.powerdns.lookup import AnyQuery, find_zone
+from dns_node.integrations.powerdns.lookup import AnyQuery, find_variant, find_zone, refuse_signing
 from dns_node.store.reader import LmdbReader
 
 _BITS: Final = {"ECDSAP256SHA256": 256, "ED25519": 256, "RSASHA256": 2048}
@@ -92,7 +92,9 @@ async def order_signing(
     HttpError if that is refused."""
     if apex is None:
         with call.api.store.view() as view:
-            apex, _ = find_zone(call, view)
+            apex, _, view_name = find_variant(call, view)
+        if view_name:
+            refuse_signing(apex)
     call.require(Need("apex", plain(apex)))
     options = Options(wait="all", reason=REASON)
     wish = KeyWish(ALGORITHMS.get(algorithm, 0))

@@ -1,42 +1,104 @@
 """What a program finds in the store: zones, and the records that people edit."""
 
 from collections.abc import Iterator, Mapping
+from typing import NamedTuple, NoReturn
 
 import msgspec
 
 from dns_node.cluster.operations.needs import plain
+from dns_node.cluster.operations.note_keys import split_variant
 from dns_node.control.access.rules import Need
 from dns_node.control.signing.zone_signing import is_ours
-from dns_node.dns.wire.names import BadText, parse_name
+from dns_node.dns.wire.names import BadText, name_text, parse_name
 from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import AAAA, ALIAS, A
 from dns_node.dns.zone.nsec_chain import without_signing
+from dns_node.dns.zone.overlay import Overlay
+from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.view import ZoneHeader
 from dns_node.doors.http.endpoint import Call
 from dns_node.doors.http.problems import HttpError
 from dns_node.integrations.powerdns import replies
-from dns_node.integrations.powerdns.notes import RecordNote, search_record_notes
+from dns_node.integrations.powerdns.notes import (
+    RecordNote,
+    search_noted_variants,
+    search_record_notes,
+)
 from dns_node.store.reader import LmdbReader
+from dns_node.transfers.service.current_views import views_in_force
 
 
 class AnyQuery(msgspec.Struct):
     """Parameters that don't matter."""
 
 
-def find_zone(call: Call, view: LmdbReader, text: str | None = None) -> tuple[WireName, ZoneHeader]:
-    """Return the zone in the path, or the one called *text*; HttpError if there is none, or if the
-    account may neither read nor change anything in it."""
-    name = replies.parse_id(call.path["zone"]) if text is None else text
+class Variant(NamedTuple):
+    """The zone at *apex* as the view *view_name* sees it ('': the base zone).  *header* is that of
+    the base zone."""
+
+    apex: WireName
+    header: ZoneHeader
+    view_name: str = ""
+
+    def walk(self, view: LmdbReader) -> Iterator[tuple[WireName, Node]]:
+        """Yield its owner names with their RRsets, in canonical order."""
+        seen = Overlay(view, self.view_name)
+        return seen.walk((seen.zone(self.apex) or self.header).zone_id)
+
+
+def parse_variant(text: str) -> tuple[WireName, str]:
+    """Return the apex and the view ('': none) in the name of a zone; HttpError if it is none."""
+    name, view_name = split_variant(text)
     try:
-        apex = parse_name(name)
+        return parse_name(name), view_name
     except BadText as error:
-        raise HttpError.of(422, f"Unable to parse DNS Name '{name[:300]}': {error}") from None
+        raise HttpError.of(422, f"Unable to parse DNS Name '{text[:300]}': {error}") from None
+
+
+def find_zone(call: Call, view: LmdbReader, text: str | None = None) -> tuple[WireName, ZoneHeader]:
+    """As `find_variant`, for what all variants of a zone share."""
+    return find_variant(call, view, text)[:2]
+
+
+def find_variant(call: Call, view: LmdbReader, text: str | None = None) -> Variant:
+    """Return the zone or variant in the path, or the one called *text*; HttpError if there is none,
+    or if the account may neither read nor change anything in it."""
+    apex, view_name = parse_variant(replies.parse_id(call.path["zone"]) if text is None else text)
     if not may_see(call, apex):
         raise HttpError.of(403, f"{call.actor.name} has no right to read {plain(apex)}.")
     header = view.zone(apex)
-    if header is None:
+    if header is None or (view_name and view_name not in find_variant_names(view, apex, header)):
         raise HttpError.of(404, "Not Found")
-    return apex, header
+    return Variant(apex, header, view_name)
+
+
+def find_variant_names(view: LmdbReader, apex: WireName, header: ZoneHeader) -> list[str]:
+    """Return the views that have a variant of the zone at *apex*, in order."""
+    layers = {layer.name for layer in header.layers} - {POOLS}
+    return sorted(layers.union(search_noted_variants(view, apex)))
+
+
+def search_variants(view: LmdbReader) -> Iterator[Variant]:
+    """Yield all zones, each followed by its variants."""
+    for apex, header in view.zones():
+        for view_name in ("", *find_variant_names(view, apex, header)):
+            yield Variant(apex, header, view_name)
+
+
+def check_view(call: Call, view: LmdbReader, view_name: str) -> None:
+    """Return if there is a view called *view_name*; otherwise raise HttpError."""
+    if views_in_force(view, call.api.settings).section(view_name) is None:
+        cure = (
+            "Give it a network first: a view needs clients, and a variant is named like its view."
+        )
+        raise HttpError.of(422, f"There is no view {view_name[:80]}.", cure)
+
+
+def refuse_signing(apex: WireName) -> NoReturn:
+    """Raise the HttpError for a change of the keys of a variant of the zone at *apex*."""
+    raise HttpError.of(
+        422, f"A variant has the keys of its zone; change those of {name_text(apex)}"
+    )
 
 
 def may_see(call: Call, apex: WireName) -> bool:
@@ -56,18 +118,19 @@ def edited_records(node: Node, *, is_signed_here: bool) -> Mapping[int, RRset]:
 
 
 def search_rrsets(
-    call: Call, view: LmdbReader, apex: WireName, header: ZoneHeader
+    call: Call, view: LmdbReader, variant: Variant
 ) -> Iterator[tuple[WireName, int, RRset | None, RecordNote]]:
     """Yield the records that the account may see, with their notes, and the notes about records
     that are not there."""
-    zone, notes = plain(apex), dict(search_record_notes(view, apex))
+    apex, header, view_name = variant
+    zone, notes = plain(apex), dict(search_record_notes(view, apex, view_name))
     may_read = call.may(Need("read", zone))
 
     def may_see(owner: WireName, rrtype: int) -> bool:
         return may_read or call.may(Need("update", zone, plain(owner), rrtype))
 
     signed = is_ours(view, apex, header, call.api.store.keys())
-    for owner, node in view.walk(header.zone_id):
+    for owner, node in variant.walk(view):
         for rrtype, rrset in sorted(edited_records(node, is_signed_here=signed).items()):
             note = notes.pop((owner, rrtype), None) or RecordNote()
             if may_see(owner, rrtype):

@@ -5,6 +5,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace as with_members
 
+from dns_node.cluster.operations.note_keys import split_variant
 from dns_node.control.access.rights import PROBLEMS_MAX
 from dns_node.control.slices import Slices
 from dns_node.dns.wire.names import BadText, name_text
@@ -30,13 +31,14 @@ _TEXT_MAX: Final = 255
 
 
 class ZoneBody:
-    """The *members* of a request for a new zone: its *apex*, and the *rrsets* as they were sent.
-    HttpError if they are not as they should be."""
+    """The *members* of a request for a new zone: its *apex*, the *view_name* if it is a variant,
+    and the *rrsets* as they were sent.  HttpError if they are not as they should be."""
 
     def __init__(self, body: Any):
         self.members: Mapping[str, Any] = body if isinstance(body, dict) else {}
         try:
-            self.apex = parse_canonical(text_in(body, "name"))
+            name, self.view_name = split_variant(text_in(body, "name"))
+            self.apex = parse_canonical(name)
             text_in(body, "kind")
             self._servers = tuple(map(_server, self._list("nameservers")))
         except BadText as error:
@@ -101,6 +103,12 @@ def note_of(members: Mapping[str, Any], before: ZoneNote | None = None) -> ZoneN
     return note
 
 
+def rrset_of(edit: RRsetEdit) -> RRset:
+    """Return the records that *edit* has served, spelled as in the request."""
+    owner, rdatas = edit.written_owner or edit.owner, edit.written_rdatas or edit.rdatas or ()
+    return spelled_rrset(owner, edit.rrtype, edit.ttl_s, rdatas)
+
+
 async def compose_contents(
     apex: WireName, edits: Sequence[RRsetEdit], template: ZoneTemplate
 ) -> tuple[tuple[WireName, RRset], ...]:
@@ -111,9 +119,7 @@ async def compose_contents(
     for edit in edits:
         await slices.rest()
         if edit.rdatas:
-            owner, rdatas = edit.written_owner or edit.owner, edit.written_rdatas or edit.rdatas
-            rrset = spelled_rrset(owner, edit.rrtype, edit.ttl_s, rdatas)
-            nodes.setdefault(edit.owner, {})[edit.rrtype] = rrset
+            nodes.setdefault(edit.owner, {})[edit.rrtype] = rrset_of(edit)
     nodes[apex].setdefault(SOA, template.soa)
     nodes[apex].setdefault(NS, template.ns)
     problems = []

@@ -6,13 +6,13 @@ not served, and the text as it was given.  Programs compare all of this with wha
 """
 
 from collections.abc import Iterator, Mapping
-from typing import Final, TypeVar
+from typing import Final, Literal, TypeVar
 
 import msgspec
 from msgspec.structs import replace
 
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
-from dns_node.cluster.operations.note_keys import parse_key, record_key, zone_key
+from dns_node.cluster.operations.note_keys import is_view, parse_key, record_key, zone_key
 from dns_node.dns.wire.names import BadText
 from dns_node.dns.wire.rrset import WireName
 from dns_node.store.reader import LmdbReader
@@ -45,7 +45,10 @@ class RecordNote(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class ZoneNote(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The note about a zone: values that PowerDNS keeps, without an effect here."""
+    """The note about a zone: values that PowerDNS keeps, without an effect here.
+
+    The note about a variant has *in_view*: the view has the "variant", even one that does not
+    differ from the zone, or a program has added the "base" zone to it."""
 
     kind: str = "Native"
     account: str = ""
@@ -54,36 +57,49 @@ class ZoneNote(msgspec.Struct, frozen=True, omit_defaults=True):
     soa_edit: str = ""
     soa_edit_api: str = "DEFAULT"
     api_rectify: bool = False
+    in_view: Literal["", "variant", "base"] = ""
 
 
-def read_zone_note(view: LmdbReader, apex: WireName) -> ZoneNote:
-    """Return the note about the zone at *apex*; the defaults if there is none."""
-    return _read(view.value(zone_key(apex)), ZoneNote) or ZoneNote()
+def read_zone_note(view: LmdbReader, apex: WireName, view_name: str = "") -> ZoneNote:
+    """Return the note about the zone at *apex*, or its variant; the defaults if there is none."""
+    return _read(view.value(zone_key(apex, view_name)), ZoneNote) or ZoneNote()
 
 
-def read_record_note(view: LmdbReader, apex: WireName, owner: WireName, rrtype: int) -> RecordNote:
+def search_noted_variants(view: LmdbReader, apex: WireName) -> Iterator[str]:
+    """Yield the views for which programs have made variants of the zone at *apex*."""
+    prefix = f"{zone_key(apex)}."
+    for key, value in view.values(prefix):
+        note = _read(value, ZoneNote) if is_view(key.removeprefix(prefix)) else None
+        if note is not None and note.in_view == "variant":
+            yield key.removeprefix(prefix)
+
+
+def read_record_note(
+    view: LmdbReader, apex: WireName, owner: WireName, rrtype: int, view_name: str = ""
+) -> RecordNote:
     """Return the note about the records of *rrtype* at *owner*; an empty one if there is none."""
-    key = record_key(apex, owner, rrtype)
+    key = record_key(apex, owner, rrtype, view_name)
     return (key and _read(view.value(key), RecordNote)) or RecordNote()
 
 
 def search_record_notes(
-    view: LmdbReader, apex: WireName
+    view: LmdbReader, apex: WireName, view_name: str = ""
 ) -> Iterator[tuple[tuple[WireName, int], RecordNote]]:
     """Yield (name, type) and the note for all records of a zone that have one."""
-    for key, value in view.values(f"{zone_key(apex)} "):
+    for key, value in view.values(f"{zone_key(apex, view_name)} "):
         subject, note = parse_key(key), _read(value, RecordNote)
         if subject and note and subject[1] is not None and subject[2] is not None:
             yield (subject[1], subject[2]), note
 
 
-def search_keys(view: LmdbReader, apex: WireName) -> Iterator[str]:
-    """Yield the keys of all notes about a zone and its records, that of the zone first."""
-    key = zone_key(apex)
+def search_keys(view: LmdbReader, apex: WireName, view_name: str = "") -> Iterator[str]:
+    """Yield the keys of all notes about a zone, its records and its variants, that of the zone
+    first; with a *view_name*, those of one variant."""
+    key = zone_key(apex, view_name)
     if view.value(key) is not None:
         yield key
-    for found, _ in view.values(f"{key} "):
-        yield found
+    for separator in " " if view_name else " .":
+        yield from (found for found, _ in view.values(key + separator))
 
 
 def write(

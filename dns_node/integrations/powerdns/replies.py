@@ -55,10 +55,9 @@ def parse_id(text: str) -> str:
 
 
 def describe_zone(
-    apex: WireName, header: ZoneHeader, note: ZoneNote, *, is_signed: bool
+    name: str, header: ZoneHeader, note: ZoneNote, *, is_signed: bool
 ) -> dict[str, Any]:
-    """Return a zone as lists have it."""
-    name = name_text(apex)
+    """Return the zone or variant called *name* as lists have it."""
     zone_id = compose_id(name)
     return {
         "account": note.account, "catalog": note.catalog, "dnssec": is_signed,

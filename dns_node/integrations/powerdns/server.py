@@ -8,6 +8,7 @@ from typing import Annotated, Any, Final, Literal
 from msgspec import Meta, Struct
 
 from dns_node.cluster.operations.needs import plain
+from dns_node.cluster.operations.note_keys import variant_text
 from dns_node.control.access.rules import Need
 from dns_node.control.slices import Slices
 from dns_node.dns.wire.names import name_text
@@ -16,7 +17,7 @@ from dns_node.doors.http.endpoint import Call, Endpoint
 from dns_node.doors.http.problems import HttpError
 from dns_node.doors.http.router import HttpReply
 from dns_node.integrations.powerdns import replies
-from dns_node.integrations.powerdns.lookup import AnyQuery, find_zone
+from dns_node.integrations.powerdns.lookup import AnyQuery, find_variant, find_zone, search_variants
 from dns_node.integrations.powerdns.notes import read_zone_note
 from dns_node.store.reader import LmdbReader
 
@@ -35,6 +36,7 @@ _ABOUT: Final = {
 }
 _SETTINGS: Final = {
     "default-soa-edit": "", "enable-lua-records": "no", "expand-alias": "no", "launch": "dns-node",
+    "views": "yes",
 }  # fmt: skip
 """Settings that programs look at."""
 
@@ -126,14 +128,15 @@ def _search(
 ) -> Iterator[dict[str, Any] | None]:
     """Yield what matches, and None for each name that was looked at."""
     kind = call.query.object_type
-    for apex, header in view.zones():
+    for variant in search_variants(view):
         yield None
-        if not call.may(Need("read", plain(apex))):
+        if not call.may(Need("read", plain(variant.apex))):
             continue
-        zone = {"name": name_text(apex), "zone_id": replies.compose_id(name_text(apex))}
+        shown = variant_text(variant.apex, variant.view_name)
+        zone = {"name": shown, "zone_id": replies.compose_id(shown)}
         if kind in ("all", "zone") and _matches(pattern, zone["name"]):
             yield {**zone, "object_type": "zone"}
-        for owner, node in view.walk(header.zone_id) if kind in ("all", "record") else ():
+        for owner, node in variant.walk(view) if kind in ("all", "record") else ():
             yield None
             name = name_text(owner)
             for rrtype, rrset in node.items():
@@ -195,8 +198,8 @@ async def show_metadata(call: Call) -> HttpReply:
 
 def _metadata(call: Call, kind: str) -> dict[str, Any]:
     with call.api.store.view() as view:
-        apex, _ = find_zone(call, view)
-        value = read_zone_note(view, apex).soa_edit_api
+        apex, _, view_name = find_variant(call, view)
+        value = read_zone_note(view, apex, view_name).soa_edit_api
     return {"kind": kind, "metadata": [value] * (kind == "SOA-EDIT-API"), "type": "Metadata"}
 
 

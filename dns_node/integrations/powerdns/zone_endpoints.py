@@ -13,7 +13,7 @@ from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.key_values import DeleteKey
 from dns_node.cluster.operations.needs import plain
-from dns_node.cluster.operations.note_keys import record_key, zone_key
+from dns_node.cluster.operations.note_keys import need_of, record_key, variant_text, zone_key
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.control.access.rules import Need
@@ -28,7 +28,7 @@ from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import serial_from, soa_serial, with_serial
 from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.dns.zone.signed import is_signed
-from dns_node.dns.zone.view import SourceKey, ZoneHeader
+from dns_node.dns.zone.view import SourceKey
 from dns_node.dns.zone.zone_text import portable_text
 from dns_node.doors.http.endpoint import Call, Endpoint
 from dns_node.doors.http.problems import HttpError, items_of
@@ -44,10 +44,19 @@ from dns_node.integrations.powerdns.changes import (
     write_note,
 )
 from dns_node.integrations.powerdns.keys import order_signing
-from dns_node.integrations.powerdns.lookup import find_zone, may_see, search_rrsets
+from dns_node.integrations.powerdns.lookup import (
+    Variant,
+    find_variant,
+    find_variant_names,
+    may_see,
+    refuse_signing,
+    search_rrsets,
+    search_variants,
+)
 from dns_node.integrations.powerdns.new_zones import ZoneBody, compose_contents, note_of
 from dns_node.integrations.powerdns.notes import RecordNote, read_zone_note, search_keys, write
 from dns_node.integrations.powerdns.rrsets import read_rrsets
+from dns_node.integrations.powerdns.variants import create_variant, delete_variant
 from dns_node.store.reader import LmdbReader
 
 NOTES_AT_ONCE: Final = 4000
@@ -73,31 +82,33 @@ class ZoneQuery(msgspec.Struct):
 
 
 async def list_zones(call: Call) -> HttpReply:
-    """List the zones without their records."""
+    """List the zones and their variants without their records."""
     slices, file = Slices(), _open()
     with call.api.store.view() as view:
-        wanted: Iterator[tuple[WireName, ZoneHeader]] = view.zones()
+        wanted: Iterator[Variant] = search_variants(view)
         if call.query.zone:
             try:
-                wanted = iter([find_zone(call, view, call.query.zone)])
+                wanted = iter([find_variant(call, view, call.query.zone)])
             except HttpError as error:
                 if error.status != 404:
                     raise
                 wanted = iter(())
         separator, sees_all = "[", call.may(Need("read"))
-        for apex, header in wanted:
+        for variant in wanted:
             await slices.rest()
-            if sees_all or may_see(call, apex):
-                found = replies.compose(_describe(view, apex, header))
+            if sees_all or may_see(call, variant.apex):
+                found = replies.compose(_describe(view, variant))
                 file.write(f"{separator}{found}".encode("utf-8", "replace"))
                 separator = ", "
     file.write(b"[]" if separator == "[" else b"]")
     return _finish(file, JSON)
 
 
-def _describe(view: LmdbReader, apex: WireName, header: ZoneHeader) -> dict[str, Any]:
+def _describe(view: LmdbReader, variant: Variant) -> dict[str, Any]:
+    apex, header, view_name = variant
+    name, note = variant_text(apex, view_name), read_zone_note(view, apex, view_name)
     signed = is_signed(view.node(header.zone_id, apex))
-    return replies.describe_zone(apex, header, read_zone_note(view, apex), is_signed=signed)
+    return replies.describe_zone(name, header, note, is_signed=signed)
 
 
 def _open() -> IO[bytes]:
@@ -118,19 +129,20 @@ def _finish(file: IO[bytes], kind: str) -> HttpReply:
 async def show_zone(call: Call) -> HttpReply:
     """Return a zone with its records."""
     with call.api.store.view() as view:
-        return await _show(call, view, *find_zone(call, view))
+        return await _show(call, view, find_variant(call, view))
 
 
-async def _show(call: Call, view: LmdbReader, apex: WireName, header: ZoneHeader) -> HttpReply:
+async def _show(call: Call, view: LmdbReader, variant: Variant) -> HttpReply:
     query: ZoneQuery = call.query if isinstance(call.query, ZoneQuery) else ZoneQuery()
-    shown = _describe(view, apex, header) | replies.describe_details(read_zone_note(view, apex))
+    zone_note = read_zone_note(view, variant.apex, variant.view_name)
+    shown = _describe(view, variant) | replies.describe_details(zone_note)
     if not query.rrsets:
         return replies.reply(shown)
     # The members are sorted, so that others stand before and after the records.
     before, mark, after = replies.compose(shown | {"rrsets": []}).partition('"rrsets": [')
     file, slices, separator = _open(), Slices(), ""
     file.write(f"{before}{mark}".encode("utf-8", "replace"))
-    for owner, rrtype, rrset, note in search_rrsets(call, view, apex, header):
+    for owner, rrtype, rrset, note in search_rrsets(call, view, variant):
         await slices.rest()
         if query.rrset_name and query.rrset_name.lower() != name_text(owner):
             continue
@@ -147,8 +159,7 @@ async def export_zone(call: Call) -> HttpReply:
     """Return a zone as a zone file."""
     file, slices = _open(), Slices()
     with call.api.store.view() as view:
-        apex, header = find_zone(call, view)
-        for owner, rrtype, rrset, _ in search_rrsets(call, view, apex, header):
+        for owner, rrtype, rrset, _ in search_rrsets(call, view, find_variant(call, view)):
             await slices.rest()
             if rrset is None:
                 continue
@@ -162,16 +173,20 @@ async def export_zone(call: Call) -> HttpReply:
 async def change_records(call: Call) -> HttpReply:
     """Change records of a zone: all that the request says, or nothing."""
     with call.api.store.view() as view:
-        apex, header = find_zone(call, view)
+        apex, header, view_name = find_variant(call, view)
     rrsets = call.body.get("rrsets") if isinstance(call.body, dict) else None
     if not isinstance(rrsets, list):
         raise HttpError.of(422, "No rrsets given in update request")
     edits = await read_rrsets(rrsets, apex, call.api.store.now_ms() // 1000)
     operations, slices = [], Slices()
     with call.api.store.view() as view:
-        for operation in operations_for(view, apex, edits):
+        for operation in operations_for(view, apex, edits, view_name):
             await slices.rest()
             operations.append(operation)
+        if operations and view_name and call.may(need_of(key := zone_key(apex, view_name))):
+            # The variant stays, also if it no longer differs from its zone.
+            note = replace(read_zone_note(view, apex, view_name), in_view="variant")
+            operations += write(view, key, note)
     if not operations:
         return replies.NO_CONTENT
     # A zone that was deleted meanwhile is not made again.
@@ -182,8 +197,15 @@ async def change_records(call: Call) -> HttpReply:
 
 
 async def create_zone(call: Call) -> HttpReply:
-    """Create a zone with the records of the request, and return it."""
+    """Create a zone or a variant with the records of the request, and return it."""
     body = ZoneBody(call.body)
+    await (create_variant if body.view_name else _create)(call, body)
+    with call.api.store.view() as view:
+        made = find_variant(call, view, variant_text(body.apex, body.view_name))
+        return replace(await _show(call, view, made), status=201)
+
+
+async def _create(call: Call, body: ZoneBody) -> None:
     apex, settings = body.apex, call.api.settings
     call.require(Need("create", plain(apex)))
     with call.api.store.view() as view:
@@ -216,9 +238,6 @@ async def create_zone(call: Call) -> HttpReply:
         await make(call, notes[at : at + NOTES_AT_ONCE])
     if body.members.get("dnssec") is True:
         await order_signing(call, "on", apex=apex)
-    with call.api.store.view() as view:
-        shown = await _show(call, view, *find_zone(call, view, name_text(apex)))
-    return replace(shown, status=201)
 
 
 async def _load(call: Call, apex: WireName, rows: tuple[tuple[WireName, RRset], ...]) -> None:
@@ -244,22 +263,32 @@ async def change_zone(call: Call) -> HttpReply:
     """Change what is remembered of a zone, such as its account, and whether it is signed."""
     members = call.body if isinstance(call.body, dict) else {}
     with call.api.store.view() as view:
-        apex, header = find_zone(call, view)
+        apex, header, view_name = find_variant(call, view)
         signed = is_signed(view.node(header.zone_id, apex))
-        note = note_of(members, read_zone_note(view, apex))
-        operations = tuple(write(view, zone_key(apex), note))
+        note = note_of(members, read_zone_note(view, apex, view_name))
+        operations = tuple(write(view, zone_key(apex, view_name), note))
+    is_switched = members.get("dnssec") in (True, False) and members["dnssec"] != signed
+    if is_switched and view_name:
+        refuse_signing(apex)
     if operations:
         await make(call, operations)
-    if members.get("dnssec") in (True, False) and members["dnssec"] != signed:
+    if is_switched:
         await order_signing(call, "off" if signed else "on")
     return replies.NO_CONTENT
 
 
 async def delete_zone(call: Call) -> HttpReply:
-    """Delete a zone."""
+    """Delete a variant, or a zone that has none: in PowerDNS they would stay."""
     with call.api.store.view() as view:
-        apex, _ = find_zone(call, view)
+        apex, header, view_name = find_variant(call, view)
+        variants = [variant_text(apex, name) for name in find_variant_names(view, apex, header)]
         keys = list(map(DeleteKey, islice(search_keys(view, apex), NOTES_AT_ONCE)))
+    if view_name:
+        await delete_variant(call)
+        return replies.NO_CONTENT
+    if variants and not call.query.force:
+        what = f"The variants of this zone would go with it: {', '.join(variants)}."
+        raise HttpError.of(422, what, "Delete them first, or add force=true to the query.")
     await make(call, (DropZone(apex), *keys))
     while len(keys) == NOTES_AT_ONCE:
         with call.api.store.view() as view:

@@ -10,10 +10,12 @@ from dns_node.doors.http.health import WITHOUT_TOKEN
 from dns_node.doors.http.router import HttpReply, HttpRequest, Router
 from dns_node.doors.zone_files.managed_files import ManagedFiles
 from dns_node.integrations.external_dns import webhook
-from dns_node.integrations.powerdns import keys, replies, server, zone_endpoints
+from dns_node.integrations.powerdns import keys, replies, server, view_endpoints, zone_endpoints
 
 API_KEY: Final = "x-api-key"
-POWERDNS: Final = server.ENDPOINTS + zone_endpoints.ENDPOINTS + keys.ENDPOINTS
+POWERDNS: Final = (
+    server.ENDPOINTS + zone_endpoints.ENDPOINTS + keys.ENDPOINTS + view_endpoints.ENDPOINTS
+)
 
 
 class Interfaces:

@@ -1,0 +1,70 @@
+"""PowerDNS's table of networks as the setting `views`.  Pure.
+
+There the narrowest network wins, and here the first view that fits: so views are put in order.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import Any, Final
+
+from dns_node.config.network_ranges import spans_of
+from dns_node.diagnostics.errors import InputError, Problem
+
+Listed = dict[str, Any]
+"""One item of the setting, as JSON values."""
+
+_ANY: Final = ("0.0.0.0/0", "::/0")
+
+
+def networks_of(texts: Sequence[str]) -> Iterator[str]:
+    """Yield the networks of a view as PowerDNS writes them."""
+    for text in texts:
+        yield from _ANY if text == "any" else (text,)
+
+
+def with_network(views: Sequence[Listed], network: str, view_name: str) -> list[Listed]:
+    """Return *views* with *network* in the one called *view_name* ('': in none), which is made if
+    it is missing.  A view goes with its last network if it has no other settings.  Raises
+    InputError if no order lets the narrowest network win."""
+    found = []
+    if view_name and all(each["name"] != view_name for each in views):
+        found.append({"name": view_name, "networks": [network]})
+    for each in views:
+        networks = list(networks_of(each.get("networks", ())))
+        if (network in networks) != (each["name"] == view_name):
+            kept = [text for text in networks if text != network]
+            each = each | {"networks": kept if network in networks else [*kept, network]}
+        if any(value not in (None, []) for key, value in each.items() if key != "name"):
+            found.append(each)
+    return _in_order(found)
+
+
+def _in_order(views: list[Listed]) -> list[Listed]:
+    """Return *views* with narrower networks before wider ones, and otherwise as they are."""
+    inner, left, found = _find_inner(views), dict(enumerate(views)), []
+    while left:
+        number = next((each for each in left if not inner[each] & left.keys()), None)
+        if number is None:
+            names = ", ".join(left[each]["name"] for each in left)
+            what = f"Among the views {names}, networks lie within each other both ways."
+            cure = "Here the first view that fits wins, so split the wider network."
+            raise InputError([Problem("", what, cure)])
+        found.append(left.pop(number))
+    return found
+
+
+def _find_inner(views: list[Listed]) -> list[set[int]]:
+    """Return for each of *views* the numbers of the others with a network inside one of its own."""
+    spans = sorted(
+        (size, first, -end, number)
+        for number, each in enumerate(views)
+        for text in each.get("networks", ())
+        for size, first, end in spans_of(text)
+    )
+    inner: list[set[int]] = [set() for _ in views]
+    around: list[tuple[tuple[int, int], int]] = []
+    for size, first, minus_end, number in spans:
+        around = [each for each in around if each[0] > (size, first)]
+        for _, outer in around:
+            inner[outer] |= {number} - {outer}
+        around.append(((size, -minus_end), number))
+    return inner

@@ -1,0 +1,105 @@
+"""Make and delete the variants of a zone: ``example.com..office`` is what the view `office` sees of
+``example.com.``."""
+
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
+from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.key_values import DeleteKey
+from dns_node.cluster.operations.note_keys import record_key, zone_key
+from dns_node.control.request import Edits
+from dns_node.control.view_contents import empty_view, fill_view
+from dns_node.dns.wire.names import name_text, parse_name
+from dns_node.dns.wire.rrset import RRset, WireName
+from dns_node.dns.wire.rrtypes import NS, SOA
+from dns_node.dns.wire.spelling import spelled_rrset
+from dns_node.dns.zone.signed import is_signed
+from dns_node.doors.http.endpoint import Call
+from dns_node.doors.http.problems import HttpError
+from dns_node.integrations.powerdns.changes import (
+    check_soa,
+    make_planned,
+    note_after,
+    write_note,
+)
+from dns_node.integrations.powerdns.lookup import (
+    check_view,
+    find_variant,
+    find_variant_names,
+    find_zone,
+    refuse_signing,
+)
+from dns_node.integrations.powerdns.new_zones import ZoneBody, note_of, rrset_of
+from dns_node.integrations.powerdns.notes import RecordNote, search_keys, write
+from dns_node.integrations.powerdns.rrsets import RRsetEdit, read_rrsets
+from dns_node.store.reader import LmdbReader
+
+
+async def create_variant(call: Call, body: ZoneBody) -> None:
+    """Have a view see exactly the records in *body*; HttpError if that can't be."""
+    apex, view_name = body.apex, body.view_name
+    edits = await read_rrsets(body.rrsets, apex, call.api.store.now_ms() // 1000, is_new=True)
+
+    def plan(view: LmdbReader) -> Edits:
+        at_apex = _check_new(call, view, body)
+        check_soa(view, apex, edits)
+        wanted = _compose_nodes(edits)
+        if servers := body.find_servers(edits):
+            ttl_s = at_apex[NS].ttl_s if NS in at_apex else at_apex[SOA].ttl_s
+            rrset = spelled_rrset(apex, NS, ttl_s, map(parse_name, servers))
+            wanted.setdefault(apex, {}).setdefault(NS, rrset)
+        note = replace(note_of(body.members), in_view="variant")
+        notes: list[Operation] = [*write(view, zone_key(apex, view_name), note)]
+        for edit in edits:
+            subject = edit.owner, edit.rrtype
+            key = record_key(apex, *subject, view_name)
+            notes += write_note(view, key, note_after(edit, RecordNote()), subject)
+        filled = fill_view(view, apex, view_name, wanted)
+        return _with_notes(filled, notes)
+
+    await make_planned(call, plan)
+
+
+def _check_new(call: Call, view: LmdbReader, body: ZoneBody) -> dict[int, RRset]:
+    """Return the RRsets at the apex of the zone, if it can get the variant in *body*."""
+    name = name_text(body.apex)
+    try:
+        apex, header = find_zone(call, view, name)
+    except HttpError as error:
+        if error.status != 404:
+            raise
+        cure = "Create it first; list it in the view's `zones` if no other client may ask it."
+        raise HttpError.of(
+            422, f"A variant differs from the zone {name}, which is missing.", cure
+        ) from None
+    if body.view_name in find_variant_names(view, apex, header):
+        raise HttpError.of(409, "Conflict")
+    check_view(call, view, body.view_name)
+    node = dict(view.node(header.zone_id, apex) or {})
+    if body.members.get("dnssec") is True and not is_signed(node):
+        refuse_signing(apex)
+    return node
+
+
+def _compose_nodes(edits: Sequence[RRsetEdit]) -> dict[WireName, dict[int, RRset]]:
+    nodes: dict[WireName, dict[int, RRset]] = {}
+    for edit in edits:
+        if edit.rdatas:
+            nodes.setdefault(edit.owner, {})[edit.rrtype] = rrset_of(edit)
+    return nodes
+
+
+async def delete_variant(call: Call) -> None:
+    """Have the view of the variant in the path see the zone itself again."""
+
+    def plan(view: LmdbReader) -> Edits:
+        apex, _, view_name = find_variant(call, view)
+        notes = map(DeleteKey, search_keys(view, apex, view_name))
+        return _with_notes(empty_view(view, [apex], view_name), list(notes))
+
+    await make_planned(call, plan)
+
+
+def _with_notes(edits: Edits, notes: Sequence[Operation]) -> Edits:
+    return Edits((*edits.operations, *notes), edits.preconditions)

@@ -1,0 +1,180 @@
+"""Requests of the PowerDNS-compatible interface about views and their networks.
+
+A variant is always in the view of its name, and in no other.
+"""
+
+import ipaddress
+import json
+from typing import Any, Final
+
+from dns_node.cluster.operations.conditions import SettingIs
+from dns_node.cluster.operations.note_keys import is_view, variant_text, zone_key
+from dns_node.cluster.operations.settings import PutSetting
+from dns_node.config.cluster_settings import parse_setting
+from dns_node.config.shared_settings import find_setting, is_in_file
+from dns_node.control.access.rules import Need
+from dns_node.control.request import Edits
+from dns_node.control.slices import Slices
+from dns_node.dns.answer.views import Views
+from dns_node.dns.wire.names import name_text
+from dns_node.doors.http.endpoint import Call, Endpoint
+from dns_node.doors.http.problems import HttpError
+from dns_node.doors.http.router import HttpReply
+from dns_node.integrations.powerdns import replies
+from dns_node.integrations.powerdns.changes import make, make_planned
+from dns_node.integrations.powerdns.lookup import (
+    AnyQuery,
+    check_view,
+    find_variant_names,
+    find_zone,
+    may_see,
+    parse_variant,
+)
+from dns_node.integrations.powerdns.networks import networks_of, with_network
+from dns_node.integrations.powerdns.notes import ZoneNote, read_zone_note, write
+from dns_node.store.reader import LmdbReader
+from dns_node.transfers.service.current_views import SETTING, views_in_force
+
+
+def _read_views(call: Call) -> Views:
+    call.require(Need("read"))
+    with call.api.store.view() as view:
+        return views_in_force(view, call.api.settings)
+
+
+async def list_views(call: Call) -> HttpReply:
+    """List the names of the views."""
+    return replies.reply({"views": sorted(each.name for each in _read_views(call).sections)})
+
+
+async def show_view(call: Call) -> HttpReply:
+    """List the variants of a view, its private zones, and the zones that were added to it."""
+    view_name, found, slices = call.path["view"], [], Slices()
+    with call.api.store.view() as view:
+        views = views_in_force(view, call.api.settings)
+        if views.section(view_name) is None:
+            raise HttpError.of(404, "Not Found")
+        private = views.private - views.hidden_from(view_name)
+        for apex, header in view.zones():
+            await slices.rest()
+            in_view = read_zone_note(view, apex, view_name).in_view
+            is_variant = in_view == "variant" or header.layer(view_name) is not None
+            if (is_variant or in_view or apex in private) and may_see(call, apex):
+                found.append(variant_text(apex, view_name if is_variant else ""))
+    return replies.reply({"zones": found})
+
+
+async def add_zone(call: Call) -> HttpReply:
+    """Confirm that a view has a variant or a zone: it has it already, or can't have it."""
+    given = call.body.get("name") if isinstance(call.body, dict) else None
+    if not isinstance(given, str):
+        raise HttpError.of(422, "Key 'name' not present or not a String")
+    view_name, (apex, variant) = call.path["view"], parse_variant(given)
+    with call.api.store.view() as view:
+        check_view(call, view, view_name)
+        own = variant_text(apex, view_name)
+        if variant not in ("", view_name):
+            raise HttpError.of(422, f"A variant belongs to the view of its name; use {own}")
+        try:
+            _, header = find_zone(call, view, given)
+        except HttpError as error:
+            if error.status != 404:
+                raise
+            raise HttpError.of(422, f"Create the zone {given} first") from None
+        if variant:
+            return replies.NO_CONTENT
+        if view_name in find_variant_names(view, apex, header):
+            raise HttpError.of(422, f"The view has a variant of this zone; delete {own} first")
+        if apex in views_in_force(view, call.api.settings).hidden_from(view_name):
+            what = f"Only other views may ask {name_text(apex)}"
+            raise HttpError.of(422, f"{what}; list it in this view's `zones` in the setting views")
+        operations = tuple(write(view, zone_key(apex, view_name), ZoneNote(in_view="base")))
+    if operations:
+        await make(call, operations)
+    return replies.NO_CONTENT
+
+
+async def remove_zone(call: Call) -> HttpReply:
+    """Forget that a zone was added to a view.  A variant can only be deleted."""
+    view_name = call.path["view"]
+    apex, variant = parse_variant(replies.parse_id(call.path["zone"]))
+    with call.api.store.view() as view:
+        if view.zone(apex) is None or variant not in ("", view_name) or not is_view(view_name):
+            return replies.NO_CONTENT
+        _, header = find_zone(call, view, name_text(apex))
+        if view_name in find_variant_names(view, apex, header):
+            what = "A variant is served for as long as it exists"
+            raise HttpError.of(422, f"{what}; delete the zone {variant_text(apex, view_name)}")
+        views = views_in_force(view, call.api.settings)
+        if apex in views.private - views.hidden_from(view_name):
+            what = f"{name_text(apex)} is private to this view"
+            raise HttpError.of(422, f"{what}; change the view's `zones` in the setting views")
+        operations = tuple(write(view, zone_key(apex, view_name), ZoneNote()))
+    if operations:
+        await make(call, operations)
+    return replies.NO_CONTENT
+
+
+def _find_networks(call: Call) -> list[dict[str, str]]:
+    return [
+        {"network": text, "view": each.name}
+        for each in _read_views(call).sections
+        for text in networks_of(each.networks)
+    ]
+
+
+def _network_in(call: Call) -> str:
+    """Return the network in the path; PowerDNS ignores the bits behind its prefix."""
+    text = f"{call.path['address']}/{call.path['prefix']}"
+    try:
+        return str(ipaddress.ip_network(text, strict=False))
+    except ValueError:
+        raise HttpError.of(422, f"Unable to convert '{text[:100]}' to a netmask") from None
+
+
+async def list_networks(call: Call) -> HttpReply:
+    """List the networks of all views."""
+    return replies.reply({"networks": _find_networks(call)})
+
+
+async def show_network(call: Call) -> HttpReply:
+    """Return the view that lists exactly this network."""
+    network = _network_in(call)
+    for found in _find_networks(call):
+        if found["network"] == network:
+            return replies.reply(found)
+    raise HttpError.of(404, "Not Found")
+
+
+async def put_network(call: Call) -> HttpReply:
+    """Give a network to a view, or with an empty name to none."""
+    call.require(Need("settings"))
+    network = _network_in(call)
+    view_name = call.body.get("view") if isinstance(call.body, dict) else None
+    if not isinstance(view_name, str):
+        raise HttpError.of(422, "Key 'view' not present or not a String")
+    if is_in_file(call.api.settings, SETTING):
+        raise HttpError.of(422, "The views are in the configuration file; change them there")
+
+    def plan(view: LmdbReader) -> Edits:
+        stored = view.setting(SETTING)
+        views = with_network(json.loads(stored or "[]"), network, view_name)
+        value = parse_setting(find_setting(SETTING), json.dumps(views))
+        return Edits((PutSetting(SETTING, value),), (SettingIs(SETTING, stored),))
+
+    await make_planned(call, plan)
+    return replies.NO_CONTENT
+
+
+_VIEWS: Final = "/api/v1/servers/localhost/views"
+_NETWORKS: Final = "/api/v1/servers/localhost/networks"
+_NETWORK: Final = f"{_NETWORKS}/{{address}}/{{prefix}}"
+ENDPOINTS: Final = (
+    Endpoint("GET", _VIEWS, list_views, None, AnyQuery),
+    Endpoint("GET", f"{_VIEWS}/{{view}}", show_view, None, AnyQuery, is_search=True),
+    Endpoint("POST", f"{_VIEWS}/{{view}}", add_zone, None, AnyQuery, Any),
+    Endpoint("DELETE", f"{_VIEWS}/{{view}}/{{zone}}", remove_zone, None, AnyQuery),
+    Endpoint("GET", _NETWORKS, list_networks, None, AnyQuery),
+    Endpoint("GET", _NETWORK, show_network, None, AnyQuery),
+    Endpoint("PUT", _NETWORK, put_network, None, AnyQuery, Any),
+)
