@@ -28,6 +28,7 @@ from dns_node.control.cookie_secrets import CookieSecretKeeper
 from dns_node.control.copy_state import CopyState
 from dns_node.control.jobs import Jobs
 from dns_node.control.known_domains import KnownDomains
+from dns_node.control.pools.state import PoolBoard
 from dns_node.control.replicated_store import ReplicatedStore
 from dns_node.control.request import Actor, Edits, Options
 from dns_node.control.resolver_orders import ResolverOrders
@@ -81,6 +82,7 @@ class NodeApi:
         self.cookie_keeper: CookieSecretKeeper | None = None
         self.alarms, self.jobs, self.refusals = Alarms(), Jobs(), Refusals()
         self.statistics = OwnStatistics(workers)
+        self.pools = PoolBoard()
         self.ask_for_readings: Callable[[Iterable[str]], Awaitable[Mapping[str, MemberAnswer]]] = (
             _ask_nobody
         )

@@ -25,6 +25,7 @@ from dns_node.control.domain_guard import find_claim
 from dns_node.control.extent import find_extent
 from dns_node.control.host import Host
 from dns_node.control.mass_removal import NO_LOSS, find_loss, find_mass_removal, may_remove_much
+from dns_node.control.pools.limits import check_pools
 from dns_node.control.request import Actor, BringBack, Edits, Options, Request, Undo
 from dns_node.control.sealed_settings import seal_settings
 from dns_node.control.setting_use import check_settings, check_views
@@ -109,6 +110,7 @@ def prepare(
         if not options.is_forced and (claim := find_claim(view, edits.operations)):
             return Refused((claim,), needs_force=True)
         check_settings(edits.operations, given.settings)
+        check_pools(view, edits.operations, given.settings)
         if not options.is_forced:
             if exposure := find_exposure(view, edits.operations):
                 return _unforced(exposure)

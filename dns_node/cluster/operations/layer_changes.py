@@ -13,13 +13,13 @@ from dns_node.cluster.operations.settings import zone_limits
 from dns_node.cluster.operations.wording import rrset_name
 from dns_node.dns.wire.names import is_subdomain, name_text
 from dns_node.dns.wire.rrset import Node, WireName
-from dns_node.dns.wire.rrtypes import DNAME, SOA
+from dns_node.dns.wire.rrtypes import AAAA, ALIAS, CNAME, DNAME, SOA, A
 from dns_node.dns.zone.check import check_node
 from dns_node.dns.zone.copied import is_copied
 from dns_node.dns.zone.differences import merge, own_records
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.overlay import published_row
-from dns_node.dns.zone.pool_choices import POOLS, compose_choices
+from dns_node.dns.zone.pool_choices import POOL_DOOR, POOLS, compose_choices
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.view import Layer, View
 from dns_node.store.history import LayerDiff, rrset_diffs
@@ -97,6 +97,7 @@ def change_layers(
 ) -> tuple[list[LayerChange], tuple[LayerDiff, ...]]:
     """Return how the layers of *zone* change by their *edits* and by the nodes that have *changed*
     in the zone itself, with its new SOA.  All of *store* that the layers have may be read."""
+    _note_overruled(draft, store, zone, changed)
     changes, diffs = [], []
     for name in sorted({*edits, *(layer.name for layer in zone.layers)}):
         layer = zone.layer(name)
@@ -147,6 +148,31 @@ def _note_missed(
             f"the view {layer.name} does not get the change of {rrset_name(*missed[0])}{more}: it "
             "has records of its own there, or hides these"
         )
+
+
+def _note_overruled(draft: Draft, store: View, zone: DraftZone, changed: Nodes) -> None:
+    """Tell whoever has *changed* the addresses at the name of a pool that the pool has the last
+    word."""
+    layer, before = zone.layer(POOLS), zone.published
+    if layer is None or before is None or draft.door == POOL_DOOR:
+        return
+    owners = [owner for owner, _ in store.walk(layer.zone_id)] if zone.is_new else changed
+    for owner in owners:
+        if owner in zone.layer_nodes.get(POOLS, ()) or not store.node(layer.zone_id, owner):
+            continue
+        old = store.node(before.zone_id, owner) or {}
+        new = changed[owner] if owner in changed else store.node(zone.zone_id, owner) or {}
+        if any(rrtype in new and rrtype not in old for rrtype in (CNAME, ALIAS)):
+            what = "which can't work beside a CNAME or ALIAS record"
+        elif _addresses(old) != _addresses(new):
+            what = "which puts its own addresses back unless it is paused"
+        else:
+            continue
+        draft.note(f"warning: {name_text(owner)} has a pool, {what}. Change or remove the pool.")
+
+
+def _addresses(node: Node) -> list[tuple[int, tuple[bytes, ...]]]:
+    return [(node[rrtype].ttl_s, node[rrtype].rdatas) for rrtype in (A, AAAA) if rrtype in node]
 
 
 def _nodes_at(store: View, zone_id: int, owners: Iterable[WireName]) -> dict[WireName, Node]:

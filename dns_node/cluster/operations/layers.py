@@ -19,7 +19,7 @@ from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import AAAA, ALIAS, ANY, NS, SOA, A
 from dns_node.dns.zone.differences import HIDDEN, differ, hidden_types, merge, with_hidden
 from dns_node.dns.zone.nsec_chain import OF_SIGNER, without_signing
-from dns_node.dns.zone.pool_choices import POOL, POOLS, parse_members
+from dns_node.dns.zone.pool_choices import POOL, POOLS, has_check, parse_members
 from dns_node.dns.zone.view import AUTO
 from dns_node.store.rows import StateView
 
@@ -208,6 +208,11 @@ class PutInLayer(_LayerOperation, frozen=True, tag="layer"):
             else:
                 node[rrtype] = rrset
 
+    def may_come_from(self, node: str) -> bool:
+        # Whoever takes over an edge must not direct the voters' checks into their networks.
+        pools = (rrset for _, rrtype, rrset in self.rrsets if rrset and rrtype == POOL)
+        return not any(has_check(rdata) for rrset in pools for rdata in rrset.rdatas)
+
     def count_items(self) -> int:
         return 1 + len(self.rrsets)
 
@@ -215,9 +220,10 @@ class PutInLayer(_LayerOperation, frozen=True, tag="layer"):
         return 0 if self.layer == POOLS else RECORDS_MIN
 
     def needs(self, grounds: Grounds) -> Iterator[Need]:
-        for owner, rrtype, _ in self.rrsets:
+        for owner, rrtype, rrset in self.rrsets:
             if rrtype == POOL:
                 yield from (Need("update", plain(self.apex), plain(owner), t) for t in (A, AAAA))
+                yield from grounds.check_needs(self.apex, owner, rrset)
             else:
                 touched = ANY if rrtype == HIDDEN else rrtype
                 yield from Remove(owner, touched, zone=self.apex).needs(grounds)

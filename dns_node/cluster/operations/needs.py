@@ -8,14 +8,20 @@ import msgspec
 
 from dns_node.cluster.operations.conditions import IsInZone
 from dns_node.dns.wire.names import ROOT, name_text, parent
-from dns_node.dns.wire.rrset import WireName
+from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import ANY, DS
+from dns_node.dns.zone.pool import adds_checks, parse_pool
+from dns_node.dns.zone.pool_choices import POOL, POOLS
 from dns_node.dns.zone.signed import is_signed
-from dns_node.dns.zone.view import View, ZoneHeader
+from dns_node.dns.zone.view import ZoneHeader
+from dns_node.store.rows import StateView
 
 SIGNING: Final = "dnssec "
 """How the name of the secret with a zone's keys begins, and the key of the note about its signing.
 The name of the zone follows."""
+
+CHECKS: Final = "checks"
+"""The right to make the nodes connect to the members of a pool."""
 
 ZoneFound = tuple[WireName, ZoneHeader] | None
 
@@ -62,7 +68,7 @@ class Grounds:
     With *is_forced* the change may end the signatures of a zone, with *is_name_only* new zones hold
     single names."""
 
-    def __init__(self, view: View, is_forced: bool, is_name_only: bool = False):
+    def __init__(self, view: StateView, is_forced: bool, is_name_only: bool = False):
         self._view, self._is_forced = view, is_forced
         self.is_name_only = is_name_only
         self.dropped: set[WireName] = set()
@@ -93,6 +99,21 @@ class Grounds:
         header = None if found is None else self._view.zone(found)
         if found and header and is_signed(self._view.node(header.zone_id, found)):
             yield Need("apex", plain(found))
+
+    def check_needs(self, apex: WireName, owner: WireName, pool: RRset | None) -> Iterator[Need]:
+        """Yield what it takes, besides the right to its addresses, to store *pool* at *owner*."""
+        header = self._view.zone(apex)
+        layer = header and header.layer(POOLS)
+        before = (layer and self._view.node(layer.zone_id, owner)) or {}
+        if adds_checks(parse_pool(before.get(POOL)), parse_pool(pool)):
+            yield Need(CHECKS, plain(apex), plain(owner))
+
+    def restored_check_needs(self, apex: WireName, zone_id: int) -> Iterator[Need]:
+        """Yield the same for the pools that come back with the former contents *zone_id*."""
+        dead = self._view.dead_zone(zone_id)
+        layer = dead and dead.header and dead.header.layer(POOLS)
+        for owner, row in self._view.walk(layer.zone_id) if layer else ():
+            yield from self.check_needs(apex, owner, row.get(POOL))
 
     def zone_needs(self, apex: WireName) -> Iterator[Need]:
         """Yield what it takes to exchange a whole zone."""

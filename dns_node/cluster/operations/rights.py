@@ -32,7 +32,7 @@ def find_missing_right(view: StateView, command: Command) -> str:
         return ""
     return (
         f"node {command.node} is {'an edge' if member.role == 'edge' else 'leaving'}, and members, "
-        "join tokens, keys, accounts and settings are changed on a voter. "
+        "join tokens, keys, accounts, settings and pools with checks are changed on a voter. "
         f"Do it on one of these nodes: {_voters(view)}."
     )
 

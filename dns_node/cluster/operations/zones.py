@@ -83,6 +83,7 @@ class RestoreZone(LogOperation, frozen=True, tag="restore"):
         yield from grounds.signature_needs(self.apex)
         yield Need("create", plain(self.apex))
         yield Need("drop", plain(self.apex))
+        yield from grounds.restored_check_needs(self.apex, self.zone_id)
 
     def preparation_octets(self, view: StateView, *, is_judged: bool, is_forced: bool) -> int:
         return SLOW  # Perhaps all of its signatures have ended.

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.layers import Hide, InView
-from dns_node.cluster.operations.needs import Grounds, Need
+from dns_node.cluster.operations.needs import CHECKS, Grounds, Need
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.control.request import Actor
 from dns_node.diagnostics.errors import Problem
@@ -136,7 +136,7 @@ def _find_displaced(view: StateView, operation: InView) -> Sequence[Remove]:
 
 
 def find_forbidden_import(
-    view: View, actor: Actor, apex: WireName, now_ms: int, *, is_forced: bool
+    view: StateView, actor: Actor, apex: WireName, now_ms: int, *, is_forced: bool
 ) -> tuple[Problem, ...]:
     """Return a problem if *actor* may not exchange the whole zone at *apex*, or create it, at
     *now_ms*.  Ask before the rows of a large file go ahead of the change that publishes them."""
@@ -152,4 +152,5 @@ def _problem(actor: Actor, missing: Need, where: str = "") -> Problem:
 def _text(need: Need) -> str:
     kind = "" if need.rrtype is None else f" {type_text(need.rrtype)}"
     where = need.name or need.zone
-    return need.verb + (f"{kind} at {where}" if where else kind)
+    verb = "set up checks" if need.verb == CHECKS else need.verb
+    return verb + (f"{kind} at {where}" if where else kind)

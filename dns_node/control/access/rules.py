@@ -28,6 +28,8 @@ VERBS = {
     "create": "create zones; clients that use the node as a resolver then get your answers for "
     "these names, not the public ones",
     "drop": "delete zones",
+    "checks": "give pools checks and members to check; the nodes then connect to any address and "
+    "port that the account names, and show it the result",
     "transfer": "copy whole zones to another server (AXFR, IXFR)",
     "notify": "announce that a zone has changed on its primary server",
     "keys": "change the key-value store; `names` are keys",

@@ -28,6 +28,8 @@ POOL: Final = 65402
 CHOICES: Final = 65279
 FIRST_CHOICE: Final = 65280
 MEMBERS_MAX: Final = 64
+POOL_DOOR: Final = "pool"
+"""The door of the changes by which the leader publishes what is up."""
 
 _CHOICE: Final = struct.Struct("!BHH?hh")
 
@@ -51,6 +53,10 @@ class _Members(msgspec.Struct, frozen=True):
     members: Annotated[tuple[ChosenMember, ...], msgspec.Meta(max_length=MEMBERS_MAX)]
 
 
+class _Checked(msgspec.Struct, frozen=True):
+    check: object = None
+
+
 class Choice(msgspec.Struct, frozen=True):
     """One answer of a pool, with the weight and the place of its members."""
 
@@ -68,6 +74,14 @@ def parse_members(rdata: bytes) -> dict[bytes, ChosenMember]:
     except (msgspec.MsgspecError, RecursionError) as error:
         raise ValueError(str(error)) from None
     return {ip_address(member.address).packed: member for member in members}
+
+
+def has_check(rdata: bytes) -> bool:
+    """Return whether the JSON of a pool has a check; True if that can't be told."""
+    try:
+        return msgspec.json.decode(rdata, type=_Checked).check is not None
+    except (msgspec.MsgspecError, UnicodeError, RecursionError):
+        return True
 
 
 def compose_choices(

@@ -31,6 +31,7 @@ from dns_node.doors.http import (
     jobs,
     monitoring,
     page,
+    pools,
     problems,
     queries,
     records,
@@ -76,7 +77,7 @@ ENDPOINTS = (
     *events.ENDPOINTS, *sessions.ENDPOINTS, *monitoring.ENDPOINTS, *backups.ENDPOINTS,
     *backends.ENDPOINTS, *copied_zones.ENDPOINTS, *block_lists.ENDPOINTS, *jobs.ENDPOINTS,
     *debug.ENDPOINTS, *queries.ENDPOINTS, *signing.ENDPOINTS, *page.ENDPOINTS,
-    *secondaries.ENDPOINTS, *views.ENDPOINTS,
+    *secondaries.ENDPOINTS, *pools.ENDPOINTS, *views.ENDPOINTS,
     Endpoint("GET", "/v1/openapi.json", document, Text, is_open=True, content=JSON),
 )  # fmt: skip
 

@@ -1,0 +1,169 @@
+"""Make, change, pause and remove a pool: what console and HTTP have in common."""
+
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.conditions import LayerHas
+from dns_node.cluster.operations.needs import CHECKS, Need, plain
+from dns_node.control.answer import Answer, Done, Refused
+from dns_node.control.pools.addresses import addresses_at, pool_operations, put_pool
+from dns_node.control.pools.own_ports import describe_owned
+from dns_node.control.pools.stored import StoredPool, find_obstacle, find_pool
+from dns_node.control.pools.votes import health_of, target_of, verdicts_on
+from dns_node.control.request import Actor, Edits, Options
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.dns.wire.names import name_text
+from dns_node.dns.wire.netblock import address_octets
+from dns_node.dns.wire.rrset import Node, WireName
+from dns_node.dns.wire.rrtypes import AAAA, A
+from dns_node.dns.zone.pool import (
+    Pool,
+    adds_checks,
+    canonical_address,
+    locate_members,
+    validate_pool,
+)
+from dns_node.dns.zone.pool_choices import POOL, POOLS
+from dns_node.store.geo_copy import GeoCopy
+
+if TYPE_CHECKING:
+    from dns_node.control.api import NodeApi
+
+TRIES_MAX: Final = 10
+"""Others may change the same pool at the same time."""
+
+PoolEdit = Callable[[Pool | None], Pool | None]
+"""Returns what becomes of a pool (None: there is none).  May raise InputError."""
+
+
+class NoPoolError(InputError):
+    """An order names a pool, or a member, that does not exist."""
+
+
+def _error(what: str, cure: str = "") -> InputError:
+    return InputError([Problem("", what, cure)])
+
+
+def existing(pool: Pool | None) -> Pool:
+    """Return *pool*; raises NoPoolError for None."""
+    if pool is None:
+        raise NoPoolError([Problem("", "there is no pool at this name.")])
+    return pool
+
+
+def pausing(addresses: tuple[str, ...], is_paused: bool) -> PoolEdit:
+    """Return the edit that pauses or resumes the members with *addresses*, or else the pool."""
+
+    def edit(before: Pool | None) -> Pool:
+        pool, wanted = existing(before), [canonical_address(each) for each in addresses]
+        if strangers := [each for each in wanted if pool.member(each) is None]:
+            raise NoPoolError([Problem(each, "the pool has no such member.") for each in strangers])
+        if not wanted:
+            return replace(pool, paused=is_paused)
+        members = (replace(m, paused=is_paused) if m.address in wanted else m for m in pool.members)
+        return replace(pool, members=tuple(members))
+
+    return edit
+
+
+async def change_pool(
+    api: "NodeApi", actor: Actor, owner: WireName, edit: PoolEdit, options: Options
+) -> Answer:
+    """Make *edit* to the pool at *owner*, and give the name the addresses that follow from it.
+
+    Raises InputError for a pool that can't work or can't stand there, and StoreError.
+    """
+    for _ in range(TRIES_MAX):
+        answer, condition = await _try_change(api, actor, owner, edit, options)
+        if not isinstance(answer, Refused) or condition is None or options.operation:
+            break
+        with api.store.view() as view:
+            if not condition.find_objection(view):
+                break
+    return answer
+
+
+async def _try_change(
+    api: "NodeApi", actor: Actor, owner: WireName, edit: PoolEdit, options: Options
+) -> tuple[Answer, LayerHas | None]:
+    """Return the answer, and what the change has taken the pool to be."""
+    with api.store.view() as view:
+        stored, zone = find_pool(view, owner), view.enclosing_zone(owner)
+        apex = stored.apex if stored else zone[0] if zone else None
+        node = stored.node if stored else dict(zone and view.node(zone[1].zone_id, owner) or {})
+        obstacle = stored.obstacle if stored else find_obstacle(view, *zone, owner) if zone else ""
+    # Before anything else is said about the name.
+    needs = [Need("update", apex and plain(apex), plain(owner), rrtype) for rrtype in (A, AAAA)]
+    if not all(actor.may(need, api.store.now_ms()) for need in needs):
+        return _forbidden(
+            f"{actor.name} has no right to update A and AAAA at {plain(owner)}."
+        ), None
+    before = stored.pool if stored else None
+    pool = edit(before)
+    operations: tuple[Operation, ...]
+    if apex is None:
+        raise _error(f"{name_text(owner)} lies in no zone of this cluster.", "Create the zone.")
+    if pool is None:
+        operations, notes = (put_pool(apex, owner, None),), list(_tell_of_end(stored))
+    else:
+        if obstacle:
+            raise _error(f"no pool can stand here: {obstacle}")
+        pool = _complete(api, before, validate_pool(pool))
+        if adds_checks(before, pool):
+            if not actor.may(Need(CHECKS, plain(apex), plain(owner)), api.store.now_ms()):
+                what = f"{actor.name} has no right to make the nodes check addresses."
+                return _forbidden(what, f"It takes: allow {CHECKS} on {plain(apex)}"), None
+            await _check_targets(api, pool)
+        health = health_of(verdicts_on(name_text(owner), pool, api.pools.verdicts))
+        answered = stored.answered if stored else ()
+        operations = pool_operations(apex, owner, pool, node, health, answered)
+        notes = [] if stored else list(_tell_of_start(pool, node))
+    condition = LayerHas(apex, POOLS, owner, POOL, stored.rrset if stored else None)
+    answer = await api.store.change(actor, Edits(operations, (condition,)), options)
+    if isinstance(answer, Done):
+        answer = replace(answer, notes=(*answer.notes, *notes))
+    return answer, condition
+
+
+def _forbidden(what: str, cure: str = "") -> Refused:
+    return Refused((Problem("", what, cure),), is_forbidden=True)
+
+
+def _complete(api: "NodeApi", before: Pool | None, pool: Pool) -> Pool:
+    """Return *pool* with the locations that it asks for.  Raises InputError for unknown places."""
+    known = {each.name for each in api.settings.views}
+    known |= {each.view for each in before.members} if before else set()
+    if lost := sorted({each.view for each in pool.members if each.view} - known):
+        raise _error(f"there is no view {', '.join(lost)}.", "The setting views names them.")
+    if not any(each.locate and each.location is None for each in pool.members):
+        return pool
+    geo = GeoCopy(Path(api.launch.node.data_dir))
+    try:
+        geo.follow(is_wanted=bool(api.settings.geo_database))
+    except (OSError, ValueError) as error:
+        raise _error(f"geo_database can't be read: {error}.") from None
+    if geo.path is None:
+        raise _error("this node has no geo_database.", "Set it, or give latitude and longitude.")
+    return locate_members(pool, lambda address: geo.find_place(address_octets(address)).location)
+
+
+async def _check_targets(api: "NodeApi", pool: Pool) -> None:
+    owners = await api.pools.find_owners([target_of(pool, each.address) for each in pool.members])
+    if owners:
+        raise InputError([Problem(at, f"{describe_owned(node)}.") for at, node in owners.items()])
+
+
+def _tell_of_start(pool: Pool, node: Node) -> Iterator[str]:
+    if gone := [each for each in addresses_at(node) if pool.member(each) is None]:
+        yield f"the pool takes the place of the addresses here; these go: {', '.join(gone)}"
+
+
+def _tell_of_end(stored: StoredPool | None) -> Iterator[str]:
+    if stored is None:
+        yield "not there: a pool at this name"
+    elif stored.answered:
+        yield f"these stay as ordinary records, unchecked: {', '.join(stored.answered)}"
