@@ -53,11 +53,15 @@ impl<'a> Overlay<'_, 'a> {
 
     /// Return the zone with the longest apex that is at or above the name at *depth* of *owner*.
     #[inline]
-    pub fn enclosing_zone(
-        &self,
-        owner: &mut Owner,
-        mut depth: usize,
-    ) -> Result<Option<Zone>, Damage> {
+    pub fn enclosing_zone(&self, owner: &mut Owner, depth: usize) -> Result<Option<Zone>, Damage> {
+        match self.snapshot.known_zone(owner, depth) {
+            Some((zone, layers)) if layers.is_empty() && self.hidden.is_empty() => Ok(Some(zone)),
+            _ => self.seen_zone(owner, depth),
+        }
+    }
+
+    #[inline(never)]
+    fn seen_zone(&self, owner: &mut Owner, mut depth: usize) -> Result<Option<Zone>, Damage> {
         while let Some((mut zone, layers)) = self.snapshot.enclosing_zone(owner, depth)? {
             if !self.is_hidden(owner, zone.depth) {
                 if !layers.is_empty() {
@@ -104,6 +108,11 @@ impl<'a> Overlay<'_, 'a> {
         if zone.header.layer_id.is_none() {
             return self.snapshot.node_or_neighbours(key);
         }
+        self.seen_node_or_neighbours(zone, key)
+    }
+
+    #[inline(never)]
+    fn seen_node_or_neighbours(&self, zone: &Zone, key: &[u8]) -> Result<Found<'a>, Damage> {
         match self.node_at(zone, key)? {
             Some(node) => Ok(Ok(node)),
             None => self.neighbours(zone, key).map(Err),

@@ -126,25 +126,15 @@ impl<'a> Snapshot<'a> {
     ///
     /// The keys of all names above a name are prefixes of its own.  So the last apex that is not
     /// behind the name is the one sought, or has what both have in common below it.
-    #[inline]
     pub fn enclosing_zone(
         &self,
         owner: &mut Owner,
         depth: usize,
     ) -> Result<Option<(Zone, Layers<'a>)>, Damage> {
-        if let Some(known) = self.known.get() {
-            if depth >= known.zone.depth && owner.zone_key(depth).starts_with(known.key) {
-                return Ok(Some((known.zone, known.layers)));
-            }
+        if let Some(known) = self.known_zone(owner, depth) {
+            return Ok(Some(known));
         }
-        self.seek_zone(owner, depth)
-    }
-
-    fn seek_zone(
-        &self,
-        owner: &mut Owner,
-        mut depth: usize,
-    ) -> Result<Option<(Zone, Layers<'a>)>, Damage> {
+        let mut depth = depth;
         loop {
             let mut seat = self.zones.seek(self.pages, owner.zone_key(depth))?;
             let row = if seat.is_exact { seat.row()? } else { seat.previous()? };
@@ -165,6 +155,13 @@ impl<'a> Snapshot<'a> {
             // What is above `common` was compared already when that is where the search was.
             depth = if common == depth { depth - 1 } else { common };
         }
+    }
+
+    /// Return the same if it is the zone that was found last.
+    #[inline]
+    pub fn known_zone(&self, owner: &mut Owner, depth: usize) -> Option<(Zone, Layers<'a>)> {
+        let Known { key, zone, layers } = self.known.get()?;
+        (depth >= zone.depth && owner.zone_key(depth).starts_with(key)).then_some((zone, layers))
     }
 
     fn remember(&self, known: Known<'a>, mut seat: Seat<'a>) -> Result<(), Damage> {
