@@ -83,7 +83,6 @@ from dns_node.dns.wire.rrtypes import (
     TXT,
 )
 from dns_node.dns.wire.transport import UDP, Transport
-from dns_node.dns.zone.overlay import Overlay
 from dns_node.dns.zone.view import View
 
 _COPIED: Final = OPCODE_MASK | RD | CD
@@ -500,8 +499,7 @@ class _Exchange:
 
     def zones_of(self, view: View) -> View:
         """Return the zones of *view* that the client is answered from."""
-        hidden = self.settings.views.hidden_from(self.client.view_name)
-        return Overlay(view, self.records_of, hidden) if self.records_of or hidden else view
+        return self.settings.views.zones_for(view, self.client.view_name, self.records_of)
 
     def location(self) -> tuple[float, float] | None:
         """Return latitude and longitude of the client; None if they are unknown."""

@@ -16,7 +16,7 @@ from dns_node.config.views_section import ViewSection
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.netblock import address_octets
 from dns_node.dns.wire.rrset import WireName
-from dns_node.dns.zone.overlay import Overlay
+from dns_node.dns.zone.overlay import HiddenRuns, Overlay
 from dns_node.dns.zone.view import View
 
 
@@ -62,6 +62,7 @@ class Views:
         self.private: frozenset[WireName] = frozenset().union(*own.values())
         """The apexes of the zones that exist only for some views."""
         self._hidden = {name: self.private - zones for name, zones in own.items()}
+        self._runs = HiddenRuns()
         self.recursion = {
             each.name: each.recursion for each in sections if each.recursion is not None
         }
@@ -124,10 +125,11 @@ class Views:
         """Return the apexes of the zones that don't exist for the clients of *view_name*."""
         return self._hidden.get(view_name, self.private)
 
-    def zones_for(self, view: View, view_name: str) -> View:
-        """Return the zones of *view* as the clients of *view_name* see them."""
-        hidden = self.hidden_from(view_name)
-        return Overlay(view, view_name, hidden) if view_name or hidden else view
+    def zones_for(self, view: View, view_name: str, records_of: str | None = None) -> View:
+        """Return the zones of *view* as the clients of *view_name* see them, or those zones with
+        the records of the view *records_of*."""
+        hidden, name = self.hidden_from(view_name), view_name if records_of is None else records_of
+        return Overlay(view, name, hidden, self._runs) if name or hidden else view
 
     def location_of(self, address: str) -> tuple[float, float] | None:
         """Return latitude and longitude of *address*; None if they are unknown."""
