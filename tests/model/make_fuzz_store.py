@@ -16,14 +16,16 @@ from random import Random
 import dns.message
 import lmdb
 
+from dns_node.dns.wire.rrtypes import NSEC3PARAM
+from dns_node.dns.zone.overlay import published_row
 from dns_node.store.generation import current_generation, generation_path
-from tests.dns.answer.dict_view import DictZone, zone_from_text
+from tests.dns.answer.dict_view import zone_from_text
 from tests.dns.answer.example_zones import EXAMPLE, HOSTED, OTHER, RFC4592
 from tests.dns.answer.test_dnssec import signed
 from tests.dns.answer.test_over_store import NAMES
+from tests.model.layered_zones import LayeredZone, all_names, fill_layered, with_layers
 from tests.model.zones_and_queries import a_query, an_odd_query, some_zones
 from tests.resolver.signed_zone import SignedZone
-from tests.transports.worker_process import fill
 
 FUZZ = Path(__file__).parents[2] / "native" / "fuzz"
 STORE = FUZZ / "store"
@@ -52,14 +54,19 @@ www NSEC @ CNAME RRSIG NSEC
 
 
 def zones():
-    """Return the zones of the tests, and some that were made by chance."""
+    """Return the zones of the tests, and some that were made by chance, with views and pools."""
     found = {text: zone_from_text(text, TEXTS[text]) for text in TEXTS}
     hashed = SignedZone("hashed.", "www A 192.0.2.1\n*.w A 192.0.2.2\na.b NS ns", denial="nsec3")
-    found["hashed."] = DictZone(hashed.zone_name, hashed.nodes, 0)
+    seen = SignedZone("hashed.", "www A 10.0.0.1\nx.y.w A 10.0.0.2\nb NS ns", denial="nsec3").nodes
+    layer = {
+        o: published_row(hashed.nodes.get(o, {}), seen.get(o, {})) for o in hashed.nodes | seen
+    }
+    found["hashed."] = LayeredZone(hashed.zone_name, hashed.nodes, 0, {"lab": layer})
     for seed in range(20):
         for zone in some_zones(Random(seed)):
-            if len(zone.apex) > 1:
-                found[zone.apex] = zone
+            # Not with a chain that is made by chance: it may deny a name that exists.
+            if len(zone.apex) > 1 and NSEC3PARAM not in zone.nodes[zone.apex]:
+                found[zone.apex] = with_layers(Random(seed), zone)
     numbered = list(found.values())
     for number, zone in enumerate(numbered, 1):
         zone.zone_id = number
@@ -73,9 +80,10 @@ def inputs():
         for name in NAMES:
             for qtype in ("A", "NS", "DS", "ANY", "TXT", "MX", "HTTPS"):
                 query = dns.message.make_query(name.format(text), qtype, want_dnssec=True)
-                query.id = 0
-                yield b"\0" + query.to_wire()
-    random, known = Random(7), zones()
+                for query.id in range(3 if text == "hashed." else 1):  # It says who asks.
+                    yield b"\0" + query.to_wire()
+    random = Random(7)
+    known = [all_names(zone) if isinstance(zone, LayeredZone) else zone for zone in zones()]
     for _ in range(1500):
         yield bytes([random.randrange(256)]) + a_query(random, known)
         yield bytes([random.randrange(256)]) + an_odd_query(random, known)
@@ -105,7 +113,7 @@ def make_store():
     """Write the store of the zones."""
     with tempfile.TemporaryDirectory() as directory:
         path = Path(directory)
-        fill(path, *zones())
+        fill_layered(path, *zones())
         generation = generation_path(path, current_generation(path))
         STORE.mkdir(exist_ok=True)
         (STORE / "data.mdb").unlink(missing_ok=True)

@@ -34,6 +34,10 @@ class NativeCore:
         """Let go of the store."""
         self._core.close()
 
+    def use_geo(self, path):
+        """Look addresses up in the database at *path*."""
+        self._core.configure_geo(path)
+
     def respond(self, octets: bytes, client: Client, now_s: float, settings: AnswerSettings):
         """Return the octets of the reply, None when there is none, False for a punt."""
         if settings is not self._settings:

@@ -39,7 +39,9 @@ fn answers_allocate_nothing_once_there_is_room() {
     let pack = std::fs::read(kept.join("queries.pack")).expect("the queries");
     let mut store = Store::open(&path).expect("a store");
     let cookie_secrets = CookieSecrets::new([7; 16], &[]);
-    let settings = Settings { cookie_secrets, ..Settings::default() };
+    let mut settings = Settings { cookie_secrets, ..Settings::default() };
+    settings.config.views =
+        serde_json::from_str(include_str!("../../fuzz/views.json")).expect("views");
     let mut scratch = Scratch::default();
     let mut out = vec![0; 65535];
     let mut replies = 0;
@@ -51,7 +53,8 @@ fn answers_allocate_nothing_once_there_is_room() {
             let (input, behind) = behind.split_at(usize::from(*high) << 8 | usize::from(*low));
             rest = behind;
             let Some((who, query)) = input.split_first() else { continue };
-            let address = IpAddr::V4(Ipv4Addr::LOCALHOST);
+            let address =
+                IpAddr::V4(Ipv4Addr::new(127, 0, 0, 1 + query.get(1).map_or(0, |id| id % 3)));
             let client = Client {
                 address,
                 port: 4000,

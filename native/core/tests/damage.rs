@@ -1,7 +1,7 @@
 //! A damaged store is never read outside its pages: its queries are handed up, or answered.
 
 use std::net::{IpAddr, Ipv4Addr};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use dns_node_core::{respond, Client, Decision, Scratch, Settings, Store, Transport};
 
@@ -51,17 +51,27 @@ fn damage(store: &mut [u8], chance: &mut Chance) {
     }
 }
 
+/// Damage the header of a zone around one of its layers.
+fn damage_layer(store: &mut [u8], layers: &[usize], chance: &mut Chance) {
+    let start = layers[chance.below(layers.len())] - 100;
+    for _ in 0..1 + chance.below(12) {
+        store[start + chance.below(140)] = [0, 255, chance.below(256) as u8][chance.below(3)];
+    }
+}
+
 /// Return what the queries came to: replies and queries that were handed up.
 fn ask(path: &Path, queries: &[&[u8]], chance: &mut Chance) -> (usize, usize) {
     let Ok(mut store) = Store::open(path) else { return (0, 0) };
-    let (settings, mut scratch) = (Settings::default(), Scratch::default());
+    let (mut settings, mut scratch) = (Settings::default(), Scratch::default());
+    settings.config.views =
+        serde_json::from_str(include_str!("../../fuzz/views.json")).expect("views");
     let mut out = vec![0; 65535];
     let (mut replies, mut punts) = (0, 0);
     store.renew().expect("the revision that was opened");
     let snapshot = store.snapshot();
     for _ in 0..QUERIES {
         let query = queries[chance.below(queries.len())];
-        let address = IpAddr::V4(Ipv4Addr::LOCALHOST);
+        let address = IpAddr::V4(Ipv4Addr::new(127, 0, 0, 1 + chance.below(3) as u8));
         let client = Client {
             address,
             port: 4000,
@@ -77,18 +87,15 @@ fn ask(path: &Path, queries: &[&[u8]], chance: &mut Chance) -> (usize, usize) {
     (replies, punts)
 }
 
-fn directory() -> PathBuf {
-    std::env::temp_dir().join(format!("dns-node-damage-{}", std::process::id()))
-}
-
-#[test]
-fn a_damaged_store_is_read_within_its_pages() {
+/// Return what `ask` returns, for all of some stores that *damage* has changed.
+fn ask_damaged(name: &str, damage: impl Fn(&mut [u8], &mut Chance)) -> (usize, usize) {
+    let directory = std::env::temp_dir().join(format!("dns-node-{name}-{}", std::process::id()));
     let (sound, pack) = (read("store/data.mdb"), read("queries.pack"));
     let queries = queries(&pack);
     let mut chance = Chance(7);
     let (mut replies, mut punts) = (0, 0);
     for number in 0..STORES {
-        let path = directory().join(number.to_string());
+        let path = directory.join(number.to_string());
         std::fs::create_dir_all(&path).expect("a directory");
         let mut octets = sound.clone();
         damage(&mut octets, &mut chance);
@@ -96,6 +103,23 @@ fn a_damaged_store_is_read_within_its_pages() {
         let found = ask(&path, &queries, &mut chance);
         (replies, punts) = (replies + found.0, punts + found.1);
     }
-    std::fs::remove_dir_all(directory()).expect("the directory");
+    std::fs::remove_dir_all(directory).expect("the directory");
+    (replies, punts)
+}
+
+#[test]
+fn a_damaged_store_is_read_within_its_pages() {
+    let (replies, punts) = ask_damaged("pages", damage);
     assert!(replies > 1000 && punts > 100, "{replies} replies, {punts} punts");
+}
+
+#[test]
+fn damaged_layers_are_read_within_the_header_of_their_zone() {
+    let sound = read("store/data.mdb");
+    let names: [&[u8]; 3] = [b"\x03lab\0", b"\x06office\0", b"\x06/pools\0"];
+    let is_layer = |at: &usize| names.iter().any(|name| sound[*at..].starts_with(name));
+    let layers: Vec<usize> = (0..sound.len()).filter(is_layer).collect();
+    let (replies, punts) =
+        ask_damaged("layers", |store, chance| damage_layer(store, &layers, chance));
+    assert!(replies > 1000 && punts > 20, "{replies} replies, {punts} punts");
 }

@@ -1,6 +1,7 @@
 //! What must hold of every reply, whatever the octets of the query.
 //!
-//! An input is one octet that says who asks (`Circumstances`), then the query.
+//! An input is one octet that says who asks (`Circumstances`), then the query.  Over IPv4, the
+//! id of the query chooses the client's view.
 
 pub mod replies;
 pub mod signed;
@@ -51,6 +52,7 @@ impl Bench {
         let mut plain = Settings::default();
         plain.config.identity =
             Identity { server_id: Some("node-0".to_owned()), version: Some("v".repeat(300)) };
+        plain.config.views = serde_json::from_str(include_str!("../views.json")).expect("views");
         let secrets = CookieSecrets::new([7; 16], &[[8; 16]]);
         let with_cookies = Settings { cookie_secrets: secrets, ..plain.clone() };
         let mut closed = with_cookies.clone();
@@ -71,7 +73,7 @@ impl Bench {
         let address = if who & IS_IPV6 != 0 {
             IpAddr::V6(Ipv6Addr::LOCALHOST)
         } else {
-            IpAddr::V4(Ipv4Addr::LOCALHOST)
+            IpAddr::V4(Ipv4Addr::new(127, 0, 0, 1 + query.get(1).map_or(0, |id| id % 3)))
         };
         let port = if who & HAS_NO_PORT != 0 { 0 } else { 4000 };
         let client = Client { address, port, transport: transport_of(who) };
