@@ -77,8 +77,14 @@ class Bench:
             return peers.start_echo(self.directory, self.generator.tools, processors, batch)
         if name.startswith("dns-node"):
             node = OwnNode(zone, self.directory, processors, workers,
-                           is_limited=name.endswith("limited"))  # fmt: skip
+                           is_limited=name.endswith("limited"), name=name)  # fmt: skip
             node.serve()
+            if "views" in name:
+                try:
+                    node.use_views(has_records=name.endswith("own"))
+                except StartError:
+                    node.stop()
+                    raise
             if node.load_s:
                 rate = zone.name_count / node.load_s
                 self.note(f"dns-node: LOAD took {node.load_s:.1f} s, {rate:,.0f} records/s")
@@ -128,6 +134,19 @@ def signed(bench: Bench) -> Outcome:
         return speed(bench, "signed")
     finally:
         bench.generator.wants_dnssec, bench.names = False, names
+
+
+def views(bench: Bench) -> Outcome:
+    """The same without views, and with 20 of 1,000 networks each: for a client whose view has no
+    records of its own, and for one whose view has."""
+    zone = bench.zone("10k")
+    found = []
+    names = ["echo", "dns-node", "dns-node-views", "dns-node-views-own"]
+    with bench.servers(zone, names) as servers:
+        for load in ("existing", "non-existent"):
+            for number in range(bench.rounds):
+                found += [bench.run(server, zone, load, number) for server in servers]
+    return report.speed(found), []
 
 
 def tcp(bench: Bench) -> Outcome:
@@ -308,6 +327,7 @@ GROUPS: dict[str, Callable[[Bench], Outcome]] = {
     "10k": lambda bench: speed(bench, "10k"),
     "1m": lambda bench: speed(bench, "1m"),
     "signed": signed,
+    "views": views,
     "latency": latency,
     "tcp": tcp,
     "start": start,

@@ -17,6 +17,7 @@ sys.path[:0] = [str(HOME), str(HOME / "metrics")]
 from node_control import NodeControl  # noqa: E402
 
 LOAD_MAX_S = 600.0
+VIEWS, NETWORKS = 20, 1000
 
 
 class OwnNode(Server):
@@ -36,8 +37,9 @@ class OwnNode(Server):
         *,
         is_limited: bool = False,
         node_settings: dict[str, Any] | None = None,
+        name: str = "",
     ):
-        name = "dns-node-limited" if is_limited else "dns-node"
+        name = name or ("dns-node-limited" if is_limited else "dns-node")
         super().__init__(name, machine.free_port(), processors, directory / name)
         self._zone = zone
         self._workers = workers
@@ -110,6 +112,31 @@ class OwnNode(Server):
                 if time.monotonic() > deadline_s:
                     raise
             time.sleep(0.05)
+
+    def use_views(self, *, has_records: bool) -> None:
+        """Give it `VIEWS` views of `NETWORKS` networks; the generator is in the last one.  Every
+        fourth view has records of its own at a tenth of the names, that one only if it
+        *has_records*.  Raises StartError."""
+        networks = [f"10.{n >> 8}.{n & 255}.0/25" for n in range(VIEWS * NETWORKS - 1)]
+        networks.append("127.0.0.0/8")
+        views = [{"name": f"v{n}", "networks": networks[n::VIEWS]} for n in range(VIEWS)]
+        lines = [f"SETTINGS views {json.dumps(views)}"]
+        # No aliases: nothing can stand beside them.
+        names = [f"n{n:07d}.{self._zone.origin}" for n in range(7, self._zone.name_count, 10)]
+        for view in [*range(0, VIEWS, 4), *([VIEWS - 1] if has_records else [])]:
+            lines += [
+                "BEGIN",
+                *(f'ADD: {name} HINFO own "" view=v{view}' for name in names),
+                "COMMIT",
+            ]
+        talk = self.talk()
+        try:
+            for line in lines:
+                status, text = talk.run(line)
+                if status != 0:
+                    raise StartError(f"{line[:60]}: {text}")
+        finally:
+            talk.close()
 
     def data_path(self) -> str:
         """Return "native" or "Python", as STATUS says; "?" when it does not say."""
