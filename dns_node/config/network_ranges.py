@@ -1,6 +1,7 @@
 """Lists of networks as sorted ranges of addresses; the first list that has an address wins."""
 
 import ipaddress
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
 from typing import Final
@@ -12,10 +13,42 @@ Ranges = tuple[list[int], list[int]]
 """The first address of each range, from 0 upward, and the number of the list that it belongs to."""
 
 
+_IPV4: Final = re.compile(r"(N)\.(N)\.(N)\.(N)/(N)".replace("N", "0|[1-9][0-9]{0,2}"))
+_IPV6: Final = re.compile(
+    r"(G(?::G)*)(?:(::)(G(?::G)*)?)?/([1-9][0-9]{0,2})".replace("G", "[0-9a-f]{1,4}")
+)
+
+
 @lru_cache(maxsize=1 << 16)
+def plain_span(text: str) -> tuple[int, int, int] | None:
+    """Return the one span of a network that is valid and written in the usual way, else None.
+
+    `ipaddress` takes five times as long, and a node would miss an election while it reads 20,000.
+    """
+    if match := _IPV4.fullmatch(text):
+        *parts, prefix = map(int, match.groups())
+        if max(parts) > 255:
+            return None
+        size, first = 4, int.from_bytes(bytes(parts), "big")
+    elif match := _IPV6.fullmatch(text):
+        head, tail = match[1].split(":"), match[3].split(":") if match[3] else []
+        left_out = 8 - len(head) - len(tail)
+        if left_out < 0 or bool(left_out) != bool(match[2]):
+            return None
+        digits = "".join([group.zfill(4) for group in (*head, *[""] * left_out, *tail)])
+        size, first, prefix = 16, int(digits, 16), int(match[4])
+    else:
+        return None
+    if prefix > BITS[size] or first % (count := 1 << BITS[size] - prefix):
+        return None
+    return size, first, first + count
+
+
 def spans_of(text: str) -> tuple[tuple[int, int, int], ...]:
     """Return the octets of an address, the first address and the one after the last, for each
     family of the network *text*, which may be `any`.  Raises ValueError."""
+    if span := plain_span(text):
+        return (span,)
     if text == "any":
         return tuple((size, 0, 1 << bits) for size, bits in BITS.items())
     network = ipaddress.ip_network(text, strict=False)

@@ -10,7 +10,6 @@ import json
 import os
 import re
 from collections.abc import Callable, Mapping
-from functools import lru_cache
 from typing import Annotated, Any
 from urllib.parse import urlsplit
 
@@ -258,17 +257,11 @@ def network() -> Shape:
                 raise ValueError("")
             if "%" in value:
                 raise ValueError("it can't name an interface")
-            return _canonical_network(value)
+            return str(ipaddress.ip_network(value))
         except ValueError as error:
             return _refused(value, expected, path, reading, str(error))
 
     return Shape(expected, read)
-
-
-@lru_cache(maxsize=1 << 16)
-def _canonical_network(text: str) -> str:
-    """The networks of `views` are many, and read again at each change."""
-    return str(ipaddress.ip_network(text))
 
 
 def list_of(item: Shape, *, may_be_single: bool = False, least: int = 0) -> Shape:

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from dns_node.config.block_lists import allowed_name, block_list
+from dns_node.config.network_ranges import plain_span
 from dns_node.config.recursion import RecursionSection, RouteSection
 from dns_node.config.section import section_shape
 from dns_node.config.typed_values import (
@@ -35,6 +36,16 @@ def _matching(pattern: str, expected: str) -> Shape:
     return Shape(expected, read)
 
 
+def _quick_network() -> Shape:
+    inner = network()
+
+    def read(value: Any, path: str, reading: Reading) -> Any:
+        is_plain = isinstance(value, str) and plain_span(value)
+        return value if is_plain else inner.read(value, path, reading)
+
+    return Shape(inner.expected, read)
+
+
 @dataclass(frozen=True, slots=True)
 class ViewSection:
     """One of `views`."""
@@ -44,7 +55,7 @@ class ViewSection:
         "What the view is called.",
         is_live=True,
     )
-    networks: Networks = setting(list_of(network()), "Its clients.", [], is_live=True)
+    networks: Networks = setting(list_of(_quick_network()), "Its clients.", [], is_live=True)
     countries: tuple[str, ...] = setting(
         list_of(_matching("[A-Z]{2}", 'the code of a country, like "NZ"')),
         "Countries whose clients belong to it.",

@@ -26,7 +26,9 @@ def find_exposure(view: StateView, operations: Sequence[Operation]) -> Problem |
         return None
     opened = private_zones(view.setting(VIEWS)) - private_zones(changed[VIEWS])
     opened -= {each.apex for each in operations if isinstance(each, DropZone)}
-    names = sorted(name_text(apex) for apex in opened if view.zone(apex) is not None)
+    names = sorted(
+        name_text(apex).rstrip(".") or "." for apex in opened if view.zone(apex) is not None
+    )
     if not names:
         return None
     more = f" and {len(names) - ZONES_NAMED} more" if len(names) > ZONES_NAMED else ""
