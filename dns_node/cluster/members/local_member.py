@@ -24,6 +24,7 @@ from dns_node.cluster.members.member_changes import MemberChanges
 from dns_node.cluster.members.membership_driver import KIND, MembershipDriver
 from dns_node.cluster.members.node_key import open_key
 from dns_node.cluster.members.peer_links import PeerLinks
+from dns_node.cluster.members.pool_exchange import PoolExchange
 from dns_node.cluster.members.side_channel import ChannelClosedError, SideChannel
 from dns_node.cluster.members.snapshot import SnapshotReceiver, SnapshotSender
 from dns_node.cluster.members.snapshot_messages import SnapshotManifest
@@ -121,6 +122,10 @@ class LocalMember:
         self.keys = self._key_exchange()
         self.statistics = StatisticsExchange(
             lambda other: self._open_channel("statistics", other),
+            lambda channel: self.role_of(channel) is not None,
+        )
+        self.pools = PoolExchange(
+            lambda other: self._open_channel("pools", other),
             lambda channel: self.role_of(channel) is not None,
         )
         self.leading = self._leader_exchange()
@@ -255,6 +260,8 @@ class LocalMember:
             await self.keys.serve(channel)
         elif kind == "statistics":
             await self.statistics.serve(channel)
+        elif kind == "pools":
+            await self.pools.serve(channel)
         elif kind == "lead":
             await self.leading.serve(channel)
         else:

@@ -6,10 +6,10 @@ from typing import Final
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.layers import PutInLayer
-from dns_node.config.address import Address
 from dns_node.config.schema import Settings
-from dns_node.control.pools.own_ports import describe_owned, find_known_owner
+from dns_node.control.pools.own_ports import describe_owned, find_known_owners
 from dns_node.control.pools.stored import all_pools
+from dns_node.control.pools.votes import target_of
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
@@ -44,10 +44,9 @@ def check_pools(view: LmdbView, operations: Sequence[Operation], settings: Setti
         if pool is None and written[place] is not None:
             problems.append(Problem(name, "this is no valid pool."))
         elif pool and pool.check and adds_checks(before.get(place), pool):
-            for member in pool.members:
-                target = Address(member.address, pool.check.target_port)
-                if node := find_known_owner(target, settings, view.members()):
-                    problems.append(Problem(str(target), f"{describe_owned(node)}."))
+            targets = [target_of(pool, member.address) for member in pool.members]
+            owners = find_known_owners(targets, settings, view.members())
+            problems += (Problem(at, f"{describe_owned(node)}.") for at, node in owners.items())
     if problems:
         raise InputError(problems)
 

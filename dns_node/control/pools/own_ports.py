@@ -1,13 +1,14 @@
 """Whether a check would connect to a port of the cluster itself."""
 
 import socket
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from ipaddress import ip_address
 
 from dns_node.config.address import Address, parse_address
 from dns_node.config.nodes import NodeSettings
 from dns_node.config.schema import Settings
+from dns_node.control.pools.votes import Report
 from dns_node.store.rows import Member
 
 
@@ -29,13 +30,34 @@ def listens_at(places: Iterable[Address], target: Address, is_its: Callable[[str
     )
 
 
-def find_known_owner(target: Address, settings: Settings, members: Iterable[Member]) -> str:
-    """Return the node that listens at *target* according to the configuration and the table of
-    *members*, '' for none.  Only the members themselves know all their ports and addresses."""
-    for node, places in _known_places(settings, members):
-        if listens_at(places, target, {place.host for place in places}.__contains__):
-            return node
-    return ""
+def find_known_owners(
+    targets: Iterable[str], settings: Settings, members: Iterable[Member]
+) -> dict[str, str]:
+    """Return the nodes that listen at some of *targets* according to the configuration and the
+    table of *members*.  Only the members themselves know all their ports and addresses."""
+    known = [
+        (node, places, {place.host for place in places})
+        for node, places in _known_places(settings, members)
+    ]
+    ports = {place.port for _, places, _ in known for place in places}
+    return {
+        str(target): node
+        for target in map(parse_address, targets)
+        if target.port in ports
+        for node, places, hosts in known
+        if listens_at(places, target, hosts.__contains__)
+    }
+
+
+def settle_owners(
+    targets: Collection[str], before: Mapping[str, str], reports: Mapping[str, Report | str]
+) -> dict[str, str]:
+    """Return the members that listen at some of *targets* according to their *reports*.  One that
+    is silent keeps what it had *before*."""
+    wanted = set(targets)
+    kept = {at: n for at, n in before.items() if at in wanted and isinstance(reports.get(n), str)}
+    told = ((node, each.own) for node, each in reports.items() if isinstance(each, Report))
+    return kept | {at: node for node, own in told for at in own if at in wanted}
 
 
 def _known_places(

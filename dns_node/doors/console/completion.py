@@ -1,17 +1,21 @@
 """What may come next on a console line: for the Tab key of consoles and shells."""
 
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from itertools import chain, islice
 
 from dns_node.control.api import NodeApi
 from dns_node.control.known_views import find_sections
+from dns_node.control.pools.stored import find_pool
 from dns_node.control.request import FORCE, NAME_ONLY
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.dns.wire.names import BadText, name_text, parse_name, reverse_name
 from dns_node.dns.wire.rdata import type_text
 from dns_node.dns.wire.rrtypes import TYPES
+from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.record_line import is_ttl
 from dns_node.doors.console.options import VIEW, ZONE
+from dns_node.doors.console.pool_line import OF_MEMBER, OF_POOL, ORDERS
 from dns_node.doors.console.requests import DIFFERENCES
 from dns_node.doors.console.verbs import VERBS
 from dns_node.store.rows import StateView
@@ -40,6 +44,7 @@ def complete(api: NodeApi, line: str, door: str) -> list[str]:
     # TTL and class are optional, and have no place of their own.
     words = words[:2] + [part for part in words[2:] if not is_ttl(part) and part.upper() != "IN"]
     kind = kinds[len(words) - 1] if len(words) <= len(kinds) else ""
+    kind = "of-pool" if kinds == ["pool"] and len(words) > 1 else kind
     try:
         with api.store.view() as view:
             if word.lower().startswith(heads):
@@ -79,6 +84,11 @@ def _things(view: StateView, kind: str, words: list[str], word: str) -> Iterable
         case "name":
             # Without a letter, the names of all zones would bury the zones.
             return chain(_zones(view), _names(view) if word else ())
+        case "pool":
+            pools = _pools(view)
+            return chain(pools, _things(view, "name", words, word) if word else ())
+        case "of-pool":
+            return _pool_words(view, words)
         case "type":
             return _TYPES
         case "type-there":
@@ -94,6 +104,23 @@ def _names(view: StateView) -> Iterator[str]:
     nodes = (view.walk(header.zone_id) for _, header in view.zones())
     names = chain.from_iterable(nodes)
     return (name_text(owner).removesuffix(".") for owner, _ in islice(names, ROWS_MAX))
+
+
+def _pools(view: StateView) -> Iterator[str]:
+    layers = (header.layer(POOLS) for _, header in islice(view.zones(), ROWS_MAX))
+    names = chain.from_iterable(view.walk(layer.zone_id) for layer in layers if layer)
+    return (name_text(owner).removesuffix(".") for owner, _ in islice(names, ROWS_MAX))
+
+
+def _pool_words(view: StateView, words: list[str]) -> Iterator[str]:
+    """Yield what may follow the name of a pool."""
+    if len(words) == 2:
+        yield from ORDERS
+    with suppress(BadText):
+        stored = find_pool(view, parse_name(words[1]))
+        yield from (each.address for each in (stored.pool.members if stored else ()))
+    if len(words) == 2 or words[2].lower() not in ORDERS[1:]:
+        yield from (f"{key}=" for key in (*OF_POOL, *OF_MEMBER))
 
 
 def _types_at(view: StateView, name: str) -> list[str]:

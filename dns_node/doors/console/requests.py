@@ -24,6 +24,7 @@ from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import ANY
 from dns_node.dns.zone.record_line import ParsedRecord
 from dns_node.doors.console.options import VIEW, ZONE, bad_line, split_scope
+from dns_node.doors.console.pool_line import ListPools, PoolLine
 from dns_node.doors.console.typed_record import read_record, read_whole_record, refuse_address
 from dns_node.doors.console.zone_requests import ClearView, ExportZone, Retransfer
 from dns_node.store.rows import KEY_OCTETS_MAX, VALUE_OCTETS_MAX
@@ -193,7 +194,7 @@ Value = (
     Change | Load | Reload | Show | ExportZone | ShowHistory | Undo | BringBack | MakeToken
     | RemoveMember | MoveLeader | RollCookies | Retransfer | SigningRequest
     | GetKey | EditList | ShowSettings | Help | Bare | AskWorkers | ShowStatus | AccountRequest
-    | MakeLink | ClearView
+    | MakeLink | PoolLine | ListPools | ClearView
 )  # fmt: skip
 
 

@@ -12,6 +12,8 @@ from dns_node.doors.console import (
     copy_verbs,
     dnssec_verb,
     join_verbs,
+    pool_line,
+    pool_verbs,
     read_verbs,
     record_verbs,
     requests,
@@ -246,6 +248,10 @@ _ALL = (
     Verb("RETRANSFER", copy_verbs.USAGE, "copy a zone from its primary server again",
          "Also if the serial there is lower than the one here.",
          copy_verbs.read_retransfer, copy_verbs.retransfer, True, places="zone"),
+    Verb("POOL", pool_line.USAGE, "show, make or change a pool of checked addresses",
+         pool_verbs.DETAILS, pool_line.read_pool, pool_verbs.pool, True, NAMES, places="pool"),
+    Verb("POOLS", "POOLS [zone]", "list the pools, and how many members are up", "",
+         pool_line.read_pools, pool_verbs.pools, places="zone"),
     Verb("STATUS", "STATUS [full]", "show whether all is well, and the state of node and cluster",
          "The first line is healthy, or what is wrong and what to do about it. Exit status of\n"
          "ctl: 0 healthy, 1 needs attention, 3 no node answers. With full, counters and workers\n"

@@ -20,6 +20,7 @@ from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.wire.names import name_text
 from dns_node.doors.http.families import by_label, family, info, single
 from dns_node.doors.http.host_readings import HostReadings, read_host
+from dns_node.doors.http.pool_metrics import pool_families
 from dns_node.doors.http.worker_metrics import worker_families
 
 
@@ -68,7 +69,8 @@ def prepare_metrics(
     """Return a function that composes the page of *node* as it is now, with two series for each of
     *zones*.  Call it in another thread then: 10,000 zones take half a second."""
     host = read_host(node.launch.node)
-    return partial(compose_metrics, node.status(), node.alarms.by_subject(), host, zones, form)
+    alarms, pools = node.alarms.by_subject(), list(pool_families(node.pools))
+    return partial(compose_metrics, node.status(), alarms, host, zones, form, pools)
 
 
 def compose_metrics(
@@ -77,6 +79,7 @@ def compose_metrics(
     host: HostReadings | None = None,
     zones: Iterable[ZoneRow] = (),
     form: Format = OPENMETRICS,
+    pools: Iterable[Metric] = (),
 ) -> bytes:
     """Return the page of a node.
 
@@ -84,7 +87,8 @@ def compose_metrics(
     change while an alarm lasts, so they are not labels: each would begin a new series.
     """
     registry = CollectorRegistry()
-    registry.register(_Page(list(_families(status, alarms, host or HostReadings(), list(zones)))))
+    families = _families(status, alarms, host or HostReadings(), list(zones))
+    registry.register(_Page([*families, *pools]))
     return form.write(registry)
 
 

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from dns_node.cluster.members.membership import FOLLOWING
+from dns_node.control.pools.pool_alarms import ENDS
 
 MEMBER_S: Final = 5.0
 MAJORITY_S: Final = 2.0
@@ -168,6 +169,8 @@ def describe_end(subject: str, sight: Sight) -> str:
             return "names are resolved again: servers that all questions need have answered"
         case ["node", node, *_]:
             return f"node {node.rstrip(',')} says so no more, or this node knows it by itself"
+        case ["pool", name, kind]:
+            return f"pool {name}: {ENDS[kind]}"
         case ["disk"]:
             return "there is space on the disk again: this node takes changes"
     return ""

@@ -35,6 +35,7 @@ from dns_node.processes.node.exchange_duty import ExchangeDuty
 from dns_node.processes.node.leader_duty import LeaderDuty
 from dns_node.processes.node.lost_changes import LostChanges
 from dns_node.processes.node.name_server_watch import NameServerWatch
+from dns_node.processes.node.pool_duty import PoolDuty
 from dns_node.processes.node.resolver_watch import ResolverWatch
 from dns_node.processes.node.shared_alarms import SharedAlarms, find_shared
 from dns_node.processes.node.signature_watch import SignatureWatch
@@ -65,7 +66,7 @@ SHARED_CACHE_S: Final = 1.0
 EXCHANGE_S: Final = 0.5
 CATALOG_S: Final = 1.0
 SIGNING_S: Final = 5.0
-ALIASES_S: Final = 1.0
+ADDRESSES_S: Final = 1.0
 WEBHOOK_S: Final = 1.0
 RESOLVER_S: Final = 2.0
 ALARMS_S: Final = 1.0
@@ -132,7 +133,9 @@ class Upkeep:
         signing = SigningDuty(reactor.seconds, api, member.log.is_leading)
         self._add("looking for signatures to renew", signing.look, SIGNING_S)
         self._aliases = AliasDuty(reactor.seconds, api, member.log.is_leading)
-        self._add("following ALIAS records", self._aliases.look, ALIASES_S)
+        self._pools = PoolDuty(reactor, api, member)
+        self._loops.append(LoopingCall(self._follow_addresses))
+        self._intervals_s.append(ADDRESSES_S)
         self._shared_alarms = SharedAlarms(reactor, api)
         self._add("hearing of others' alarms", self._shared_alarms.look, ALARMS_S)
         self._resolver = ResolverWatch(api)
@@ -161,6 +164,11 @@ class Upkeep:
         self._loops.append(LoopingCall(self._safely, duty, step))
         self._intervals_s.append(interval_s)
 
+    def _follow_addresses(self) -> None:
+        # In one loop, so that an idle node does not wake up more often.
+        self._safely("following ALIAS records", self._aliases.look)
+        self._safely("looking for pools", self._pools.look)
+
     def start(self) -> None:
         """Begin."""
         for number, loop in enumerate(self._loops):
@@ -181,6 +189,7 @@ class Upkeep:
         self._shared_cache.stop()
         self._exchange.stop()
         self._copying.stop()
+        self._pools.stop()
         self._api.store.large_signing.stop()
         for loop in self._loops:
             if loop.running:
@@ -191,7 +200,7 @@ class Upkeep:
         the subject of the alarm."""
         beside = (
             self._backends, self._shared_cache, self._exchange, self._copying, self._aliases,
-            self._resolver, self._shared_alarms,
+            self._resolver, self._shared_alarms, self._pools,
         )  # fmt: skip
         found = {subject: text for each in beside for subject, text in each.problems().items()}
         silence = self._api.find_silence()

@@ -1,0 +1,50 @@
+"""Side connections of kind ``pools``: one question about the members of pools, and its answer."""
+
+from collections.abc import Awaitable, Callable
+
+from dns_node.cluster.members.side_channel import SideChannel
+from dns_node.diagnostics.errors import WireError
+
+ANSWER_S = 2.0
+MESSAGE_OCTETS_MAX = 1024 * 1024
+
+
+class PoolExchange:
+    """*open_channel(node)* opens a side connection; *is_member(channel)* returns whether its peer
+    is in this node's member table."""
+
+    def __init__(
+        self,
+        open_channel: Callable[[str], Awaitable[SideChannel]],
+        is_member: Callable[[SideChannel], bool],
+    ):
+        self._open_channel, self._is_member = open_channel, is_member
+        self.answer: Callable[[str, bytes], bytes] = lambda node, question: b""
+        """Returns what this node answers to a question of *node*; may raise WireError."""
+
+    async def ask(self, node: str, question: bytes) -> bytes:
+        """Return the answer of *node*.  Raises ChannelClosedError when it can't be reached, and
+        WireError when it sends too much."""
+        channel = await self._open_channel(node)
+        try:
+            await channel.send(question)
+            return await _receive(channel)
+        finally:
+            channel.close()
+
+    async def serve(self, channel: SideChannel) -> None:
+        """Answer a member.  Other peers get nothing, and neither does a malformed question: the
+        node that asks reports that."""
+        try:
+            if self._is_member(channel):
+                await channel.send(self.answer(channel.peer.node, await _receive(channel)))
+        except WireError:
+            channel.abort()
+        channel.close()
+
+
+async def _receive(channel: SideChannel) -> bytes:
+    octets = await channel.receive(ANSWER_S)
+    if len(octets) > MESSAGE_OCTETS_MAX:
+        raise WireError(f"{len(octets)} octets about pools")
+    return octets

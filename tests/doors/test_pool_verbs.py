@@ -1,0 +1,90 @@
+"""POOL and POOLS.  The node of these tests runs no checks."""
+
+import pytest
+
+from dns_node.control.pools.stored import PoolIndex, find_pool
+from dns_node.dns.wire.names import parse_name
+from dns_node.dns.zone.pool import PoolCheck, PoolMember
+from dns_node.doors.console.completion import complete
+from tests.doors.fake_node import ask, made
+
+WWW = "www.example.com"
+ONE, TWO, SIX = "192.0.2.1", "192.0.2.2", "2001:db8::1"
+
+
+@pytest.fixture
+def pool(console, node):
+    """Returns the pool after some words about it; there is one with two members."""
+
+    def after(words):
+        reply = ask(console, f"POOL {WWW} {words}")
+        assert reply.exit_status == 0, reply
+        with node.store.view() as view:
+            return find_pool(view, parse_name(WWW))
+
+    made(console)
+    after(f'{ONE} weight=3 {TWO} place=52.5,-13 check=http://{WWW}/?a=b text="all \\"well\\""')
+    return after
+
+
+def test_what_a_line_does_not_mention_stays(pool):
+    found = pool(f"add 2001:DB8::1 priority=2 {ONE} priority=0 interval=2 status=200,301").pool
+    assert found.members == (
+        PoolMember(ONE, 3, 0), PoolMember(TWO, location=(52.5, -13)), PoolMember(SIX, priority=2),
+    )  # fmt: skip
+    assert found.check == PoolCheck(0, f"http://{WWW}/?a=b", (200, 301), 'all "well"', 2)
+    assert pool("check=tcp:22").pool.check == PoolCheck(22, interval_s=2)
+    assert pool(f"{ONE} {SIX} check=none ttl=5").pool.members[0] == PoolMember(ONE, 3, 0)
+    assert pool("").answered == (ONE, SIX)
+
+
+def test_members_and_pools_are_paused_and_removed(pool):
+    assert pool(f"pause {ONE}").answered == (TWO,)
+    assert pool("pause").pool.paused and not pool("resume").pool.paused
+    assert pool("remove dry-run") is not None
+    assert pool(f"remove {ONE}").pool.member(ONE) is None
+    assert pool("remove") is None
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "add", "weight=1", f"{ONE} {ONE}", f"{ONE} weight=99999", "check=ping", "colour=red",
+        "pause ttl=1", f"{ONE} pause", "host.example", 'text="open', "timeout=9", f"remove {SIX}",
+        f"remove {ONE} {TWO}", f"{ONE} place=91,0", "check=none interval=1", "dry-run",
+    ],
+)  # fmt: skip
+def test_a_bad_line_changes_nothing(pool, console, words):
+    before = pool("")
+    assert ask(console, f"POOL {WWW} {words}").exit_status == 1
+    assert pool("") == before
+
+
+def test_pools_are_listed_and_their_changes_are_in_the_history(pool, console):
+    pool(f"pause {TWO}")
+    assert [WWW in line for line in ask(console, "POOLS").lines] == [True]
+    assert any(f"{TWO} paused" in line for line in ask(console, "HISTORY 1").lines)
+
+
+def test_tab_offers_pools_orders_and_members(pool, node):
+    assert complete(node, "POOL ", "console") == [f"{WWW} "]
+    assert complete(node, f"POOL {WWW} pa", "console") == ["pause "]
+    assert complete(node, f"POOL {WWW} pause ", "console") == [f"{ONE} ", f"{TWO} "]
+
+
+def test_the_index_follows_pools_that_are_hidden_dropped_and_brought_back(pool, console, node):
+    index = PoolIndex()
+
+    def obstacles_after(line):
+        assert ask(console, line).exit_status == 0
+        with node.store.view() as view:
+            if not index.follow_quickly(view):
+                index.follow(view)
+        return [bool(each.obstacle) for each in index.pools]
+
+    assert obstacles_after("ZONES") == [False]
+    assert obstacles_after(f"ADD {WWW} NS ns.example.net") == [True]
+    assert obstacles_after("DROP example.com force") == []
+    with node.store.view() as view:
+        revision = view.revision()
+    assert obstacles_after(f"UNDO {revision}") == [True]
