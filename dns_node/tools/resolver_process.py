@@ -104,6 +104,10 @@ class NoZones:
         """Yield nothing."""
         return iter(())
 
+    def setting(self, name: str) -> str | None:
+        """Return nothing."""
+        return None
+
     def value(self, key: str) -> str | None:
         """Return nothing."""
         return None

@@ -34,6 +34,8 @@ from dns_node.store.history import HistoryRow, LayerDiff, RRsetDiff, ZoneDiff
 DIFF_LINES_MAX = 20
 HISTORY_LINES_MAX = 5000
 TEXT_MAX = 200
+SETTING_SHOWN_MAX = 64 * 1024
+"""Only `views` can be longer, before and after a change together."""
 """From here on HISTORY shortens a record or a value."""
 
 
@@ -134,8 +136,8 @@ def history_lines(row: HistoryRow) -> Iterator[str]:
         yield f"    key {_shorten(key.key)}: {before} -> {after}"
     for setting in row.settings:
         before, after = setting.before or "default", setting.after or "default"
-        is_private = setting.key in PRIVATE
-        what = "has changed" if is_private else f"{before} -> {after}"
+        is_left_out = setting.key in PRIVATE or len(before) + len(after) > SETTING_SHOWN_MAX
+        what = "has changed" if is_left_out else f"{before} -> {after}"
         yield f"    setting {setting.key}: {what}"
     for other in row.others:
         yield f"    {other}"
