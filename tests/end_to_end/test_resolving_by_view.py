@@ -242,6 +242,25 @@ def test_a_flush_is_for_all_views(home: Home) -> None:
     assert f":{home.other.port}" in "\n".join(home.cluster.say(0, "UPSTREAMS").lines)
 
 
+def test_an_alias_record_publishes_nothing_of_the_view_that_the_node_is_in(home: Home) -> None:
+    listed = views(home.other)
+    listed[0]["block_lists"] = ["games.rpz"]
+    node = {
+        "name": "node",
+        "networks": [ADDRESSES[""]],
+        "upstreams": [f"127.0.0.1:{home.other.port}"],
+    }
+    home.cluster.done(0, "SETTINGS", "views", json.dumps([*listed, node]))
+    eventually(lambda: home.gets("", "lb.elsewhere.test-zone") == OTHER, 10, "the view")
+    home.cluster.done(0, "ADD:", "lb.ours.test-zone", "A", "192.0.2.80")
+    home.cluster.done(0, "ADD:", "lb.ours.test-zone", "A", "10.0.0.80", "view=node")
+    for target, wanted in (("lb.ours.test-zone", "192.0.2.80"), ("lb.example", USUAL)):
+        name = f"for.{target}.ours.test-zone"
+        home.cluster.done(0, "ADD:", name, "ALIAS", target)
+        eventually(lambda name=name: home.ask("parents", name).answer, 20, "the addresses")
+        assert home.gets("parents", name) == wanted
+
+
 def test_views_that_change_places_keep_their_own_answers(home: Home) -> None:
     name = "moved.games.test-zone"
     wanted = {"kids": "NXDOMAIN", "teens": "NXDOMAIN", "lab": OTHER, "branch": USUAL}

@@ -51,14 +51,34 @@ class AliasTarget:
 
 def resolve(target: str, host: str, port: int) -> AliasTarget:
     """Return the addresses of *target*, asked for at the resolver at *host*.  Blocks."""
-    found: dict[int, tuple[bytes, ...]] = {}
-    ttls = []
+    replies = {}
     for rrtype in (A, AAAA):
         query = dns.message.make_query(target, dns.rdatatype.RdataType.make(rrtype))
         try:
-            reply, _ = dns.query.udp_with_fallback(query, host, TIMEOUT_S, port)
+            replies[rrtype], _ = dns.query.udp_with_fallback(query, host, TIMEOUT_S, port)
         except (dns.exception.DNSException, OSError) as error:
             return AliasTarget({}, LEAST_S, f"no answer ({type(error).__name__})")
+    return _read_target(replies)
+
+
+async def resolve_in_no_view(target: str, api: NodeApi) -> AliasTarget:
+    """Return the addresses that *target* has for clients in no view.  Everybody will get them, so
+    the view that the address of this node is in must have no say."""
+    replies = {}
+    for rrtype in (A, AAAA):
+        query = dns.message.make_query(target, dns.rdatatype.RdataType.make(rrtype))
+        message = {"verb": "answer", "query": query.to_wire().hex()}
+        reply = (await api.ask_workers(message, TIMEOUT_S, 0)).get(0, {}).get("reply")
+        if not reply:
+            return AliasTarget({}, LEAST_S, "no answer")
+        replies[rrtype] = dns.message.from_wire(bytes.fromhex(reply))
+    return _read_target(replies)
+
+
+def _read_target(replies: dict[int, dns.message.Message]) -> AliasTarget:
+    found: dict[int, tuple[bytes, ...]] = {}
+    ttls = []
+    for rrtype, reply in replies.items():
         if reply.rcode() not in (dns.rcode.NOERROR, dns.rcode.NXDOMAIN):
             return AliasTarget({}, LEAST_S, dns.rcode.to_text(reply.rcode()))
         rrsets = [each for each in reply.answer if each.rdtype == rrtype]
@@ -105,7 +125,10 @@ class AliasDuty:
         for at in range(0, len(due), AT_ONCE):
             part = due[at : at + AT_ONCE]
             asked = [
-                deferToThread(resolve, name_text(target), host, place.port) for *_, target in part
+                ensureDeferred(resolve_in_no_view(name_text(target), self._api))
+                if self._api.settings.views
+                else deferToThread(resolve, name_text(target), host, place.port)
+                for *_, target in part
             ]
             for (owner, apex, target), deferred in zip(part, asked, strict=True):
                 found = await deferred

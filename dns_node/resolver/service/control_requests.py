@@ -13,6 +13,7 @@ from dns_node.resolver.name_servers import NameServer
 from dns_node.resolver.question import Server
 from dns_node.resolver.service.existing_names import find_name
 from dns_node.resolver.service.explain import explain
+from dns_node.resolver.service.own_queries import answer_in_no_view
 from dns_node.resolver.service.policy_tables import zone_row
 from dns_node.resolver.service.settings import wire_name
 from dns_node.resolver.service.view_pipelines import Pipelines
@@ -37,6 +38,8 @@ class Verbs:
         try:
             if verb == "why" and (pipelines or settings.views or message.keys() & {"from", "view"}):
                 explain(resolving, message, answer)
+            elif verb == "answer":
+                answer_in_no_view(resolving, message, answer)
             elif pipelines is None:
                 answer({"is_off": True})
             elif verb == "exists":

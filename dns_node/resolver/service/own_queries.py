@@ -1,0 +1,44 @@
+"""Queries of the node itself whose answers it publishes.  Over a socket, they would get the answers
+of the view that its address is in."""
+
+import time
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
+
+from msgspec.structs import replace
+
+from dns_node.dns.answer.access import ANYONE
+from dns_node.dns.answer.respond import Recurse, Reply, respond
+from dns_node.dns.wire.transport import TCP
+from dns_node.resolver.service.explain_views import asking_in
+
+if TYPE_CHECKING:
+    from dns_node.resolver.service.worker_resolver import Resolving
+
+
+def answer_in_no_view(
+    resolving: "Resolving", message: dict[str, Any], answer: Callable[[dict[str, Any]], None]
+) -> None:
+    """Call *answer* once with the *reply* that a client in no view gets to the *query* of
+    *message*; both are in hexadecimal, and the reply is empty if there is none."""
+    answering, octets = resolving.answering, bytes.fromhex(message["query"])
+    asking, reader = asking_in(answering.settings, ""), answering.reader
+    client = replace(asking.client, transport=TCP)
+    has_resolver = answering.recursion is not None
+    settings = replace(asking.settings, recursion=ANYONE, has_resolver=has_resolver)
+
+    def send(reply: bytes | None) -> None:
+        answer({"reply": (reply or b"").hex()})
+
+    if reader is None:
+        send(None)
+        return
+    reader.renew()
+    try:
+        decision = respond(octets, reader, client, time.time(), settings)
+    finally:
+        reader.reset()
+    if isinstance(decision, Recurse) and resolving.pipeline is not None:
+        resolving.pipeline.take(decision, octets, (client.address, client.port), send)
+    else:
+        send(decision.octets if isinstance(decision, Reply) else None)
