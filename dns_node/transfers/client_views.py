@@ -4,6 +4,7 @@ server may have the records of another view than its own.  Pure."""
 from collections.abc import Sequence
 from typing import Final
 
+from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.shared_settings import read_shared
 from dns_node.config.views_section import ViewSection
 from dns_node.dns.answer.views import Views
@@ -51,5 +52,5 @@ def moves_clients(row: HistoryRow) -> bool:
         find_clients(read_shared(each.key, each.before))
         != find_clients(read_shared(each.key, each.after))
         for each in row.settings
-        if each.key == "views"
+        if each.key == VIEWS
     )

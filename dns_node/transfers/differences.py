@@ -22,7 +22,7 @@ from dns_node.store.history import HistoryRow, RRsetDiff, ZoneDiff, parse_histor
 from dns_node.store.lmdb_view import LmdbView
 from dns_node.store.past_zone import find_past_layers
 from dns_node.store.rows import compose_u64, parse_u64
-from dns_node.transfers.client_views import has_views, moves_clients
+from dns_node.transfers.client_views import DOOR, has_views, moves_clients
 from dns_node.transfers.outgoing import Record, other_records, soa_record
 
 SMALL_RECORDS: Final = 1000
@@ -118,7 +118,7 @@ class _Past:
 
     It had the id *zone_id*.  *before* are the RRsets that were changed under this id since then, as
     they were, and *published* those in the layer of the client's view.  *changes* are all since
-    then, the last one first; *has_moves*: clients have moved to other views meanwhile.
+    then, the last one first; *moves* are the revisions that may have moved clients to other views.
     """
 
     revision: int = 0
@@ -126,7 +126,7 @@ class _Past:
     before: _Before = field(default_factory=dict)
     published: _Before = field(default_factory=dict)
     changes: list[ZoneDiff] = field(default_factory=list)
-    has_moves: bool = False
+    moves: list[HistoryRow] = field(default_factory=list)
 
 
 def _search_back(view: LmdbView, apex: WireName, horizon: int, end: int) -> Iterator[HistoryRow]:
@@ -155,7 +155,8 @@ def _find_past(
     before_of: defaultdict[int, _Before] = defaultdict(lambda: {apex: {}})
     past, rrsets = _Past(), 0
     for row in _search_back(view, apex, horizon, view.meta().revision + 1):
-        past.has_moves = past.has_moves or moves_clients(row)
+        if row.settings or row.door == DOOR:
+            past.moves.append(msgspec.structs.replace(row, zones=()))
         for change in (zone for zone in reversed(row.zones) if zone.apex == apex):
             if not change.zone_id_before or not change.zone_id_after or change.has_other_layers:
                 return None  # There was no zone for a while, or its views were exchanged.
@@ -188,7 +189,7 @@ def _may_be_of_other_view(
     """Return whether the *past* version had views, and clients have moved since it was made."""
     if not has_views(header) and not any(change.layers for change in past.changes):
         return False
-    has_moves = past.has_moves
+    has_moves = any(map(moves_clients, past.moves))
     # After an earlier move the leader has raised the serial, which is among the changes then.
     start = max(horizon, past.revision - REVISIONS_AT_ONCE)
     for row in _search_back(view, apex, start, past.revision):

@@ -59,11 +59,11 @@ def describe_states(notices: Notices, node: str) -> list[SecondaryState]:
             found.setdefault(server, {})[apex] = copy
     views = Counter(shown for shown, _ in {(show_server(one), one.view_name) for one in found})
     states = []
-    for server, copies in found.items():
+    for server, zones in found.items():
         name = show_server(server)
         if server.view_name and views[name] > 1:  # One server has several views, with a key each.
             name += f" view {server.view_name}"
-        states.append(_describe(name, server, copies, node))
+        states.append(_describe(name, server, zones, node))
     states.sort(key=lambda state: (not state.behind, not state.is_listed, state.server))
     return states[:SERVERS_SHOWN]
 

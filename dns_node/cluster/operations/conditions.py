@@ -149,7 +149,7 @@ class ViewShows(Condition, frozen=True, tag="shows"):
         """Return the condition that holds in *view*."""
         header = view.zone(apex)
         layer = header and header.layer(view_name)
-        base = without_signing(header and view.node(header.zone_id, owner))
+        base = without_signing(None if header is None else view.node(header.zone_id, owner))
         own = (layer and view.node(layer.zone_id, owner)) or {}
         return cls(apex, view_name, owner, rrtype, _comparable(merge(base, own).get(rrtype)))
 

@@ -70,8 +70,8 @@ def operations_for(
 
 
 def check_soa(view: LmdbReader, apex: WireName, edits: Sequence[RRsetEdit]) -> None:
-    """Return if *edits* of a variant leave the SOA of the zone at *apex* as it is, but for its
-    serial; otherwise raise HttpError."""
+    """Return if *edits* of a variant change at most the serial in the SOA of the zone at *apex*;
+    otherwise raise HttpError."""
     header = view.zone(apex)
     soa = ((header and view.node(header.zone_id, apex)) or {}).get(SOA)
     for edit in edits:

@@ -10,7 +10,7 @@ from typing import Any, Final
 from dns_node.cluster.operations.conditions import SettingIs
 from dns_node.cluster.operations.note_keys import is_view, variant_text, zone_key
 from dns_node.cluster.operations.settings import PutSetting
-from dns_node.config.cluster_settings import parse_setting
+from dns_node.config.cluster_settings import VIEWS, parse_setting
 from dns_node.config.shared_settings import find_setting, is_in_file
 from dns_node.control.access.rules import Need
 from dns_node.control.request import Edits
@@ -33,7 +33,7 @@ from dns_node.integrations.powerdns.lookup import (
 from dns_node.integrations.powerdns.networks import networks_of, with_network
 from dns_node.integrations.powerdns.notes import ZoneNote, read_zone_note, write
 from dns_node.store.reader import LmdbReader
-from dns_node.transfers.service.current_views import SETTING, views_in_force
+from dns_node.transfers.service.current_views import views_in_force
 
 
 def _read_views(call: Call) -> Views:
@@ -153,27 +153,27 @@ async def put_network(call: Call) -> HttpReply:
     view_name = call.body.get("view") if isinstance(call.body, dict) else None
     if not isinstance(view_name, str):
         raise HttpError.of(422, "Key 'view' not present or not a String")
-    if is_in_file(call.api.settings, SETTING):
+    if is_in_file(call.api.settings, VIEWS):
         raise HttpError.of(422, "The views are in the configuration file; change them there")
 
     def plan(view: LmdbReader) -> Edits:
-        stored = view.setting(SETTING)
+        stored = view.setting(VIEWS)
         views = with_network(json.loads(stored or "[]"), network, view_name)
-        value = parse_setting(find_setting(SETTING), json.dumps(views))
-        return Edits((PutSetting(SETTING, value),), (SettingIs(SETTING, stored),))
+        value = parse_setting(find_setting(VIEWS), json.dumps(views))
+        return Edits((PutSetting(VIEWS, value),), (SettingIs(VIEWS, stored),))
 
     await make_planned(call, plan)
     return replies.NO_CONTENT
 
 
-_VIEWS: Final = "/api/v1/servers/localhost/views"
+_ALL_VIEWS: Final = "/api/v1/servers/localhost/views"
 _NETWORKS: Final = "/api/v1/servers/localhost/networks"
 _NETWORK: Final = f"{_NETWORKS}/{{address}}/{{prefix}}"
 ENDPOINTS: Final = (
-    Endpoint("GET", _VIEWS, list_views, None, AnyQuery),
-    Endpoint("GET", f"{_VIEWS}/{{view}}", show_view, None, AnyQuery, is_search=True),
-    Endpoint("POST", f"{_VIEWS}/{{view}}", add_zone, None, AnyQuery, Any),
-    Endpoint("DELETE", f"{_VIEWS}/{{view}}/{{zone}}", remove_zone, None, AnyQuery),
+    Endpoint("GET", _ALL_VIEWS, list_views, None, AnyQuery),
+    Endpoint("GET", f"{_ALL_VIEWS}/{{view}}", show_view, None, AnyQuery, is_search=True),
+    Endpoint("POST", f"{_ALL_VIEWS}/{{view}}", add_zone, None, AnyQuery, Any),
+    Endpoint("DELETE", f"{_ALL_VIEWS}/{{view}}/{{zone}}", remove_zone, None, AnyQuery),
     Endpoint("GET", _NETWORKS, list_networks, None, AnyQuery),
     Endpoint("GET", _NETWORK, show_network, None, AnyQuery),
     Endpoint("PUT", _NETWORK, put_network, None, AnyQuery, Any),

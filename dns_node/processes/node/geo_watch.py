@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
@@ -40,6 +41,9 @@ class GeoWatch:
         settings = self._settings()
         if settings.geo_database is None:
             self._seen, self._tried, self._failure = None, None, ""
+            # The process for transfers and updates uses the copy for as long as it is there.
+            with suppress(OSError):
+                (self._directory / GEO_COPY).unlink()
             return _describe_missing(settings)
         if not self._is_copying:
             self._follow(Path(settings.geo_database))

@@ -8,17 +8,19 @@ import json
 import logging
 import threading
 from contextlib import suppress
+from functools import lru_cache
 from pathlib import Path
 from typing import Final
 
 from dns_node.cluster.operations.settings import HasSettings
+from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import is_in_file, read_shared
+from dns_node.config.views_section import ViewSection
 from dns_node.dns.answer.views import NO_VIEWS, Views
 from dns_node.store.geo_copy import GeoCopy, Stamp, stamp_of
 from dns_node.store.private_files import replace_file
 
-SETTING: Final = "views"
 FILE: Final = "fixed-views.json"
 _KEYS: Final = ("name", "networks", "countries", "continents", "keys", "zones")
 
@@ -36,7 +38,7 @@ class FixedViews:
         """Have the file agree with *settings*; raises OSError."""
         if settings is self._settings:
             return
-        if is_in_file(settings, SETTING):
+        if is_in_file(settings, VIEWS):
             found = [{key: getattr(each, key) for key in _KEYS} for each in settings.views]
             octets = json.dumps(found).encode()
             if not self._path.exists() or self._path.read_bytes() != octets:
@@ -59,13 +61,13 @@ class CurrentViews:
         """Return the views that are in force with the store in *view*; it is the same object for as
         long as they stay the same."""
         with self._lock:
-            source: Stamp | str | None = view.setting(SETTING)
+            source: Stamp | str | None = view.setting(VIEWS)
             with suppress(FileNotFoundError):
                 source = stamp_of(self._path)
                 if source != self._source:
                     self._take(source, self._path.read_text())
             if source != self._source:
-                self._take(text := view.setting(SETTING), text)
+                self._take(text := view.setting(VIEWS), text)
             if any(each.countries or each.continents for each in self._views.sections):
                 try:
                     self._geo.follow()
@@ -74,12 +76,16 @@ class CurrentViews:
             return self._views
 
     def _take(self, source: Stamp | str | None, text: str | None) -> None:
-        self._source, self._views = source, Views(read_shared(SETTING, text), self._geo.find_place)
+        self._source, self._views = source, Views(read_shared(VIEWS, text), self._geo.find_place)
 
 
 def views_in_force(view: HasSettings, settings: Settings) -> Views:
     """Return the views of the node with *settings*, which may be a moment behind its store in
     *view*.  They know no countries."""
-    if is_in_file(settings, SETTING):
-        return Views(settings.views)
-    return Views(read_shared(SETTING, view.setting(SETTING)))
+    is_fixed = is_in_file(settings, VIEWS)
+    return _views_of(settings.views if is_fixed else read_shared(VIEWS, view.setting(VIEWS)))
+
+
+@lru_cache(maxsize=1)
+def _views_of(sections: tuple[ViewSection, ...]) -> Views:
+    return Views(sections)

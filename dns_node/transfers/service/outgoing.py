@@ -144,7 +144,7 @@ class OutgoingTransfers:
         """Return the view of the client at the revision that is sent: it may have waited long.
         Raises StoreError if the zone is private by now."""
         assert message.question is not None
-        views, key = self._views.read(view), message.tsig and message.tsig.key_name
+        views, key = self._views.read(view), message.tsig.key_name if message.tsig else None
         view_name = views.name_of(request.address, key)
         if message.question.qname in views.hidden_from(view_name):
             raise StoreError("the zone was removed meanwhile.")
