@@ -1,4 +1,4 @@
-"""The part of WHY that is about views: who the client is, and what our zones have for it.  Pure."""
+"""The lines of WHY about the view of the client, private zones and pools.  Pure."""
 
 from collections.abc import Iterator
 from dataclasses import replace

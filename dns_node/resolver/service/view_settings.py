@@ -25,7 +25,7 @@ class Sight(msgspec.Struct, frozen=True):
 
     @property
     def octets(self) -> bytes:
-        """What tells it from other sights; empty for that of a node without views."""
+        """A unique encoding of it; empty for that of a node without views."""
         return b"" if self == PLAIN_SIGHT else msgspec.msgpack.encode(self)
 
 
