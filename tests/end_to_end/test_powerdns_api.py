@@ -208,7 +208,7 @@ REQUESTS = (
     ("GET", f"{ZONES}/A.Test."),
     ("GET", f"{ZONES}?zone=a.test."),
     ("GET", f"{ZONES}?zone=b.test."),
-    ("GET", f"{ZONES}/a..b"),
+    ("GET", f"{ZONES}/a..b."),
     ("GET", f"{ZONES}/b.test."),
     ("PATCH", f"{ZONES}/b.test.", {"rrsets": []}),
     ("PUT", f"{ZONES}/b.test.", {"kind": "Native"}),
