@@ -1,4 +1,4 @@
-"""What the stored setting `views` says, read so that a mistake in it makes no zone public."""
+"""Reads the stored setting `views` so that a mistake in it makes no zone public."""
 
 import json
 from collections.abc import Iterator

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from maxminddb import Reader
 
 Stamp = tuple[int, int, int, int]
-"""What differs when a file has been written to or replaced."""
+"""Changes when a file is written to or replaced."""
 
 SIZE_OCTETS_MAX: Final = 2 << 30
 _SAMPLES: Final = 4096

@@ -3,6 +3,7 @@
 import asyncio
 import json
 from contextlib import closing
+from types import SimpleNamespace
 
 import pytest
 
@@ -16,6 +17,7 @@ from dns_node.control.consequences import ViewHasRecords
 from dns_node.control.request import Edits, Options
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.wire.names import parse_name
+from dns_node.transfers.service.current_views import CurrentViews
 from tests.cluster.operations.commands import add
 from tests.doors.fake_node import ME, FakeNode, ask, session_at
 from tests.doors.http.conftest import Client
@@ -61,6 +63,12 @@ def test_views_that_can_not_work_are_refused_with_the_place(views, expected):
 def test_the_zones_of_a_view_that_can_not_be_read_stay_private():
     stored = json.dumps([7, {"name": 1, "networks": "?", "zones": ["a..b", "Corp.example", 3]}])
     assert listed_zones(stored) == {parse_name("corp.example")}
+
+
+def test_such_a_zone_is_hidden_from_transfers_too(tmp_path):
+    store = SimpleNamespace(setting=lambda name: json.dumps([OFFICE | {"networks": ["?"]}]))
+    views = CurrentViews(tmp_path).read(store)
+    assert parse_name("corp.example") in views.hidden_from(views.name_of("192.0.2.1"))
 
 
 @pytest.fixture

@@ -13,11 +13,13 @@ from hypothesis import event, given
 from hypothesis import strategies as st
 
 from dns_node.config.protection import RateLimit
+from dns_node.config.views_section import ViewSection
 from dns_node.config.worker_settings import Access, Identity, WorkerSettings
 from dns_node.dns.answer.block_layout import block_size_octets, compose_head
 from dns_node.dns.answer.rate_limit import RateLimiter, Verdict
 from dns_node.dns.answer.respond import AnswerSettings, Client, Drop, respond, respond_limited
 from dns_node.dns.answer.shared_block import SharedBlock, TimedSecret, secrets_at
+from dns_node.dns.answer.views import Views
 from dns_node.dns.wire.transport import TCP, UDP
 from dns_node.store.generation import current_generation, generation_path
 from tests.dns.answer.dict_view import view_of, zone_from_text
@@ -58,7 +60,12 @@ def queries():
 
 
 QUERIES = queries()
-CONFIG = WorkerSettings(access=Access(recursion=()), identity=Identity(server_id="node-0"))
+CONFIG = WorkerSettings(
+    access=Access(recursion=()),
+    identity=Identity(server_id="node-0"),
+    views=(ViewSection("one", ("192.0.2.77",)), ViewSection("two", ("2001:db8:0:ff::/64",))),
+)
+VIEWS = Views(CONFIG.views)
 
 limits = st.builds(
     RateLimit,
@@ -125,7 +132,7 @@ def sides(tmp_path_factory):
 def define(block, octets, client, now_s, now_us, limits):
     """Return the octets that the definition sends, None for nothing."""
     found = secrets_at(block.secrets(), int(now_s))
-    answers = AnswerSettings(config=CONFIG, cookie_secrets=found)
+    answers = AnswerSettings(config=CONFIG, cookie_secrets=found, views=VIEWS)
     reply = respond(octets, VIEW, client, now_s, answers)
     if isinstance(reply, Drop):
         return None

@@ -220,7 +220,7 @@ def test_the_catalog_lists_a_private_zone_for_its_views_alone(node, tmp_path):
         assert view.zone(catalog).layers == ()
 
 
-def test_a_backend_gets_no_private_zones_and_the_configuration_file_counts_first(node, tmp_path):
+def test_a_backend_gets_no_zone_that_is_private_in_the_cluster_or_in_the_file(node, tmp_path):
     node.make(set_views(OFFICE))
     node.close()
     source, ledger = StoreSource(tmp_path, ["*"]), Ledger()
@@ -230,4 +230,4 @@ def test_a_backend_gets_no_private_zones_and_the_configuration_file_counts_first
     FixedViews(tmp_path).keep(node.settings)
     assert source.read([f"{ZONE}."]) == []
     source.follow(ledger)
-    assert list(ledger.wanted) == ["inside.example."]
+    assert list(ledger.wanted) == []

@@ -21,7 +21,7 @@ from dns_node.dns.zone.view import View
 
 
 class Place(msgspec.Struct, frozen=True, gc=False):
-    """What the geo database says about an address, and about all that share its first *prefix*
+    """The entry of the geo database for an address, and for all that share its first *prefix*
     bits.  *location* is latitude and longitude in degrees."""
 
     country: str = ""

@@ -16,6 +16,7 @@ from dns_node.cluster.operations.settings import HasSettings
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import is_in_file, read_shared
+from dns_node.config.stored_views import listed_zones
 from dns_node.config.views_section import ViewSection
 from dns_node.dns.answer.views import NO_VIEWS, Views
 from dns_node.store.geo_copy import GeoCopy, Stamp, stamp_of
@@ -23,6 +24,9 @@ from dns_node.store.private_files import replace_file
 
 FILE: Final = "fixed-views.json"
 _KEYS: Final = ("name", "networks", "countries", "continents", "keys", "zones")
+
+_Source = tuple[Stamp | None, str | None]
+"""The stamp of the file, and the setting in the store."""
 
 _log = logging.getLogger("dns_node.exchange")
 
@@ -54,20 +58,21 @@ class CurrentViews:
     def __init__(self, data_directory: Path):
         self._path, self._geo = data_directory / FILE, GeoCopy(data_directory)
         self._lock = threading.Lock()
-        self._source: Stamp | str | None = None
+        self._source: _Source = None, None
         self._views = NO_VIEWS
 
     def read(self, view: HasSettings) -> Views:
         """Return the views that are in force with the store in *view*; it is the same object for as
         long as they stay the same."""
         with self._lock:
-            source: Stamp | str | None = view.setting(VIEWS)
+            stored = view.setting(VIEWS)
+            source: _Source = None, stored
             with suppress(FileNotFoundError):
-                source = stamp_of(self._path)
+                source = stamp_of(self._path), stored
                 if source != self._source:
                     self._take(source, self._path.read_text())
             if source != self._source:
-                self._take(text := view.setting(VIEWS), text)
+                self._take((None, stored), stored)
             if any(each.countries or each.continents for each in self._views.sections):
                 try:
                     self._geo.follow()
@@ -75,17 +80,18 @@ class CurrentViews:
                     _log.warning("the copy of the geo database can't be read: %s", error)
             return self._views
 
-    def _take(self, source: Stamp | str | None, text: str | None) -> None:
-        self._source, self._views = source, Views(read_shared(VIEWS, text), self._geo.find_place)
+    def _take(self, source: _Source, text: str | None) -> None:
+        views = Views(read_shared(VIEWS, text), self._geo.find_place)
+        self._source, self._views = source, views.hiding(listed_zones(source[1]))
 
 
 def views_in_force(view: HasSettings, settings: Settings) -> Views:
     """Return the views of the node with *settings*, which may be a moment behind its store in
     *view*.  They know no countries."""
-    is_fixed = is_in_file(settings, VIEWS)
-    return _views_of(settings.views if is_fixed else read_shared(VIEWS, view.setting(VIEWS)))
+    is_fixed, stored = is_in_file(settings, VIEWS), view.setting(VIEWS)
+    return _views_of(settings.views if is_fixed else read_shared(VIEWS, stored), stored)
 
 
 @lru_cache(maxsize=1)
-def _views_of(sections: tuple[ViewSection, ...]) -> Views:
-    return Views(sections)
+def _views_of(sections: tuple[ViewSection, ...], stored: str | None) -> Views:
+    return Views(sections).hiding(listed_zones(stored))
