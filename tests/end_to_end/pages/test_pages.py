@@ -93,6 +93,17 @@ PLANS = {
     "views.md": Plan(
         before={"ctl ADD: intranet": "ip address add 10.0.0.9/8 dev lo"},
     ),
+    "pools.md": Plan(
+        before={
+            "ctl POOL www.example.com 192": """
+                ctl ADD: example.com TXT here
+                ip address add 192.0.2.102/24 dev lo
+                tests_python -m http.server -b 192.0.2.102 80 >/dev/null 2>&1 </dev/null &
+            """,
+            "api -X PUT": TOKEN,
+        },
+        left_out={"$ ctl POOL www.example.com": "the reader's cluster has one node"},
+    ),
     "dnssec.md": Plan(
         before={"$ cat anchors": ANCHORS},
         left_out={
