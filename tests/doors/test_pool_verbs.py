@@ -1,11 +1,15 @@
 """POOL and POOLS.  The node of these tests runs no checks."""
 
+from dataclasses import replace
+from ipaddress import ip_network
+
 import pytest
 
 from dns_node.control.pools.stored import PoolIndex, find_pool
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.zone.pool import PoolCheck, PoolMember
 from dns_node.doors.console.completion import complete
+from tests.dns.answer.geo_files import PLACES, geo_in
 from tests.doors.fake_node import ask, made
 
 WWW = "www.example.com"
@@ -58,6 +62,27 @@ def test_a_bad_line_changes_nothing(pool, console, words):
     before = pool("")
     assert ask(console, f"POOL {WWW} {words}").exit_status == 1
     assert pool("") == before
+
+
+def test_pausing_a_pool_leaves_its_records_alone(pool, console):
+    ask(console, f"ADD {WWW} AAAA {SIX}")
+    assert pool("pause").answered == (ONE, TWO, SIX)
+    assert pool("resume").answered == (ONE, TWO)
+
+
+def test_a_repeated_operation_gets_its_first_answer(pool):
+    line = f"remove {ONE} operation={'0' * 31}1"
+    assert pool(line) == pool(line)
+
+
+def test_a_member_is_located_by_the_geo_database(pool, node, tmp_path):
+    network, (_, _, *location) = next(iter(PLACES.items()))
+    address = str(ip_network(network)[1])
+    geo_in(tmp_path)
+    settings = replace(node.settings, geo_database=str(tmp_path / "city.mmdb"))
+    here = replace(node.launch.node, data_dir=str(tmp_path))
+    node.launch = replace(node.launch, settings=settings, node=here)
+    assert pool(f"add {address} place=auto").pool.member(address).location == tuple(location)
 
 
 def test_pools_are_listed_and_their_changes_are_in_the_history(pool, console):

@@ -61,7 +61,7 @@ def address_operations(
 
 def put_pool(apex: WireName, owner: WireName, pool: Pool | None) -> PutInLayer:
     """Return the operation that stores *pool* at *owner* (None: removes it), without addresses."""
-    return PutInLayer(apex, POOLS, ((owner, POOL, pool and compose_pool(pool)),))
+    return PutInLayer(apex, POOLS, ((owner, POOL, compose_pool(pool) if pool else None),))
 
 
 def pool_operations(

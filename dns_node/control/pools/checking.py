@@ -1,7 +1,7 @@
 """The checks that one node makes, at a bounded pace, and the opinions that it forms of them."""
 
 import logging
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final
 
@@ -59,13 +59,17 @@ class Checking:
     ):
         self._reactor, self._run, self._now_ms, self._counts = reactor, run, now_ms, counts
         self._members: dict[str, _Member] = {}
+        self._pools: Sequence[StoredPool] = ()
         self._running = 0
         self._timer: Any = None
         self.owners: Mapping[str, str] = {}
         """See `Ruling`.  A target that is missing is not checked yet."""
 
-    def follow(self, pools: Iterable[StoredPool]) -> None:
+    def follow(self, pools: Sequence[StoredPool]) -> None:
         """Check the members of *pools* from now on, and no others."""
+        if pools is self._pools:
+            return
+        self._pools = pools
         members, now_s = {}, self._reactor.seconds()
         for stored in pools:
             pool, name = stored.pool, stored.name

@@ -67,7 +67,7 @@ def _read_body(header: bytes, rest: bytes) -> tuple[bytes, bool]:
     if not _CHUNKED.search(header):
         length = _LENGTH.search(header)
         return (rest[: int(length[1])], len(rest) >= int(length[1])) if length else (rest, False)
-    parts, at = [], 0
+    parts, at = list[bytes](), 0
     while chunk := _CHUNK.match(rest, at):
         at = chunk.end() + int(chunk[1], 16)
         if at == chunk.end():

@@ -1,4 +1,4 @@
-"""Make, change, pause and remove a pool: what console and HTTP have in common."""
+"""Make, change, pause and remove a pool, for the console and HTTP alike."""
 
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.command import Operation, parse_outcome
 from dns_node.cluster.operations.conditions import LayerHas
 from dns_node.cluster.operations.needs import CHECKS, Need, plain
-from dns_node.control.answer import Answer, Done, Refused
+from dns_node.control.answer import Answer, Done, Refused, answer_to
 from dns_node.control.pools.addresses import addresses_at, pool_operations, put_pool
 from dns_node.control.pools.own_ports import describe_owned
 from dns_node.control.pools.stored import StoredPool, find_obstacle, find_pool
@@ -77,6 +77,10 @@ async def change_pool(
 
     Raises InputError for a pool that can't work or can't stand there, and StoreError.
     """
+    with api.store.view() as view:
+        # A repeated edit may not fit the pool that its first attempt has left.
+        if options.operation and (earlier := view.operation(options.operation)):
+            return answer_to(parse_outcome(earlier))
     for _ in range(TRIES_MAX):
         answer, condition = await _try_change(api, actor, owner, edit, options)
         if not isinstance(answer, Refused) or condition is None or options.operation:
@@ -97,7 +101,8 @@ async def _try_change(
         node = stored.node if stored else dict(zone and view.node(zone[1].zone_id, owner) or {})
         obstacle = stored.obstacle if stored else find_obstacle(view, *zone, owner) if zone else ""
     # Before anything else is said about the name.
-    needs = [Need("update", apex and plain(apex), plain(owner), rrtype) for rrtype in (A, AAAA)]
+    zone_name = None if apex is None else plain(apex)
+    needs = [Need("update", zone_name, plain(owner), rrtype) for rrtype in (A, AAAA)]
     if not all(actor.may(need, api.store.now_ms()) for need in needs):
         return _forbidden(
             f"{actor.name} has no right to update A and AAAA at {plain(owner)}."
@@ -109,6 +114,8 @@ async def _try_change(
         raise _error(f"{name_text(owner)} lies in no zone of this cluster.", "Create the zone.")
     if pool is None:
         operations, notes = (put_pool(apex, owner, None),), list(_tell_of_end(stored))
+    elif before is not None and pool == replace(before, paused=True):
+        operations, notes = (put_pool(apex, owner, pool),), []
     else:
         if obstacle:
             raise _error(f"no pool can stand here: {obstacle}")

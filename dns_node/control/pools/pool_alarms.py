@@ -1,4 +1,4 @@
-"""What is wrong with pools, as the texts of alarms.  Pure."""
+"""The texts of the alarms about pools.  Pure."""
 
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
@@ -14,7 +14,7 @@ ENDS: Final = {
     "checks": "this node has no check that it can't run",
     "records": "nothing keeps it from its records any more",
 }
-"""What is said when an alarm ends, by the last word of its subject."""
+"""The text for the end of an alarm, by the last word of its subject."""
 
 
 def find_alarms(

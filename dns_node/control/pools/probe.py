@@ -75,7 +75,8 @@ class _Probe(Protocol, ClientFactory):
         self._is_over = False
         factory: Any = self
         if self._url and self._url.is_secure:
-            factory = TLSMemoryBIOFactory(_WithServerName(self._url.host), True, self, reactor)
+            creator: Any = _WithServerName(self._url.host)
+            factory = TLSMemoryBIOFactory(creator, True, factory, reactor)
             factory.noisy = False
         self._timer = reactor.callLater(check.patience_s, self._time_out)
         self._connector = reactor.connectTCP(address, check.target_port, factory, timeout=None)

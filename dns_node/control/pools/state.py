@@ -11,11 +11,11 @@ from dns_node.dns.wire.names import name_text
 from dns_node.dns.zone.pool import Pool, PoolMember
 
 Reports = Mapping[str, Report | str]
-"""What nodes have reported, or why they have not, by node."""
+"""Each node's report, or the reason why it sent none."""
 
 
 class NodeOpinion(Struct, frozen=True):
-    """What one *node* thinks of a member since *since_ms* (Unix time), and why its checks fail.
+    """One *node*'s opinion of a member since *since_ms* (Unix time), and why its checks fail.
     `unknown`: it has made too few checks.  `unable`: it can't check.  `silent`: it has not
     reported.  The last two don't count."""
 
@@ -26,9 +26,9 @@ class NodeOpinion(Struct, frozen=True):
 
 
 class MemberState(Struct, frozen=True):
-    """What a majority of the checking *nodes* has said of a member since *since_ms* (Unix time),
+    """The majority verdict of the checking *nodes* on a member since *since_ms* (Unix time),
     and whether the zone has it among its records (*answered*).  `unknown`: no majority has judged
-    it yet.  `unchecked`: the pool has no check, or is paused."""
+    it yet, or there is no leader.  `unchecked`: the pool has no check, or is paused."""
 
     address: str
     state: Literal["up", "down", "unknown", "paused", "unchecked"]
@@ -59,12 +59,14 @@ async def _know_no_owners(targets: Sequence[str]) -> Mapping[str, str]:
 
 
 class PoolBoard:
-    """What this node knows of pools besides the store; `PoolDuty` fills it."""
+    """This node's knowledge of pools beyond the store; `PoolDuty` fills it."""
 
     def __init__(self) -> None:
         self.pools: Sequence[StoredPool] = ()
         """Those of the last second; only voters keep them."""
         self.verdicts: Mapping[str, Verdict] = {}
+        self.is_judged = False
+        """Whether a leader has confirmed the verdicts lately."""
         self.checks: dict[str, int] = {}
         """How many checks this node has made, by result."""
         self.ask_voters: Callable[[], Awaitable[Reports]] = _ask_nobody
@@ -75,7 +77,7 @@ class PoolBoard:
         """Return the state of *pools*, with what each voter says now."""
         reports = await self.ask_voters() if any(each.pool.checked for each in pools) else {}
         told = (each.verdicts for each in reports.values() if isinstance(each, Report))
-        verdicts = next((each for each in told if each is not None), self.verdicts)
+        verdicts = next(filter(None, told), {})
         return [describe_pool(each, verdicts, reports) for each in pools]
 
 

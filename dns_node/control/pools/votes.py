@@ -40,7 +40,7 @@ class Result(Struct, frozen=True):
 
 
 class Opinion(Struct, frozen=True, array_like=True):
-    """What one node thinks of a member since *since_ms*, and why its last failed check failed.
+    """One node's opinion of a member since *since_ms*, and why its last failed check failed.
     *streak* counts the last checks: the successes, or below zero the failures."""
 
     state: State = "unknown"
@@ -50,7 +50,7 @@ class Opinion(Struct, frozen=True, array_like=True):
 
 
 class Verdict(Struct, frozen=True, array_like=True):
-    """What a majority has said of a member since *since_ms*."""
+    """The majority's verdict on a member since *since_ms*."""
 
     is_up: bool
     reason: str
@@ -99,8 +99,8 @@ def parse_question(octets: bytes) -> Question:
 
 
 def key_of(name: str, pool: Pool, address: str) -> str:
-    """Return what stands for a member of the *pool* at *name*.  What another check has found says
-    nothing about it."""
+    """Return what stands for a member of the *pool* at *name*.  It changes with the check,
+    so that earlier results don't count."""
     check = pool.check and (pool.check.port, pool.check.url, pool.check.status, pool.check.text)
     return f"{name} {address} {zlib.crc32(msgspec.json.encode(check)):x}"
 
@@ -135,8 +135,11 @@ def pause_after(opinion: Opinion, interval_s: float) -> float:
 
 def judge(before: Verdict | None, opinions: Sequence[Opinion], now_ms: int) -> Verdict | None:
     """Return the verdict on a member, given one opinion from each checking node that has reported
-    lately.  Those that can't check don't count; those that don't know yet do."""
+    lately.  Those that can't check don't count; those that don't know yet do.  None: there is
+    no verdict yet, or nobody checks the member any more."""
     voting = [each for each in opinions if each.state != "unable"]
+    if not voting:
+        return None
     for state in ("up", "down"):
         agreeing = [each for each in voting if each.state == state]
         if 2 * len(agreeing) > len(voting):

@@ -20,6 +20,7 @@ def pool_families(board: PoolBoard) -> Iterator[Metric]:
         ((each.name, address), verdict.is_up)
         for each, _ in pools
         for address, verdict in verdicts_on(each.name, each.pool, board.verdicts).items()
+        if board.is_judged
     ]
     yield family("pool_member_up", "Whether a majority says that a member is up", up, _LABELS)
     members = [(each, answered, one) for each, answered in pools for one in each.pool.members]

@@ -61,7 +61,7 @@ class PoolDuty:
         self._checking = Checking(reactor, self._run_check, api.store.now_ms, api.pools.checks)
         self._reports: dict[str, tuple[float, Report]] = {}
         self._heard_s = self._owners_s = float("-inf")
-        """When a majority last reported, and when all were asked for their ports."""
+        """When a majority or the leader was last heard, and when all were asked for ports."""
         self._settled: object = None
         """The pools and the health for which nothing was left to publish."""
         self._failures: dict[str, tuple[float, str]] = {}
@@ -72,7 +72,7 @@ class PoolDuty:
 
     def look(self) -> None:
         """Follow the pools of the store; on the leader, also judge and publish."""
-        if self._is_busy:
+        if self._is_busy or not (self._board.pools or self._api.node_id in self._log.voters()):
             return
         with self._api.store.view() as view:
             if self._index.follow_quickly(view) and not self._index.pools:
@@ -101,7 +101,9 @@ class PoolDuty:
 
     @property
     def _is_checking(self) -> bool:
-        return not self._api.launch.node.is_witness and self._api.node_id in self._voters()
+        if self._api.launch.node.is_witness or self._api.find_silence():
+            return False
+        return self._api.node_id in self._voters()
 
     async def _work(self) -> None:
         pools: Sequence[StoredPool] = ()
@@ -113,12 +115,12 @@ class PoolDuty:
             pools = self._index.pools
         if self._is_stopped:
             return
-        if pools is not self._board.pools:
-            self._board.pools = pools
-            self._checking.follow(pools if self._is_checking else ())
+        self._board.pools = pools
+        self._checking.follow(pools if self._is_checking else ())
         is_leading = self._log.is_leading()
         if is_leading != self._was_leading or not any(each.pool.checked for each in pools):
             self._was_leading, self._heard_s = is_leading, self._reactor.seconds()
+        self._board.is_judged = self._reactor.seconds() - self._heard_s <= UNHEARD_S
         if not is_leading or not pools:
             self._failures, self._settled = {}, None
         if not any(each.pool.checked for each in pools):
@@ -133,6 +135,7 @@ class PoolDuty:
         if question.ruling is not None and node == self._log.leader():
             self._take_verdicts(question.ruling.verdicts)
             self._checking.owners = question.ruling.owners
+            self._heard_s = self._reactor.seconds()
         return msgspec.msgpack.encode(self._report(question.targets))
 
     def _report(self, targets: Sequence[str] = ()) -> Report:
@@ -248,8 +251,7 @@ class PoolDuty:
             _, failure = self._failures.get(stored.name, (0.0, ""))
             if stored.pool.checked or stored.obstacle or failure:
                 found.update(find_alarms(stored, self._board.verdicts, opinions, failure))
-        is_unheard = self._reactor.seconds() - self._heard_s > UNHEARD_S
-        if self._board.pools and self._was_leading and is_unheard:
+        if self._board.pools and self._was_leading and not self._board.is_judged:
             found["pool reports"] = (
                 "most voters don't report on their checks, so the members of pools stay as they "
                 "are. POOL with the name of a pool shows why."

@@ -16,6 +16,7 @@ SHARED: Final = (
     "duty keeping the catalog", "duty renewing signatures", "duty trimming the history",
     "duty raising serials",
     "duty publishing DNSSEC signals", "rollover ", "secondary ", "zone files",
+    "duty looking after pools", "pool reports",
 )  # fmt: skip
 """How the subjects of these alarms begin."""
 TOLD_MAX: Final = 20

@@ -61,7 +61,7 @@ def test_a_node_changes_its_opinion_after_three_results_in_a_row(results, state)
     [
         ("--+", 3, UP, False), ("-++", 3, UP, True), ("-??", 3, UP, True), ("+--", 3, DOWN, False),
         ("++-", 3, DOWN, True), ("-+", 3, UP, True), ("-+", 3, DOWN, False), ("--", 3, UP, False),
-        ("-", 1, UP, False), ("-", 3, UP, True), ("-xx", 3, UP, False), ("xxx", 3, UP, True),
+        ("-", 1, UP, False), ("-", 3, UP, True), ("-xx", 3, UP, False), ("xxx", 3, UP, None),
         ("-w", 3, UP, False), ("-??", 3, None, None),
     ],
 )  # fmt: skip
