@@ -6,6 +6,7 @@ import pytest
 from twisted.internet.defer import Deferred, succeed
 from twisted.internet.task import Clock
 
+from dns_node.control.pools.addresses import put_pool
 from dns_node.control.pools.checking import AT_ONCE_MAX, IN_TICK_MAX, TICK_S, Checking
 from dns_node.control.pools.own_ports import settle_owners
 from dns_node.control.pools.pool_alarms import find_alarms
@@ -139,3 +140,13 @@ def test_checks_are_bounded_in_pace_and_number_and_overdue_ones_do_not_count():
     clock.pump([TICK_S] * 400)
     assert len(made) == AT_ONCE_MAX
     assert {each.state for each in checking.opinions().values()} == {"unable"}
+
+
+def test_an_edge_may_store_only_pools_without_a_check():
+    name = parse_name("example.com")
+    pools = POOL, Pool(MEMBERS), None
+    assert [put_pool(name, name, each).may_come_from("edge") for each in pools] == [
+        False,
+        True,
+        True,
+    ]
