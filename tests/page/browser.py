@@ -1,5 +1,6 @@
 """People at the web page: a browser that counts clicks."""
 
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +14,9 @@ CHROMIUM = {
     ],
 }  # fmt: skip
 """How the system's Chromium is started: also as root, and asking for nothing by itself."""
+
+Ask = Callable[..., Any]
+"""Sends an HTTP request: method, path and body."""
 
 
 class Person:

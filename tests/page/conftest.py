@@ -1,6 +1,8 @@
 """A cluster whose page people use, and a browser."""
 
+import json
 import subprocess
+import urllib.request
 from collections.abc import Iterator
 from typing import Any
 
@@ -8,7 +10,7 @@ import pytest
 
 from tests.end_to_end.cluster import ROOT, Cluster
 from tests.end_to_end.ports import free_ports
-from tests.page.browser import CHROMIUM, Person
+from tests.page.browser import CHROMIUM, Ask, Person
 
 RESOLVER = {"mode": "forwarding", "upstreams": ["127.0.0.1:9"], "fallback": False}
 """The node resolves names, but nobody answers it: a test asks the Internet for nothing."""
@@ -40,6 +42,25 @@ def browser() -> Iterator[Any]:
         browser = running.chromium.launch(**CHROMIUM)
         yield browser
         browser.close()
+
+
+@pytest.fixture(scope="module")
+def api(cluster: tuple[Cluster, list[int]]) -> Ask:
+    """Sends requests to node 0 as an administrator."""
+    running, ports = cluster
+    token = running.done(0, "ACCOUNT", "loader", "administrator").lines[0]
+
+    def ask(method: str, path: str, body: Any = None) -> Any:
+        request = urllib.request.Request(  # noqa: S310
+            f"http://127.0.0.1:{ports[0]}{path}",
+            None if body is None else json.dumps(body).encode(),
+            {"Authorization": f"Bearer {token}"},
+            method=method,
+        )
+        with urllib.request.urlopen(request, timeout=60) as reply:  # noqa: S310
+            return json.load(reply)
+
+    return ask
 
 
 @pytest.fixture

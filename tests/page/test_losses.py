@@ -1,38 +1,14 @@
 """What the page never does: lose records, rules or zones that the user did not mean."""
 
-import json
-import urllib.request
-from collections.abc import Callable
 from typing import Any
 
 import pytest
 
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.waiting import eventually
-from tests.page.browser import Person
+from tests.page.browser import Ask, Person
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
-
-Ask = Callable[..., Any]
-
-
-@pytest.fixture(scope="module")
-def api(cluster: tuple[Cluster, list[int]]) -> Ask:
-    """Sends requests to node 0 as an administrator."""
-    running, ports = cluster
-    token = running.done(0, "ACCOUNT", "loader", "administrator").lines[0]
-
-    def ask(method: str, path: str, body: Any = None) -> Any:
-        request = urllib.request.Request(  # noqa: S310
-            f"http://127.0.0.1:{ports[0]}{path}",
-            None if body is None else json.dumps(body).encode(),
-            {"Authorization": f"Bearer {token}"},
-            method=method,
-        )
-        with urllib.request.urlopen(request, timeout=60) as reply:  # noqa: S310
-            return json.load(reply)
-
-    return ask
 
 
 def add(person: Person, name: str, rrtype: str = "A") -> Any:
@@ -262,3 +238,20 @@ def test_who_may_change_one_zone_lands_there_and_can_work(
         assert not ben.page.locator(".problems, .offline").count(), screen
     assert refused == [] and ben.faults == []
     ben.context.close()
+
+
+def test_editing_a_delegation_leaves_the_hosted_child_alone(person: Person, api: Ask) -> None:
+    def servers(zone: str) -> Any:
+        return api("GET", f"/v1/rrsets/sub.a.test./NS?zone={zone}")["records"]
+
+    api("POST", "/v1/zones", {"name": "sub.a.test"})
+    edit = {"do": "replace", "name": "sub.a.test", "type": "NS", "records": ["ns1.example.net."]}
+    edits = [edit | {"zone": zone} for zone in ("a.test", "sub.a.test")]
+    api("POST", "/v1/changes", {"changes": edits, "force": True})
+    person.open("zones", "a.test.")
+    person.click(person.row("sub", "NS"))
+    person.page.get_by_label("Name server").fill("ns2.example.net.")
+    publish(person)
+    assert servers("a.test") == ["ns2.example.net."]
+    assert servers("sub.a.test") == ["ns1.example.net."]
+    api("DELETE", "/v1/zones/sub.a.test?force=true")

@@ -25,6 +25,12 @@ export type Statistics = Schemas["Statistics"];
 export type DeletedZones = Schemas["DeletedZones"];
 export type Differences = Schemas["Differences"];
 export type PolicyZone = Schemas["PolicyZone"];
+export type KnownView = Schemas["View"];
+export type Explained = Schemas["Explanation"];
+export type Pool = Schemas["Pool"];
+export type PoolMember = Schemas["PoolMember"];
+export type PoolState = Schemas["PoolState"];
+export type Query = Schemas["Query"];
 export type Anchor = Schemas["Anchor"];
 export type Problem = { detail: string; pointer?: string; cure?: string };
 

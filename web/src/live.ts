@@ -1,5 +1,5 @@
 // What happens on the node, as it happens: figures each second, changes, alarms.
-import { signal } from "@preact/signals";
+import { computed, effect, signal, type Signal } from "@preact/signals";
 import { findMe, me, send, type Revision } from "./api";
 
 export type Sample = { at: number; queries: number; errors: number; hits: number; misses: number; p99: number; memory: number };
@@ -72,6 +72,21 @@ async function read(reply: Response, isWanted: () => boolean): Promise<void> {
     }
   }
   await reader.cancel();
+}
+
+/** Return a list that is loaded once the node is connected, and again after each change with a line that
+ * fits *pattern*. */
+export function followed<T>(pattern: RegExp, load: () => Promise<T[]>): Signal<T[]> {
+  const found = signal<T[]>([]);
+  const last = computed(() => changes.value.find(({ text }) => text.some((line) => pattern.test(line)))?.revision);
+  let turn = 0;
+  effect(() => {
+    void last.value;
+    const own = ++turn;
+    // An account that may not read it has none.
+    if (isConnected.value) void load().catch(() => []).then((list) => own === turn && (found.value = list));
+  });
+  return found;
 }
 
 export function stop(): void {

@@ -7,19 +7,23 @@ import { Login } from "./parts/login";
 import { OpenQuestion } from "./parts/question";
 import { Search, isSearching } from "./parts/search";
 import { Tray } from "./parts/tray";
+import { knownPools } from "./pools";
 import { link, route } from "./route";
 import { Access } from "./screens/access";
 import { Activity } from "./screens/activity";
 import { Cluster } from "./screens/cluster";
 import { Home } from "./screens/home";
+import { Pools } from "./screens/pools";
 import { Resolver } from "./screens/resolver";
 import { Settings } from "./screens/settings";
+import { Views } from "./screens/views";
 import { ZoneScreen } from "./screens/zone";
 import { OwnZones, Zones } from "./screens/zones";
 import { t } from "./texts";
 import { applyTheme, theme, type Theme } from "./theme";
+import { knownViews } from "./views";
 
-const SCREENS = { home: Home, zones: Zones, activity: Activity, resolver: Resolver, cluster: Cluster, access: Access, settings: Settings };
+const SCREENS = { home: Home, zones: Zones, views: Views, pools: Pools, activity: Activity, resolver: Resolver, cluster: Cluster, access: Access, settings: Settings };
 type Name = keyof typeof SCREENS;
 
 function Screen() {
@@ -38,6 +42,8 @@ effect(() => {
 const FOR_ALL: Name[] = ["zones", "activity", "access"];
 
 function isUseful(name: Name): boolean {
+  if (name === "views") return readsAll() && (knownViews.value.length > 0 || route.value[0] === name);
+  if (name === "pools") return knownPools.value.length > 0 || route.value[0] === name;
   return name === "resolver" ? may("resolver") : readsAll() || FOR_ALL.includes(name);
 }
 

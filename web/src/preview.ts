@@ -31,6 +31,7 @@ export function describe({ extent, zones = [] }: Changed): string[] {
   const named = gone.slice(0, NAMED_MAX).join(", ");
   return [
     extent ? t.preview.extent(extent) : t.preview.unknown,
+    ...(extent ? t.preview.layers(extent) : []),
     ...(gone.length > 1 ? [t.preview.zones(named, gone.length - NAMED_MAX)] : []),
     ...(gone.length ? [t.preview.restorable] : []),
     ...(extent?.first ?? []),

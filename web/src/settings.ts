@@ -1,36 +1,52 @@
 // Settings of the cluster that screens change beside the one for settings.
 import { ApiError, ask, get, type Setting } from "./api";
+import { isConfirmed } from "./parts/question";
+import { t } from "./texts";
 
 export const LISTS = "recursion.policy.block_lists";
 export const ALLOWED = "recursion.policy.allowed_names";
 
-/** Change a setting, unless somebody else has changed it since it was *before*. */
+/** Change a setting, unless somebody else has changed it since it was *before*.  If the node warns of
+ * the change, the user is asked; a no is an error without problems. */
 export async function change(name: string, before: unknown, after: unknown): Promise<void> {
   const preconditions = [{ if: "setting", name, value: before }];
-  await ask("POST", "/v1/changes", { changes: [{ do: "set-setting", name, value: after }], preconditions });
+  const request = { changes: [{ do: "set-setting", name, value: after }], preconditions };
+  try {
+    await ask("POST", "/v1/changes", request);
+  } catch (error) {
+    if (!(error instanceof ApiError) || !error.problems.some(({ pointer }) => pointer === "/force")) throw error;
+    const lines = error.problems.filter(({ pointer }) => pointer !== "/force").map(({ detail }) => detail);
+    if (!(await isConfirmed({ title: t.settings.forceSure, lines, yes: t.settings.force }))) throw new ApiError(0, []);
+    await ask("POST", "/v1/changes", { ...request, force: true });
+  }
 }
 
 /** Return the lists in these settings. */
-export async function readLists(...names: string[]): Promise<string[][]> {
+export async function readLists<T = string>(...names: string[]): Promise<T[][]> {
   const { settings } = await get<{ settings: Setting[] }>("/v1/settings");
-  return names.map((name) => (settings.find((setting) => setting.name === name)?.value ?? []) as string[]);
+  return names.map((name) => (settings.find((setting) => setting.name === name)?.value ?? []) as T[]);
 }
 
 const TRIES_MAX = 5;
 
-/** Change a list to what *edit* makes of it as it is now, whoever else changes it at the same time. */
-export async function changeList(name: string, edit: (entries: string[]) => string[]): Promise<void> {
+/** Read settings and change them by *attempt*, again if somebody else has changed them in between. */
+export async function insisting(attempt: () => Promise<void>): Promise<void> {
   for (let triesLeft = TRIES_MAX; ; triesLeft--) {
-    const [before = []] = await readLists(name);
-    const after = edit(before);
-    if (JSON.stringify(after) === JSON.stringify(before)) return;
     try {
-      return await change(name, before, after);
+      return await attempt();
     } catch (error) {
       if (!(error instanceof ApiError) || error.status !== 409 || triesLeft <= 1) throw error;
     }
   }
 }
+
+/** Change a list to what *edit* makes of it as it is now, whoever else changes it at the same time. */
+export const changeList = <T = string>(name: string, edit: (entries: T[]) => T[]): Promise<void> =>
+  insisting(async () => {
+    const [before = []] = await readLists<T>(name);
+    const after = edit(before);
+    if (JSON.stringify(after) !== JSON.stringify(before)) await change(name, before, after);
+  });
 
 /** Add an entry to a list; one that is there stays as it is. */
 export const addEntry = (name: string, entry: string): Promise<void> =>
@@ -39,15 +55,16 @@ export const addEntry = (name: string, entry: string): Promise<void> =>
 export const removeEntry = (name: string, entry: string): Promise<void> =>
   changeList(name, (entries) => entries.filter((each) => each !== entry));
 
-/** Block this name no more, for some *hours*; 0: for good.  It is never allowed for less long than
- * before. */
-export async function allow(name: string, hours: number): Promise<void> {
+/** Return the exceptions in *entries* with one for this name, for some *hours*; 0: for good.  It is
+ * never allowed for less long than before. */
+export function withException(entries: string[], name: string, hours: number): string[] {
   const plain = name.replace(/\.$/, "");
   const until = new Date(Date.now() + hours * 3600_000).toISOString().slice(0, 16);
   const entry = hours ? `${plain} until ${until}Z` : plain;
   const isLonger = (other: string) => other.startsWith(plain) && (other === plain || (hours > 0 && other.split(" ")[2]! > `${until}Z`));
-  await changeList(ALLOWED, (entries) => {
-    const own = entries.filter((each) => each.split(" ")[0] === plain);
-    return own.some(isLonger) ? entries : [...entries.filter((each) => !own.includes(each)), entry];
-  });
+  const own = entries.filter((each) => each.split(" ")[0] === plain);
+  return own.some(isLonger) ? entries : [...entries.filter((each) => !own.includes(each)), entry];
 }
+
+/** Block this name no more, for anybody. */
+export const allow = (name: string, hours: number): Promise<void> => changeList(ALLOWED, (entries) => withException(entries, name, hours));

@@ -1,7 +1,7 @@
 // All texts of the page, in one place for translators.
 const count = (number: number, one: string, many = `${one}s`) => `${number.toLocaleString("en")} ${number === 1 ? one : many}`;
 
-type Extent = { zones_deleted: number; records_removed: number; records_added: number; records_changed?: number };
+type Extent = { zones_deleted: number; records_removed: number; records_added: number; records_changed?: number; hidden?: number; unhidden?: number; pools?: number };
 
 const UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
 
@@ -17,7 +17,7 @@ function duration(us: number): string {
 export const t = {
   screens: {
     home: "Home", zones: "Zones", activity: "Activity", resolver: "Resolver", cluster: "Cluster",
-    access: "Access", settings: "Settings",
+    access: "Access", settings: "Settings", views: "Views", pools: "Pools",
   },
   count, octets, duration,
   until: (time: string) => `until ${time}`, download: "Download", progress: "Progress",
@@ -33,6 +33,11 @@ export const t = {
       zones
         ? `This deletes ${count(zones, "zone")} and removes ${count(removed, "record")}.`
         : `This removes ${count(removed - changed, "record")}, adds ${(added - changed).toLocaleString("en")}, and changes ${changed.toLocaleString("en")}.`,
+    layers: ({ hidden, unhidden, pools }: Extent) => [
+      hidden && `Views will hide ${count(hidden, "more name or type", "more names or types")}.`,
+      unhidden && `Views will no longer hide ${count(unhidden, "name or type", "names or types")}.`,
+      pools && `${count(pools, "pool")} will change.`,
+    ].filter((line) => typeof line === "string"),
     unknown: "This replaces the contents of a large zone.",
     zones: (names: string, more: number) => (more > 0 ? `${names} and ${more.toLocaleString("en")} more` : names),
     restorable: "You can restore deleted zones later, under “Zones”, “Deleted zones”.",
@@ -61,6 +66,7 @@ export const t = {
     missing: (names: string) => `Not yet live on ${names}.`,
     conflict: "Somebody else has changed these records since you opened them:",
     was: "Was", theirs: "Theirs", yours: "Yours", keepMine: "Publish mine", keepTheirs: "Keep theirs", none: "no records",
+    place: (name: string, type: string, zone?: string, view?: string) => `${name} ${type}${zone ? ` in ${zone}` : ""}${view ? ` (view ${view})` : ""}`,
     force: "Publish anyway", keepBoth: "Keep both changes", sure: "Publish these changes?",
     discardSure: (number: number) => `${count(number, "pending change")} will be lost. What is published stays as it is.`,
     unread: (name: string, type: string, ttl: string) => `${name} ${type}: “${ttl}” is not a TTL. Enter seconds, or a time such as 1h.`,
@@ -136,6 +142,61 @@ export const t = {
     replaceSure: (list: string) => `Replace the list ${list}?`, replace: "Replace the list",
     forever: "for good", hour: "for an hour", day: "for a day", none: "Nothing is blocked yet.", noAllowed: "No exceptions.",
   },
+  views: {
+    help: "A view is a group of clients with its own records, zones or block lists. A client has the first view that fits.",
+    new: "New view", edit: (name: string) => `Edit the view ${name}`, up: "Move up", before: (name: string) => `before ${name}`, last: "last", nothing: "none",
+    fields: {
+      name: ["Name", "office"], next: ["Position", ""], networks: ["Networks", "one per line, such as 10.0.0.0/8"], keys: ["TSIG keys", "one name per line"],
+      countries: ["Countries", "NZ AU"], continents: ["Continents", "EU OC"], zones: ["Private zones", "one per line; other clients can’t ask for them"],
+      allowed_names: ["Never blocked", "one name per line"], recursion: ["Resolves other names", ""], block_lists: ["Block lists", "one per line; with none, nothing is blocked"],
+      upstreams: ["Upstreams", "one per line; with none, names are resolved from the root"], routes: ["Routes", ""],
+    },
+    own: { block_lists: "Its own block lists", upstreams: "Its own upstreams", routes: "Its own routes" },
+    resolves: { usual: "as access.recursion says", yes: "yes", no: "no" },
+    route: {
+      suffix: "Domain", servers: "Servers", way: "They are", another: "Another route", help: "To remove a route, empty its fields.",
+      ways: { forward: "resolvers", "forward tls": "resolvers, over TLS", stub: "authoritative", "stub tls": "authoritative, over TLS" },
+    },
+    removeSure: (name: string) => `Remove the view ${name}?`,
+    removeMeans: "Its clients get the next view that fits, or the base zones. Its records stay stored.",
+    unused: "This view was removed, so no client gets these records.", clear: "Remove its records", clearSure: (name: string) => `Remove the records of the view ${name}?`,
+    which: "Which view has this address?", look: "Look up", differsIn: "Differs in",
+    found: (view?: string | null, reason?: string | null) => `${view ? `View ${view}` : "No view"}${reason ? `: ${reason}` : ""}`,
+    view: "View", base: "Base zone", choice: (name: string, differs?: boolean) => `View ${name}${differs ? " (differs)" : ""}`, differences: "Only differences",
+    private: "private", privateTo: (views: string) => `only for ${views}`, differ: (views: string) => `Different in these views: ${views}`,
+    states: { own: "own", base: "base", hidden: "hidden" },
+    becomes: { own: "own records", base: "as in the base zone", hidden: "hidden", whole: "the whole name as in the base zone" },
+    hide: "Hide", hideName: "Hide the whole name", toBase: "Use the base zone’s", nameHidden: "This view hides all that the base zone has at this name.",
+    inBase: (records?: string) => (records ? `The base zone has ${records}` : "The base zone has none of these."),
+    client: "As this client", clientHint: "address or view",
+    isBlocked: "blocked", blockedBy: (list: string) => `Blocked by ${list}.`,
+    allow: (view: string) => `Allow for 1 hour in ${view}`, allowAll: "Allow for 1 hour in all views", block: (view: string) => `Block in ${view}`,
+    allowed: (name: string, view: string) => `${name} is not blocked in ${view} for an hour.`,
+    blocked: (name: string, list: string) => `${name} is now on the list ${list}.`,
+    blockSure: (name: string, view: string) => `Block ${name} in the view ${view}?`,
+    blockMeans: (list: string) => `The view gets block lists of its own: the present ones and ${list}. Lists that you add under “Resolver” later won’t apply to it.`,
+    gone: (name: string) => `The view ${name} no longer exists.`,
+    overtaken: "Somebody else has changed this view since you opened it. Close it, and open it again.",
+  },
+  pools: {
+    make: "Make a pool", mark: "pool", all: "All pools", title: (name: string) => `Pool at ${name}`,
+    none: "There is no pool here. To make one, open the addresses of a name in its zone, and click “Make a pool”.",
+    fields: {
+      address: ["Address", "192.0.2.1", ""], weight: ["Weight", "none", "short"], priority: ["Priority", "1", "short"], place: ["Place", "view, or 52.5, 13.4", ""],
+      port: ["Port", "", "short"], url: ["URL", "", "wide"], status: ["Status", "2xx", "short"], text: ["Text in the reply", "any", ""],
+      interval_s: ["Interval (s)", "5", "short"], timeout_s: ["Timeout (s)", "2", "short"], ttl: ["TTL", "30", "short"],
+    },
+    membersHelp: "Of the members that are up, those with the lowest priority are answered. With weights, each answer has one of them. With places, clients get the nearest.",
+    byAddress: "by its address", another: "Another member", check: "Check", kinds: { port: "TCP connection", url: "HTTP or HTTPS", none: "None" },
+    states: { up: "up", down: "down", unknown: "not judged yet", paused: "paused", unchecked: "not checked", unable: "can’t check", silent: "no report" },
+    checked: ({ url, port, interval_s: seconds }: { url: string; port: number; interval_s: number }) => `The nodes check ${url || `TCP port ${port}`} every ${seconds} s.`,
+    unchecked: "Nothing is checked: all members count as up.", paused: "Paused: nothing is checked, and the answer stays as it is.",
+    allDown: "Members that are down are in the answers. This lasts while no other member is up.",
+    traits: (weight: number, priority: number | undefined, place: string) => [weight && `weight ${weight}`, priority !== undefined && `priority ${priority}`, place].filter(Boolean).join(" · "),
+    since: (time: string) => `since ${time}`, answered: "in the answers", leftOut: "left out", pause: "Pause", resume: "Resume",
+    removeSure: (name: string) => `Remove the pool at ${name.replace(/\.$/, "")}?`, removeMeans: (addresses: string) => `The checks end. These addresses stay as ordinary records: ${addresses || "none"}.`,
+    overtaken: "Somebody else has changed this pool since you opened it. Close it, and open it again.",
+  },
   cluster: {
     title: "Cluster", node: "Node", address: "Address", state: "State", behind: (number: number) => count(number, "change behind", "changes behind"),
     current: "up to date", lost: "not connected", add: "Add a node", addHelp: "Run this on the new machine:", removeSure: (node: string) => `Take node ${node} out of the cluster?`,
@@ -165,7 +226,7 @@ export const t = {
     zone: "Zone", changed: "Changed.",
     totpBegin: "Turn on one-time passwords", totpHelp: "Enter this secret into your authenticator app, then type the code that it shows:", totpEnd: "Turn off one-time passwords",
   },
-  settings: { title: "Settings", filter: "Filter settings", default: "default", reset: "Restore the default", overridden: "set by the configuration file of this node", changedOnly: "Only changed ones",
+  settings: { title: "Settings", forceSure: "Make this change?", force: "Change it anyway", filter: "Filter settings", default: "default", reset: "Restore the default", overridden: "set by the configuration file of this node", changedOnly: "Only changed ones",
     resetSure: (name: string) => `Restore the default of ${name}?`, resetMeans: (now: string, usual: string) => `${now} becomes ${usual}.`,
   },
 };

@@ -1,18 +1,25 @@
-// Changes that wait to be published: one entry for each name and type, over all zones.
+// Changes that wait to be published: one entry for each name and type, over all zones and views.
 import { computed, signal } from "@preact/signals";
 import { ApiError, ask, get, type Changed, type Problem, type RecordSet } from "./api";
 import { preview, type Preview } from "./preview";
+import { isIn } from "./records";
 import { t } from "./texts";
 
-export type Records = { ttl: number; records: string[] };
+/** In a view, *state* marks those of the base zone, which its clients get or don't; without it they are
+ * the view's own. */
+export type Records = { ttl: number; records: string[]; state?: "base" | "hidden" | undefined };
+/** Where records stand.  A parent and its child both have some at the child's name, so the *zone*
+ * is left out only if it doesn't exist yet. */
+export type Place = { zone?: string | undefined; view?: string | undefined; name: string; type: string };
 /** *unread* is what stands in the field for the TTL if that is none: it has to be corrected first. */
-export type Pending = { name: string; type: string; before: Records | null; after: Records | null; unread?: string | undefined };
+export type Pending = Place & { before: Records | null; after: Records | null; unread?: string | undefined };
 
 const KEY = "dns-node-pending";
 
 function restore(): Record<string, Pending> {
   try {
-    return JSON.parse(sessionStorage.getItem(KEY) ?? "{}");
+    const stored: Pending[] = Object.values(JSON.parse(sessionStorage.getItem(KEY) ?? "{}"));
+    return Object.fromEntries(stored.map((change) => [keyOf(change), change]));
   } catch {
     return {};
   }
@@ -38,17 +45,28 @@ const PATIENCE_MS = 30_000;
 const ASK_AGAIN_MS = 500;
 const UNKNOWN = [0, 502, 503, 504];
 
-export const keyOf = (name: string, type: string) => `${name.toLowerCase()} ${type}`;
+export function keyOf({ zone = "", view = "", name, type }: Place): string {
+  return `${name.toLowerCase()} ${type} ${zone} ${view}`;
+}
+
+/** Return the records that clients get. */
+export const served = (of: Records | null): string[] => (of && of.state !== "hidden" ? of.records : []);
+
+/** Return the records, unless a view has them from the base zone. */
+const ownOf = (records: Records | null) => (records?.state ? null : records);
+
+export const recordsIn = ({ ttl, records, state }: RecordSet): Records => ({ ttl, records, state: state === "own" ? undefined : state });
 
 export function isSame(one: Records | null, other: Records | null): boolean {
   if (!one || !other) return one === other;
+  if (one.state || other.state) return one.state === other.state;
   const sorted = (records: string[]) => JSON.stringify([...records].sort());
   return one.ttl === other.ttl && sorted(one.records) === sorted(other.records);
 }
 
 /** Note a change; one that leaves everything as it was is no change. */
 export function put(change: Pending): void {
-  const key = keyOf(change.name, change.type);
+  const key = keyOf(change);
   const earlier = pending.value[key];
   const whole = { ...change, before: earlier ? earlier.before : change.before };
   const { [key]: _, ...others } = pending.value;
@@ -59,34 +77,49 @@ export function put(change: Pending): void {
 }
 
 /** Return the records of one type at a name as they are, and as they are to be. */
-export async function find(name: string, type: string): Promise<{ before: Records | null; after: Records | null }> {
-  const there = await current(name, type);
-  return pending.value[keyOf(name, type)] ?? { before: there, after: there };
+export async function find(place: Place): Promise<Pending> {
+  const there = await current(place);
+  return pending.value[keyOf(place)] ?? { ...place, before: there, after: there };
 }
+
+/** Return the place for *records* that are added while one works in a zone: there, if the name lies in
+ * it, and otherwise in the zone that the node would choose. */
+export async function settle(place: Place, records: string[]): Promise<Place> {
+  const { zone, view, name, type } = place;
+  if (zone && isIn(name, zone)) return place;
+  const there = await read({ view, name, type });
+  if (there) return { ...place, zone: there.zone };
+  const tried = await ask<Changed>("POST", "/v1/changes", { changes: [{ do: "add", view, name, type, records }], dry_run: true }).catch(() => undefined);
+  return { ...place, zone: tried?.extent?.zones_created ? undefined : tried?.zones?.find((each) => isIn(name, each.name))?.name };
+}
+
+/** The type with which a view hides a name. */
+export const WHOLE_NAME = "ANY";
 
 /** The TTL of new records that have none of their own. */
 export const TTL = 3600;
 
 /** Add records to those of their type at a name, as a pending change.  Without *ttl*, they get that of
  * the others. */
-export async function addRecords(name: string, type: string, records: string[], ttl?: number): Promise<void> {
-  const { before, after } = await find(name, type);
-  const all = [...new Set([...(after?.records ?? []), ...records])];
-  put({ name, type, before, after: { ttl: ttl ?? after?.ttl ?? TTL, records: all } });
+export async function addRecords(given: Place, records: string[], ttl?: number): Promise<void> {
+  const place = await settle(given, records);
+  const { before, after } = await find(place);
+  const all = [...new Set([...served(after), ...records])];
+  put({ ...place, before, after: { ttl: ttl ?? after?.ttl ?? TTL, records: all } });
 }
 
 /** Return *theirs* with what was changed from *before* to *mine*. */
 export function merge(before: Records | null, theirs: Records | null, mine: Records | null): Records | null {
-  const [old, wanted] = [before?.records ?? [], mine?.records ?? []];
-  const kept = (theirs?.records ?? []).filter((record) => !old.includes(record) || wanted.includes(record));
+  const [old, wanted] = [served(before), served(mine)];
+  const kept = served(theirs).filter((record) => !old.includes(record) || wanted.includes(record));
   const records = [...new Set([...kept, ...wanted.filter((record) => !old.includes(record))])];
   if (!records.length) return null;
   const ttl = mine && mine.ttl !== before?.ttl ? mine.ttl : theirs?.ttl;
   return { ttl: ttl ?? mine?.ttl ?? TTL, records };
 }
 
-export function forget(name: string, type: string): void {
-  const { [keyOf(name, type)]: _, ...others } = pending.value;
+export function forget(place: Place): void {
+  const { [keyOf(place)]: _, ...others } = pending.value;
   pending.value = others;
   problems.value = [];
 }
@@ -100,8 +133,10 @@ export function forgetAll(): void {
   problems.value = [];
 }
 
-const edit = ({ name, type, after }: Pending) =>
-  after ? { do: "replace", name, type, ...after } : { do: "remove", name, type };
+function edit({ zone, view, name, type, after }: Pending): object {
+  const own = ownOf(after);
+  return { do: own ? "replace" : after?.state === "hidden" ? "hide" : "remove", zone, view, name, type, ttl: own?.ttl, records: own?.records };
+}
 
 /** Return what is wrong with one change, by the node's own rules. */
 export async function check(change: Pending): Promise<Problem[]> {
@@ -117,12 +152,9 @@ export async function check(change: Pending): Promise<Problem[]> {
 /** Return the request that publishes everything, unless somebody else has changed the same records. */
 function request(): object {
   const changes = all.value;
-  const preconditions = changes.map(({ name, type, before }) => ({
-    if: "records",
-    name,
-    type,
-    records: before?.records ?? [],
-  }));
+  const preconditions = changes
+    .filter(({ type }) => type !== WHOLE_NAME)
+    .map(({ zone, view, name, type, before }) => ({ if: "records", zone, view, name, type, records: served(ownOf(before)) }));
   return { changes: changes.map(edit), preconditions };
 }
 
@@ -175,9 +207,9 @@ export type Conflict = { change: Pending; theirs: Records | null };
 /** Return the pending changes whose records are not any more as they were. */
 export async function findConflicts(): Promise<Conflict[]> {
   const found: Conflict[] = [];
-  for (const change of all.value) {
-    const theirs = await current(change.name, change.type);
-    if (!isSame(theirs && { ...theirs, ttl: change.before?.ttl ?? theirs.ttl }, change.before)) {
+  for (const change of all.value.filter(({ type }) => type !== WHOLE_NAME)) {
+    const theirs = await current(change);
+    if (!isSame(ownOf(theirs && { ...theirs, ttl: change.before?.ttl ?? theirs.ttl }), ownOf(change.before))) {
       found.push({ change, theirs });
     }
   }
@@ -185,10 +217,14 @@ export async function findConflicts(): Promise<Conflict[]> {
 }
 
 /** Return the records of one type at a name; null: there are none. */
-export async function current(name: string, type: string): Promise<Records | null> {
+export async function current(place: Place): Promise<Records | null> {
+  const found = await read(place);
+  return found && recordsIn(found);
+}
+
+async function read({ zone, view, name, type }: Place): Promise<RecordSet | null> {
   try {
-    const { ttl, records } = await get<RecordSet>(`/v1/rrsets/${encodeURIComponent(name)}/${type}`);
-    return { ttl, records };
+    return await get<RecordSet>(`/v1/rrsets/${encodeURIComponent(name)}/${type}`, { zone, view });
   } catch (error) {
     if (error instanceof ApiError && error.status === 404) return null;
     throw error;
@@ -197,6 +233,6 @@ export async function current(name: string, type: string): Promise<Records | nul
 
 /** Take the other side's records as the new starting point, and *after* as what they become. */
 export function rebase({ change, theirs }: Conflict, after: Records | null): void {
-  forget(change.name, change.type);
+  forget(change);
   put({ ...change, before: theirs, after });
 }

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { ask, get } from "../api";
 import { TYPES } from "../record_types";
 import { t } from "../texts";
-import { Explanation } from "./explanation";
+import { ClientField, clientIn, Explanation } from "./explanation";
 import { Contents, Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
 
@@ -11,7 +11,7 @@ type Sizes = Record<string, number | undefined>;
 
 export function Cache() {
   const sizes = useLoad(async () => (await get<{ values: Sizes }>("/v1/resolver/cache")).values, []);
-  const [asked, setAsked] = useState<{ name: string; type: string }>();
+  const [asked, setAsked] = useState<{ name: string; type: string; client: string }>();
   const [told, setTold] = useState("");
   const { problems, isBusy, run } = useAction();
   const flush = (body: object) =>
@@ -30,7 +30,7 @@ export function Cache() {
     const [name, type] = [String(given.get("name")), String(given.get("type"))];
     const what = event.submitter?.id;
     if (what) void flush({ what, name });
-    else setAsked({ name, type });
+    else setAsked({ name, type, client: clientIn(event) });
   };
   return (
     <section>
@@ -55,6 +55,7 @@ export function Cache() {
             <option key={type}>{type}</option>
           ))}
         </select>
+        <ClientField />
         <button class="main">{t.cache.explain}</button>
         <button id="name" disabled={isBusy}>
           {t.cache.flushName}

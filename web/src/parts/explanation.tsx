@@ -1,39 +1,83 @@
-// Why a name is answered as it is, and the way to let a blocked one through.
+// Why a name is answered as it is for a client, and the ways to let it through or to block it.
 import { useState } from "preact/hooks";
-import { get, may } from "../api";
-import { allow } from "../settings";
+import { get, may, type Explained } from "../api";
+import { allow, readLists } from "../settings";
 import { t } from "../texts";
+import { allowInView, blockInView, knownViews, listOf, VIEWS, type View } from "../views";
 import { Contents, Problems, useAction, useLoad } from "./loading";
+import { isConfirmed } from "./question";
 
 const BY_POLICY = /^policy: rule /;
 
-export function Explanation({ name, type = "A" }: { name: string; type?: string }) {
-  const found = useLoad(() => get<{ lines: string[] }>("/v1/resolver/explain", { name, type }), [name, type]);
+/** *client* is an address, or the name of a view.  *view* is the one that its query had. */
+type Asked = { name: string; type?: string; client?: string; view?: string | null | undefined };
+
+async function explain({ name, type, client = "", view }: Asked): Promise<Explained> {
+  const found = await get<Explained>("/v1/resolver/explain", { name, type, [/[.:]/.test(client) ? "from" : "view"]: client });
+  // A key or a Client Subnet option has chosen another view than the address does.
+  return view && view !== found.view && !found.blocked_by ? explain({ name, type, client: view }) : found;
+}
+
+export function Explanation(asked: Asked) {
+  const { name, type, client } = asked;
+  const found = useLoad(() => explain(asked), [name, type, client]);
+  // What is still there after an error is about another client.
+  if (found.problems.length) return <Problems of={found.problems} />;
   return (
     <Contents of={found}>
-      {({ lines }) => (
+      {({ lines, view, blocked_by: list }) => (
         <>
+          {list && <p class="warning">{t.views.blockedBy(list)}</p>}
           <pre class="explanation">{lines.join("\n")}</pre>
-          {may("settings") && lines.some((line) => BY_POLICY.test(line)) && <Allow key={name} name={name} />}
+          {may("settings") && <Remedies key={`${name} ${client}`} name={name} view={view} isBlocked={Boolean(list) || lines.some((line) => BY_POLICY.test(line))} />}
         </>
       )}
     </Contents>
   );
 }
 
-function Allow({ name }: { name: string }) {
-  const [isAllowed, setAllowed] = useState(false);
+function Remedies({ name, view, isBlocked }: { name: string; view: string | null | undefined; isBlocked: boolean }) {
+  const [told, setTold] = useState("");
   const { problems, isBusy, run } = useAction();
+  const button = (label: string, action: () => Promise<string>) => (
+    <button disabled={isBusy} onClick={() => run(async () => setTold(await action()))}>
+      {label}
+    </button>
+  );
+  const block = async (view: string) => {
+    const [views = []] = await readLists<View>(VIEWS);
+    const question = { title: t.views.blockSure(name, view), lines: [t.views.blockMeans(listOf(view))], yes: t.views.block(view) };
+    if (!views.find((each) => each.name === view)?.block_lists && !(await isConfirmed(question))) return "";
+    await blockInView(view, name);
+    return t.views.blocked(name, listOf(view));
+  };
+  if (told) return <p role="status">{told}</p>;
+  if (!view && !isBlocked) return null;
   return (
     <>
-      {isAllowed ? (
-        <p role="status">{t.activity.allowed(name)}</p>
-      ) : (
-        <button disabled={isBusy} onClick={() => run(() => allow(name, 1).then(() => setAllowed(true)))}>
-          {t.activity.allowHour}
-        </button>
-      )}
+      <div class="tools">
+        {view && isBlocked && button(t.views.allow(view), () => allowInView(view, name, 1).then(() => t.views.allowed(name, view)))}
+        {isBlocked && button(view ? t.views.allowAll : t.activity.allowHour, () => allow(name, 1).then(() => t.activity.allowed(name)))}
+        {view && !isBlocked && button(t.views.block(view), () => block(view))}
+      </div>
       <Problems of={problems} />
     </>
   );
 }
+
+/** Asks for whom to explain, if there are views. */
+export function ClientField() {
+  if (!knownViews.value.length) return null;
+  return (
+    <label>
+      {t.views.client}
+      <input name="client" list="views" placeholder={t.views.clientHint} autocapitalize="none" />
+      <datalist id="views">
+        {knownViews.value.map(({ name, configured }) => configured && <option key={name} value={name} />)}
+      </datalist>
+    </label>
+  );
+}
+
+/** Return what stands in the `ClientField` of a form that was sent. */
+export const clientIn = (event: SubmitEvent): string => String(new FormData(event.target as HTMLFormElement).get("client") ?? "").trim();

@@ -6,6 +6,7 @@ import { t } from "../texts";
 import { tell } from "../tray";
 import { Contents, Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
+import { RecordLines } from "./record_lines";
 import { time } from "./revision";
 
 const SHOWN_MAX = 1000;
@@ -45,23 +46,28 @@ export function PastZone({ zone, at }: { zone: string; at: string }) {
     <div class="scroll">
       <h2>{t.past.title(moment)}</h2>
       <Contents of={found}>
-        {({ rrsets: all, next }, rrsets = all.filter(({ type }) => type !== "SOA")) => (
+        {({ rrsets: all, next, views_and_pools: others = [] }, rrsets = all.filter(({ type }) => type !== "SOA")) => (
           <>
             <div class="tools">
               <a href={link("zones", zone, "history")}>{t.past.back}</a>
               <button onClick={() => run(() => download(`${path}/file?at=${encodeURIComponent(at)}`, `${zone}zone`))}>{t.past.download}</button>
-              {may("update", zone) && rrsets.length > 0 && (
+              {may("update", zone) && rrsets.length + others.length > 0 && (
                 <button class="main" disabled={isBusy} onClick={bringBack}>
                   {t.past.bringBack}
                 </button>
               )}
             </div>
             <Problems of={problems} />
-            {!rrsets.length && <p class="dim">{t.past.same}</p>}
+            {!rrsets.length && !others.length && <p class="dim">{t.past.same}</p>}
             {next && <p class="dim">{t.past.many(SHOWN_MAX)}</p>}
             {rrsets.map((difference) => (
               <Difference key={difference.name + difference.type} since={difference} />
             ))}
+            {others.length > 0 && (
+              <div class="revision">
+                <RecordLines lines={others} />
+              </div>
+            )}
           </>
         )}
       </Contents>

@@ -3,30 +3,56 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Problem } from "../api";
 import { FIELDS, join, qualify, reverseName, SINGLE, split, type Field } from "../records";
+import { link } from "../route";
 import { t } from "../texts";
-import { addRecords, check, ends, forget, keyOf, pending, put, TTL, type Records } from "../tray";
+import { addRecords, all, check, current, ends, forget, isSame, keyOf, pending, put, served, TTL, WHOLE_NAME, type Pending, type Place, type Records } from "../tray";
 import { readTtl } from "../typed";
-import { Problems, useAction } from "./loading";
+import { Problems, useAction, useLoad } from "./loading";
 
 const CHECK_MS = 200;
 const PLAIN: Field[] = [{ label: t.zone.data, hint: "", size: "long" }];
 
-/** With *isAdding*, it begins with an empty row below the records that are there. */
-export function RecordEditor(props: {
-  zone: string;
-  name: string;
-  type: string;
-  there: Records | null;
-  isAdding: boolean;
-  onClose: () => void;
-}) {
-  const { name, type, there } = props;
+/** With *isAdding*, it begins with an empty row below the records that are there.  *zone* completes
+ * the names in the data.  *isNameHidden*: the view takes nothing from the base zone at this name. */
+type Props = { zone: string; place: Place; there: Records | null; isAdding: boolean; isNameHidden: boolean; onClose: () => void };
+
+export function RecordEditor(props: Props) {
+  const { place } = props;
+  const isPlain = !place.view || place.type === WHOLE_NAME || props.isNameHidden;
+  const base = useLoad(async () => (isPlain ? null : current({ ...place, view: undefined })), [isPlain]);
+  if (place.type === WHOLE_NAME) return <HiddenName {...props} />;
+  if (isPlain || base.value !== undefined) return <Fields {...props} base={base.value ?? null} />;
+  return base.problems.length ? <div class="editor"><Problems of={base.problems} /></div> : null;
+}
+
+function HiddenName({ place, there, onClose }: Props) {
+  const change = pending.value[keyOf(place)];
+  const turn = () => {
+    if (change) forget(place);
+    else put({ ...place, before: there, after: null });
+    onClose();
+  };
+  return (
+    <div class="editor">
+      <p>{t.views.nameHidden}</p>
+      <footer>
+        <button onClick={turn}>{change ? t.undo : t.views.toBase}</button>
+        <button onClick={onClose}>{t.close}</button>
+      </footer>
+    </div>
+  );
+}
+
+/** *base* is what a view would have from the base zone. */
+function Fields(props: Props & { base: Records | null }) {
+  const { place, there, base } = props;
+  const { zone, view, name, type } = place;
   const fields = FIELDS[type] ?? PLAIN;
-  const change = pending.value[keyOf(name, type)];
+  const change = pending.value[keyOf(place)];
   const start = (change ? change.after : there) ?? { ttl: there?.ttl ?? TTL, records: [] };
   const [typedTtl, setTtl] = useState(change?.unread ?? String(start.ttl));
   const [rows, setRows] = useState(() => {
-    const found = start.records.map((record) => split(type, record));
+    const found = served(start).map((record) => split(type, record));
     const hasRoom = props.isAdding && !SINGLE.includes(type);
     return hasRoom || !found.length ? [...found, fields.map(() => "")] : found;
   });
@@ -41,24 +67,33 @@ export function RecordEditor(props: {
     if (ends.value !== opened.current) props.onClose();
   }, [ends.value]);
 
+  // What is left of them when the view has none: nothing of the base zone shows through.
+  const hidden: Records | null = base ? { ...base, state: "hidden" } : there?.state ? there : null;
   const keep = (newRows: string[][], newTtl: string) => {
     setRows(newRows);
     setTtl(newTtl);
     const found = write(newRows);
     const seconds = readTtl(newTtl);
-    const after = found.length ? { ttl: seconds ?? start.ttl, records: found } : null;
-    put({ name, type, before: there, after, unread: after && seconds === undefined ? newTtl : undefined });
+    const own = found.length ? { ttl: seconds ?? start.ttl, records: found } : null;
+    const isAsBefore = there?.state === "base" && isSame(own, base);
+    const after = isAsBefore ? there : (own ?? hidden);
+    put({ ...place, before: there, after, unread: own && seconds === undefined ? newTtl : undefined });
+  };
+  const leave = (change: Pending) => {
+    put(change);
+    props.onClose();
   };
   useEffect(() => {
     if (!records.length) return setProblems([]);
     const timer = setTimeout(async () => {
-      setProblems(await check({ name, type, before: there, after: { ttl: ttl ?? start.ttl, records } }));
+      setProblems(await check({ ...place, before: there, after: { ttl: ttl ?? start.ttl, records } }));
     }, CHECK_MS);
     return () => clearTimeout(timer);
   }, [text]);
 
   const set = (n: number, field: number, value: string) =>
     keep(rows.map((row, at) => (at === n ? fields.map((_, i) => (i === field ? value : (row[i] ?? ""))) : row)), typedTtl);
+  const isAddress = type === "A" || type === "AAAA";
   const box = useRef<HTMLDivElement>(null);
   useEffect(() => box.current?.scrollIntoView({ block: "nearest" }), []);
   return (
@@ -82,6 +117,7 @@ export function RecordEditor(props: {
           </button>
         </div>
       ))}
+      {view && <p class="dim">{props.isNameHidden ? t.views.nameHidden : t.views.inBase(base?.records.join(", "))}</p>}
       <Problems of={ttl === undefined ? [{ detail: t.zone.noTtl }, ...problems] : problems} />
       <footer>
         <button class="quiet" onClick={() => setRows([...rows, fields.map(() => "")])}>
@@ -91,12 +127,22 @@ export function RecordEditor(props: {
           {t.zone.ttl}
           <input value={typedTtl} aria-invalid={ttl === undefined} autocapitalize="none" onInput={(event) => keep(rows, event.currentTarget.value)} />
         </label>
-        {(type === "A" || type === "AAAA") && !problems.length && <Reverse name={name} addresses={records} ttl={ttl ?? start.ttl} />}
+        {isAddress && !view && !problems.length && <Reverse name={name} addresses={records} ttl={ttl ?? start.ttl} />}
+        {isAddress && !view && there && !change && <a href={link("pools", name, "new")}>{t.pools.make}</a>}
+        {view && base && start.state !== "hidden" && (
+          <button class="quiet" onClick={() => leave({ ...place, before: there, after: hidden })}>{t.views.hide}</button>
+        )}
+        {view && base && name !== zone && (
+          <button class="quiet" onClick={() => leave({ ...place, type: WHOLE_NAME, before: null, after: { ttl: 0, records: [], state: "hidden" } })}>{t.views.hideName}</button>
+        )}
+        {view && there && !props.isNameHidden && start.state !== "base" && (
+          <button class="quiet" onClick={() => leave({ ...place, before: there, after: base && { ...base, state: "base" } })}>{t.views.toBase}</button>
+        )}
         {change && (
           <button
             class="quiet"
             onClick={() => {
-              forget(name, type);
+              forget(place);
               props.onClose();
             }}
           >
@@ -113,10 +159,10 @@ export function RecordEditor(props: {
 function Reverse({ name, addresses, ttl }: { name: string; addresses: string[]; ttl: number }) {
   const { problems, isBusy, run } = useAction();
   const reverse = reverseName(addresses.at(-1) ?? "");
-  if (!reverse || pending.value[keyOf(reverse, "PTR")]) return null;
+  if (!reverse || all.value.some((change) => change.name === reverse && change.type === "PTR")) return null;
   return (
     <>
-      <button class="quiet" disabled={isBusy} onClick={() => run(() => addRecords(reverse, "PTR", [name], ttl))}>
+      <button class="quiet" disabled={isBusy} onClick={() => run(() => addRecords({ name: reverse, type: "PTR" }, [name], ttl))}>
         {t.zone.ptr(reverse)}
       </button>
       <Problems of={problems} />

@@ -2,19 +2,25 @@
 import { useMemo, useState } from "preact/hooks";
 import { get, may, type RecordSets } from "../api";
 import { TYPES } from "../record_types";
-import { absolute, gather, isIn, readLines, relative, type Line } from "../records";
+import { absolute, gather, readLines, relative, type Line } from "../records";
+import { link } from "../route";
 import { t } from "../texts";
-import { addRecords, find, isSame, keyOf, latest, pending, type Records } from "../tray";
+import { addRecords, find, isSame, keyOf, latest, pending, recordsIn, settle, WHOLE_NAME, type Place, type Records } from "../tray";
 import { Dialog } from "./dialog";
 import { List, usePages } from "./list";
 import { Problems, useAction } from "./loading";
 import { RecordEditor } from "./record_editor";
 
-/** *turn* is another one each time that records are added there. */
-type Row = { name: string; type: string; there: Records | null; turn?: number };
-const keyOfRow = ({ name, type }: Row) => keyOf(name, type);
+/** *turn* is another one each time that records are added there.  *views* differ from these records, and a
+ * *pool* decides on them. */
+type Row = { place: Place; there: Records | null; turn?: number; views?: string[] | undefined; pool?: boolean | undefined };
+const keyOfRow = ({ place }: Row) => keyOf(place);
 
-export function RecordTable({ zone, serial, filter }: { zone: string; serial: number; filter: string }) {
+/** A zone, and the view in which it is shown. */
+type Scope = { zone: string; view: string | undefined };
+
+export function RecordTable({ zone, view, serial, filter }: Scope & { serial: number; filter: string }) {
+  const [isDifferences, setDifferences] = useState(false);
   const [search, setSearch] = useState(filter);
   const [opened, setOpened] = useState("");
   // The record set that gets another record; it stands on top, wherever its place is.
@@ -22,16 +28,16 @@ export function RecordTable({ zone, serial, filter }: { zone: string; serial: nu
   const [isPasting, setPasting] = useState(false);
   const pages = usePages<Row>(async (after) => {
     const path = `/v1/zones/${encodeURIComponent(zone)}/rrsets`;
-    const { rrsets, next } = await get<RecordSets>(path, { name: search, after, limit: 500 });
+    const { rrsets, next } = await get<RecordSets>(path, { name: search, after, limit: 500, view, differences: isDifferences ? "true" : undefined });
     latest.value = {};
-    const rows = rrsets.map(({ name, type, ttl, records }) => ({ name, type, there: { ttl, records } }));
+    const rows = rrsets.map((each) => ({ place: { zone, view, name: each.name, type: each.type }, there: recordsIn(each), views: each.views, pool: each.pool }));
     return { rows, next: next ?? null };
-  }, [zone, search, serial]);
-  const known = useMemo(() => new Set(pages.rows.map(({ name, type }) => keyOf(name, type))), [pages.rows]);
+  }, [zone, view, search, serial, isDifferences]);
+  const known = useMemo(() => new Set(pages.rows.map(keyOfRow)), [pages.rows]);
   const added = Object.values({ ...latest.value, ...pending.value }).filter(
-    ({ name, type }) => isIn(name, zone) && !known.has(keyOf(name, type)) && name.toLowerCase().includes(search.toLowerCase()),
+    (change) => change.zone === zone && change.view === view && !known.has(keyOf(change)) && change.name.toLowerCase().includes(search.toLowerCase()),
   );
-  const loaded = [...added.map(({ name, type, before }) => ({ name, type, there: before })), ...pages.rows];
+  const loaded = [...added.map(({ name, type, before }) => ({ place: { zone, view, name, type }, there: before })), ...pages.rows];
   const present = Object.keys(latest.value).length ? loaded.map(asPublished).filter(isThere) : loaded;
   const rows = growing ? [growing, ...present.filter((row) => keyOfRow(row) !== keyOfRow(growing))] : present;
   const open = (key: string, row?: Row) => {
@@ -42,7 +48,12 @@ export function RecordTable({ zone, serial, filter }: { zone: string; serial: nu
     <>
       <div class="tools">
         <input type="search" aria-label={t.zone.filter} placeholder={t.zone.filter} value={search} onInput={(event) => setSearch(event.currentTarget.value)} />
-        {may("update", zone) && <AddRecord zone={zone} onFound={(row) => open(keyOfRow(row), { ...row, turn: (growing?.turn ?? 0) + 1 })} />}
+        {view && (
+          <label>
+            <input type="checkbox" checked={isDifferences} onChange={() => setDifferences(!isDifferences)} /> {t.views.differences}
+          </label>
+        )}
+        {may("update", zone) && <AddRecord zone={zone} view={view} onFound={(row) => open(keyOfRow(row), { ...row, turn: (growing?.turn ?? 0) + 1 })} />}
         {may("update", zone) && <button class="paste" onClick={() => setPasting(true)}>{t.zone.paste}</button>}
       </div>
       <div class="row-head record-row">
@@ -57,52 +68,67 @@ export function RecordTable({ zone, serial, filter }: { zone: string; serial: nu
         empty={t.zone.empty}
         row={(row) => {
           const key = keyOfRow(row);
+          const isNameHidden = known.has(keyOf({ ...row.place, type: WHOLE_NAME }));
           return (
-            <RecordRow key={key} zone={zone} row={row} isOpen={opened === key} isAdding={row === growing} onToggle={(is) => open(is ? key : "")} />
+            <RecordRow key={key} zone={zone} row={row} isNameHidden={isNameHidden} isOpen={opened === key} isAdding={row === growing} onToggle={(is) => open(is ? key : "")} />
           );
         }}
       />
-      {isPasting && <Paste zone={zone} onClose={() => setPasting(false)} />}
+      {isPasting && <Paste zone={zone} view={view} onClose={() => setPasting(false)} />}
     </>
   );
 }
 
 /** Return a row with what was published since it was loaded. */
 function asPublished(row: Row): Row {
-  const change = latest.value[keyOf(row.name, row.type)];
+  const change = latest.value[keyOfRow(row)];
   return change && isSame(change.before, row.there) ? { ...row, there: change.after } : row;
 }
 
-const isThere = ({ name, type, there }: Row) => Boolean(there || pending.value[keyOf(name, type)]);
+const isThere = (row: Row) => Boolean(row.there || pending.value[keyOfRow(row)]);
 
-function RecordRow(props: { zone: string; row: Row; isOpen: boolean; isAdding: boolean; onToggle: (isOpen: boolean) => void }) {
+function RecordRow(props: { zone: string; row: Row; isOpen: boolean; isAdding: boolean; isNameHidden: boolean; onToggle: (isOpen: boolean) => void }) {
   const { zone, row, isOpen } = props;
-  const change = pending.value[keyOf(row.name, row.type)];
+  const { view, name, type } = row.place;
+  const change = pending.value[keyOfRow(row)];
   const shown = change ? change.after : row.there;
   const state = !change ? "" : !change.after ? "removed" : change.before ? "changed" : "added";
-  const mayEdit = may("update", zone) && row.type !== "SOA";
+  const mayEdit = may("update", zone) && type !== "SOA";
+  const { ttl, records = [], state: source = "own" } = shown ?? row.there ?? {};
+  const cells = (
+    <>
+      <span title={name}>{relative(name, zone)}</span>
+      <span class="type">{type}</span>
+      <span class="ttl">{records.length > 0 && ttl}</span>
+      <span class="data">
+        <code>{records.join("  ·  ")}</code>
+        {view && <span class={`badge ${source}`}>{t.views.states[source]}</span>}
+        {row.pool && <span class="badge own">{t.pools.mark}</span>}
+        {row.views && <span class="badge" title={t.views.differ(row.views.join(", "))}>≠ {row.views.join(", ")}</span>}
+      </span>
+    </>
+  );
+  // The pool would write its own addresses again.
+  if (row.pool && !view && !change) return <a class="row record-row" href={link("pools", name)}>{cells}</a>;
   return (
     <div class={`cell-box ${isOpen ? "open" : ""}`}>
-      <button class={`row record-row ${state}`} disabled={!mayEdit} aria-expanded={isOpen} onClick={() => props.onToggle(!isOpen)}>
-        <span title={row.name}>{relative(row.name, zone)}</span>
-        <span class="type">{row.type}</span>
-        <span class="ttl">{(shown ?? row.there)?.ttl}</span>
-        <code>{(shown ?? row.there)?.records.join("  ·  ")}</code>
+      <button class={`row record-row ${state} ${source}`} disabled={!mayEdit} aria-expanded={isOpen} onClick={() => props.onToggle(!isOpen)}>
+        {cells}
       </button>
       {isOpen && (
-        <RecordEditor key={row.turn} zone={zone} name={row.name} type={row.type} there={row.there} isAdding={props.isAdding} onClose={() => props.onToggle(false)} />
+        <RecordEditor key={row.turn} zone={zone} place={row.place} isNameHidden={props.isNameHidden} there={row.there} isAdding={props.isAdding} onClose={() => props.onToggle(false)} />
       )}
     </div>
   );
 }
 
 /** Add records to those that are there, as pending changes. */
-async function collect(lines: Line[]): Promise<void> {
-  for (const { name, type, ttl, records } of gather(lines).values()) await addRecords(name, type, records, ttl);
+async function collect(scope: Scope, lines: Line[]): Promise<void> {
+  for (const { name, type, ttl, records } of gather(lines).values()) await addRecords({ ...scope, name, type }, records, ttl);
 }
 
 /** Opens the records of a type at a name, whether there are some or not. */
-function AddRecord({ zone, onFound }: { zone: string; onFound: (row: Row) => void }) {
+function AddRecord({ zone, view, onFound }: Scope & { onFound: (row: Row) => void }) {
   const { problems, isBusy, run } = useAction();
   const add = (event: SubmitEvent) => {
     event.preventDefault();
@@ -111,8 +137,8 @@ function AddRecord({ zone, onFound }: { zone: string; onFound: (row: Row) => voi
     const name = absolute(String(given.get("name")), zone);
     const type = String(given.get("type"));
     void run(async () => {
-      const { before } = await find(name, type);
-      onFound({ name, type, there: before });
+      const place = await settle({ zone, view, name, type }, []);
+      onFound({ place, there: (await find(place)).before });
       form.reset();
     });
   };
@@ -120,7 +146,7 @@ function AddRecord({ zone, onFound }: { zone: string; onFound: (row: Row) => voi
     const { lines, unread } = readLines(event.clipboardData?.getData("text") ?? "", zone);
     if (!lines.length || unread.length) return;
     event.preventDefault();
-    void run(() => collect(lines));
+    void run(() => collect({ zone, view }, lines));
   };
   return (
     <form class="add" onSubmit={add}>
@@ -138,13 +164,13 @@ function AddRecord({ zone, onFound }: { zone: string; onFound: (row: Row) => voi
   );
 }
 
-function Paste({ zone, onClose }: { zone: string; onClose: () => void }) {
+function Paste({ zone, view, onClose }: Scope & { onClose: () => void }) {
   const [text, setText] = useState("");
   const { lines, unread } = readLines(text, zone);
   const { problems, isBusy, run } = useAction();
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
-    void run(() => collect(lines).then(onClose));
+    void run(() => collect({ zone, view }, lines).then(onClose));
   };
   return (
     <Dialog title={t.zone.paste} onClose={onClose} isWide>

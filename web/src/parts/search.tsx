@@ -6,8 +6,9 @@ import { link } from "../route";
 import { t } from "../texts";
 import { keyOf, pending, put, type Pending } from "../tray";
 import { replaceValue } from "../values";
+import { knownViews } from "../views";
 import { Dialog } from "./dialog";
-import { Explanation } from "./explanation";
+import { ClientField, clientIn, Explanation } from "./explanation";
 import { Problems, problemsOf } from "./loading";
 
 export const isSearching = signal(false);
@@ -17,20 +18,24 @@ const NAME = /^[a-z0-9_*-]+(\.[a-z0-9_-]+)+\.?$/i;
 const SHOWN_MAX = 200;
 const TYPING_MS = 120;
 
-type Found = { zones: Zones["zones"]; records: RecordSet[]; isDone: boolean; problems: Problem[] };
+/** With a *view*, they are its own. */
+type Hit = RecordSet & { view: string | undefined };
+type Found = { zones: Zones["zones"]; records: Hit[]; isDone: boolean; problems: Problem[] };
 const NOTHING: Found = { zones: [], records: [], isDone: false, problems: [] };
 
 /** Yield what there is for *text*, more each time: the node looks at so many records per request. */
 async function* search(text: string): AsyncGenerator<Found> {
   if (text.length < 2) return yield { ...NOTHING, isDone: true };
   const { zones } = await get<Zones>("/v1/zones", { search: text, limit: 8 });
-  const records = new Map<string, RecordSet>();
-  for (const query of [{ name: text }, { content: text }]) {
+  const records = new Map<string, Hit>();
+  const views = [undefined, ...knownViews.value.filter((each) => each.zones.length).map(({ name }) => name)];
+  for (const query of views.flatMap((view) => [{ view, name: text }, { view, content: text }])) {
+    const { view } = query;
     let after: string | undefined;
     do {
-      const page: RecordSets = await get("/v1/records", { ...query, after, limit: SHOWN_MAX });
+      const page: RecordSets = await get("/v1/records", { ...query, differences: view && "true", after, limit: SHOWN_MAX });
       for (const rrset of page.rrsets) {
-        if (rrset.type !== "SOA" && rrset.type !== "RRSIG") records.set(`${rrset.name} ${rrset.type}`, rrset);
+        if (rrset.type !== "SOA" && rrset.type !== "RRSIG" && rrset.state !== "hidden") records.set(keyOf({ ...rrset, view }), { ...rrset, view });
       }
       after = page.next ?? undefined;
       yield { ...NOTHING, zones, records: [...records.values()] };
@@ -62,7 +67,7 @@ function useSearch(text: string): Found {
 
 export function Search() {
   const [text, setText] = useState("");
-  const [explained, setExplained] = useState("");
+  const [explained, setExplained] = useState<{ name: string; client: string }>();
   const wanted = text.trim();
   const found = useSearch(wanted);
   return (
@@ -76,7 +81,7 @@ export function Search() {
         value={text}
         onInput={(event) => {
           setText(event.currentTarget.value);
-          setExplained("");
+          setExplained(undefined);
         }}
         onKeyDown={(event) => {
           if (event.key === "Enter") document.querySelector<HTMLElement>("dialog .result:is(a), dialog .result a")?.click();
@@ -84,9 +89,18 @@ export function Search() {
         }}
       />
       {NAME.test(wanted) && may("resolver") && (
-        <button onClick={() => setExplained(wanted)}>{t.search.explain(wanted)}</button>
+        <form
+          class="row-form"
+          onSubmit={(event) => {
+            event.preventDefault();
+            setExplained({ name: wanted, client: clientIn(event) });
+          }}
+        >
+          <ClientField />
+          <button>{t.search.explain(wanted)}</button>
+        </form>
       )}
-      {explained && <Explanation name={explained} />}
+      {explained && <Explanation {...explained} />}
       <Results of={found} text={wanted} isAlone={!explained} />
     </Dialog>
   );
@@ -111,27 +125,27 @@ function Results({ of: { zones, records, isDone, problems }, text, isAlone }: { 
 }
 
 /** Return the change that puts *to* in the place of the value *from*; none if the records don't have
- * exactly this value. */
-function exchange({ name, type, ttl, records }: RecordSet, from: string, to: string): Pending[] {
-  const known = pending.value[keyOf(name, type)];
+ * exactly this value, or if a pool decides on them. */
+function exchange({ zone, view, name, type, ttl, records, pool }: Hit, from: string, to: string): Pending[] {
+  const known = pending.value[keyOf({ zone, view, name, type })];
   const before = known ? known.before : { ttl, records };
   const now = known ? known.after : before;
-  if (!now) return [];
+  if (!now || now.state || pool) return [];
   const after = [...new Set(now.records.map((record) => replaceValue(type, record, from, to)))];
   const isSame = after.length === now.records.length && after.every((record, n) => record === now.records[n]);
-  return isSame ? [] : [{ name, type, before, after: { ttl: now.ttl, records: after } }];
+  return isSame ? [] : [{ zone, view, name, type, before, after: { ttl: now.ttl, records: after } }];
 }
 
-function Records({ of: records, text }: { of: RecordSet[]; text: string }) {
+function Records({ of: records, text }: { of: Hit[]; text: string }) {
   const [selected, setSelected] = useState<Set<string>>(new Set());
   const [value, setValue] = useState("");
-  const keys = records.map(({ name, type }) => `${name} ${type}`);
+  const keys = records.map(keyOf);
   const toggle = (key: string) => {
     const next = new Set(selected);
     if (!next.delete(key)) next.add(key);
     setSelected(next);
   };
-  const chosen = records.filter(({ name, type }) => selected.has(`${name} ${type}`));
+  const chosen = records.filter((rrset) => selected.has(keyOf(rrset)));
   const changed = chosen.flatMap((rrset) => exchange(rrset, text, value.trim()));
   const replace = (event: SubmitEvent) => {
     event.preventDefault();
@@ -163,11 +177,11 @@ function Records({ of: records, text }: { of: RecordSet[]; text: string }) {
           {value.trim() !== "" && <p role="status">{t.search.exactly(text, changed.length, chosen.length)}</p>}
         </form>
       )}
-      {records.map(({ name, type, records: data, zone }, n) => (
+      {records.map(({ name, type, records: data, zone, view, pool }, n) => (
         <div class="result" key={keys[n]}>
-          <input type="checkbox" aria-label={keys[n]} checked={selected.has(keys[n] ?? "")} onChange={() => toggle(keys[n] ?? "")} />
-          <a href={link("zones", zone, "records", name)} onClick={close}>
-            {name} <span class="type">{type}</span> <code>{data.join(", ")}</code>
+          <input type="checkbox" aria-label={t.tray.place(name, type, "", view)} checked={selected.has(keys[n] ?? "")} onChange={() => toggle(keys[n] ?? "")} />
+          <a href={link("zones", zone, ...(view ? ["view", view] : ["records"]), name)} onClick={close}>
+            {name} <span class="type">{type}</span> <code>{data.join(", ")}</code> {(view || pool) && <span class="badge">{view ?? t.pools.mark}</span>}
           </a>
         </div>
       ))}

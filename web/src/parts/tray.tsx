@@ -5,7 +5,8 @@ import { describe, removesMuch } from "../preview";
 import { SINGLE } from "../records";
 import { t } from "../texts";
 import {
-  all, findConflicts, forget, forgetAll, isSame, measure, merge, problems, publish, published, rebase, type Conflict, type Pending, type Records,
+  all, findConflicts, forget, forgetAll, isSame, keyOf, measure, merge, problems, publish, published, rebase, served, WHOLE_NAME,
+  type Conflict, type Pending, type Records,
 } from "../tray";
 import { Problems, problemsOf } from "./loading";
 import { isConfirmed } from "./question";
@@ -15,7 +16,7 @@ const MEASURED = 10;
 
 /** Return how many records go without others in their place. */
 function countLost(changes: Pending[]): number {
-  return changes.reduce((sum, { before, after }) => sum + (before?.records.length ?? 0) - (after?.records.length ?? 0), 0);
+  return changes.reduce((sum, { before, after }) => sum + served(before).length - served(after).length, 0);
 }
 
 /** Return whether to publish: if much goes, the user is asked. */
@@ -65,7 +66,7 @@ export function Tray() {
           {conflicts.value.length ? (
             <Conflicts of={conflicts.value} onDone={() => (conflicts.value = [])} />
           ) : (
-            all.value.map((change) => <Difference key={change.name + change.type} change={change} />)
+            all.value.map((change) => <Difference key={keyOf(change)} change={change} />)
           )}
           <Problems of={problems.value} />
           {mayForce.value && <button onClick={() => send(true)}>{t.tray.force}</button>}
@@ -113,19 +114,20 @@ function Result() {
   );
 }
 
+/** The zone is named where parent and child can both have the records. */
+const titleOf = ({ zone, view, name, type }: Pending) => t.tray.place(name, type, type === "NS" && zone !== name ? zone : "", view);
+
 function Difference({ change }: { change: Pending }) {
-  const { name, type, before, after } = change;
-  const gone = (before?.records ?? []).filter((record) => !after?.records.includes(record));
-  const come = (after?.records ?? []).filter((record) => !before?.records.includes(record));
+  const { type, before, after } = change;
+  const gone = served(before).filter((record) => !served(after).includes(record));
+  const come = served(after).filter((record) => !served(before).includes(record));
   return (
     <div class="change">
-      <b>
-        {name} {type}
-      </b>
-      <button class="quiet" aria-label={`${t.undo}: ${name} ${type}`} onClick={() => forget(name, type)}>
+      <b>{titleOf(change)}</b> {change.view && <span class="badge">{t.views.becomes[type === WHOLE_NAME && !after ? "whole" : after ? (after.state ?? "own") : "base"]}</span>}
+      <button class="quiet" aria-label={`${t.undo}: ${titleOf(change)}`} onClick={() => forget(change)}>
         {t.undo}
       </button>
-      {before && after && before.ttl !== after.ttl && (
+      {before && after && served(before).length > 0 && served(after).length > 0 && before.ttl !== after.ttl && (
         <code>
           TTL <del>{before.ttl}</del> <ins>{after.ttl}</ins>
         </code>
@@ -153,10 +155,8 @@ function Conflicts(props: { of: Conflict[]; onDone: () => void }) {
     <>
       <p>{t.tray.conflict}</p>
       {props.of.map((conflict, _, __, both = bothOf(conflict)) => (
-        <table class="conflict" key={conflict.change.name + conflict.change.type}>
-          <caption>
-            {conflict.change.name} {conflict.change.type}
-          </caption>
+        <table class="conflict" key={keyOf(conflict.change)}>
+          <caption>{titleOf(conflict.change)}</caption>
           <thead>
             <tr>
               <th>{t.tray.was}</th>
@@ -197,5 +197,5 @@ function bothOf({ change, theirs }: Conflict): Records | null {
 }
 
 function Shown({ records }: { records: Records | null }) {
-  return <td>{records ? records.records.map((record) => <code key={record}>{record}</code>) : t.tray.none}</td>;
+  return <td>{served(records).length ? served(records).map((record) => <code key={record}>{record}</code>) : t.tray.none}</td>;
 }

@@ -1,6 +1,6 @@
 // What happens: changes and logins, and the queries of clients as they come in.
 import { useEffect, useState } from "preact/hooks";
-import { ask, get, may, readsAll, type Problem } from "../api";
+import { ask, get, may, readsAll, type Problem, type Query } from "../api";
 import { Explanation } from "../parts/explanation";
 import { Problems, problemsOf, useAction } from "../parts/loading";
 import { Changes } from "../parts/revision";
@@ -28,8 +28,6 @@ export function Activity() {
     </section>
   );
 }
-
-type Query = { time: string; client: string; transport: string; name: string | null; type: string | null; rcode: string; answers: number };
 
 function Queries() {
   const [queries, setQueries] = useState<Query[]>();
@@ -67,12 +65,15 @@ function Queries() {
           <button class="row query-row" aria-expanded={query === opened} onClick={() => setOpened(query === opened ? undefined : query)}>
             <time>{new Date(query.time).toLocaleTimeString("en-GB")}</time>
             <span>{query.client}</span>
-            <span>
-              {query.name} <span class="type">{query.type}</span>
+            <span class="data">
+              <span>
+                {query.name} <span class="type">{query.type}</span>
+              </span>
+              {query.view && <span class="badge">{query.view}</span>}
             </span>
-            <span class={query.rcode === "NOERROR" ? "" : "warning"}>{query.rcode}</span>
+            <span class={query.rcode === "NOERROR" && !query.blocked_by ? "" : "warning"} title={query.blocked_by ?? undefined}>{query.blocked_by ? t.views.isBlocked : query.rcode}</span>
           </button>
-          {query === opened && query.name && <Opened name={query.name} type={query.type ?? "A"} />}
+          {query === opened && query.name && <Opened name={query.name} type={query.type ?? "A"} client={query.client} view={query.view} />}
         </div>
       ))}
     </div>
@@ -80,7 +81,7 @@ function Queries() {
 }
 
 /** Why a query was answered like this, and what can be done about it. */
-function Opened({ name, type }: { name: string; type: string }) {
+function Opened({ name, ...question }: { name: string; type: string; client: string; view: Query["view"] }) {
   const [told, setTold] = useState("");
   const { problems, isBusy, run } = useAction();
   const flush = () =>
@@ -90,7 +91,7 @@ function Opened({ name, type }: { name: string; type: string }) {
     });
   return (
     <div class="opened">
-      {may("resolver") && <Explanation name={name} type={type} />}
+      {may("resolver") && <Explanation name={name} {...question} />}
       <div class="tools">
         {may("resolver") && (
           <button disabled={isBusy} onClick={flush}>

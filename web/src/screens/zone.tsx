@@ -13,11 +13,15 @@ import { gather, readLines, type Gathered } from "../records";
 import { link, open, route } from "../route";
 import { t } from "../texts";
 import { isSame, keyOf, merge, pending, put, TTL, type Records } from "../tray";
+import { knownViews } from "../views";
 
 const TABS = ["records", "text", "history", "settings"] as const;
 
 export function ZoneScreen({ name }: { name: string }) {
-  const [, , tab = "records", filter = ""] = route.value;
+  // The records of a view are at #/zones/ZONE/view/VIEW/FILTER.
+  const [, , part = "records", ...rest] = route.value;
+  const view = part === "view" ? rest.shift() : undefined;
+  const [tab, filter = ""] = [part === "view" ? "records" : part, ...rest];
   const zone = useLoad(() => get<Zone>(`/v1/zones/${encodeURIComponent(name)}`), [name, changes.value[0]?.revision]);
   return (
     <Contents of={zone}>
@@ -28,6 +32,8 @@ export function ZoneScreen({ name }: { name: string }) {
             <span class="dim">
               {t.count(found.records, "record")} · {t.zones.serial} {found.serial}
             </span>
+            {found.private_to && <span class="badge">{t.views.privateTo(found.private_to.join(", "))}</span>}
+            {tab === "records" && <ViewChoice zone={found} view={view} />}
             <nav class="tabs" aria-label={t.parts}>
               {TABS.map((each) => (
                 <a key={each} href={link("zones", name, each)} aria-current={tab === each ? "page" : undefined}>
@@ -36,13 +42,26 @@ export function ZoneScreen({ name }: { name: string }) {
               ))}
             </nav>
           </header>
-          {tab === "records" && <RecordTable zone={found.name} serial={found.serial} filter={filter} />}
+          {tab === "records" && <RecordTable key={view} zone={found.name} view={view} serial={found.serial} filter={filter} />}
           {tab === "text" && <ZoneText zone={found.name} serial={found.serial} />}
           {tab === "history" && <History zone={found.name} at={filter} />}
           {tab === "settings" && <ZoneSettings zone={found.name} />}
         </section>
       )}
     </Contents>
+  );
+}
+
+function ViewChoice({ zone, view = "" }: { zone: Zone; view: string | undefined }) {
+  const names = [...new Set([...(zone.private_to ?? [...knownViews.value.filter((each) => each.configured).map((each) => each.name), ...(zone.views ?? [])]), view])].filter(Boolean);
+  if (!names.length) return null;
+  return (
+    <select aria-label={t.views.view} value={view} onChange={({ currentTarget: { value } }) => open("zones", zone.name, ...(value ? ["view", value] : []))}>
+      <option value="">{t.views.base}</option>
+      {names.map((name) => (
+        <option key={name} value={name}>{t.views.choice(name, zone.views?.includes(name))}</option>
+      ))}
+    </select>
   );
 }
 
@@ -75,8 +94,8 @@ function Editor({ zone, text }: { zone: string; text: string }) {
       const old = recordsOf(before.get(key));
       const now = recordsOf(after.get(key), old);
       if (type === "SOA" || isSame(old, now)) continue;
-      const waiting = pending.value[keyOf(name, type)];
-      put({ name, type, before: old, after: waiting ? merge(old, waiting.after, now) : now });
+      const waiting = pending.value[keyOf({ zone, name, type })];
+      put({ zone, name, type, before: old, after: waiting ? merge(old, waiting.after, now) : now });
     }
   };
   return (

@@ -8,6 +8,7 @@ import { NewZone } from "../parts/new_zone";
 import { time } from "../parts/revision";
 import { link } from "../route";
 import { t } from "../texts";
+import { knownViews } from "../views";
 
 type Sort = "name" | "records" | "changed";
 
@@ -36,6 +37,7 @@ export function Zones() {
         <button class="quiet" aria-pressed={isDeleted} onClick={() => setDeleted(!isDeleted)}>
           {t.zones.deleted}
         </button>
+        {may("settings") && !knownViews.value.length && <a href={link("views")}>{t.screens.views}</a>}
         {may("create") && (
           <button class="main" onClick={() => setNew(true)}>
             {t.zones.new}
@@ -79,7 +81,10 @@ function Head(props: { label: string; is: boolean; onClick: () => void }) {
 function Row({ zone }: { zone: Zone }) {
   return (
     <a class="row zone-row" href={link("zones", zone.name)}>
-      <span>{zone.name}</span>
+      <span class="data">
+        <span>{zone.name}</span>
+        {zone.private_to && <span class="badge" title={t.views.privateTo(zone.private_to.join(", "))}>{t.views.private}</span>}
+      </span>
       <span>{zone.records.toLocaleString("en")}</span>
       <span>{zone.serial}</span>
       <span class="dim">{zone.changed_at_ms ? time(zone.changed_at_ms) : ""}</span>

@@ -1,0 +1,155 @@
+// Makes or edits one view, in fields.
+import type { ComponentChildren } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { ApiError } from "../api";
+import { t } from "../texts";
+import { changeViews, locate, placed, type Route, type View } from "../views";
+import { Dialog } from "./dialog";
+import { Problems, useAction } from "./loading";
+
+const LISTS = ["networks", "countries", "continents", "keys", "zones", "allowed_names", "block_lists", "upstreams"] as const;
+type ListKey = (typeof LISTS)[number];
+/** A view may have these of its own, also empty, or leave them to the cluster. */
+const OPTIONAL = ["block_lists", "upstreams", "routes"] as const;
+
+const wordsOf = (text: string) => text.split(/[\s,]+/).filter(Boolean);
+
+/** Return the view that *form* describes, without what is as usual. */
+function readView(form: FormData): View {
+  const view: View = { name: String(form.get("name")).trim() };
+  for (const key of LISTS) {
+    const text = String(form.get(key) ?? "");
+    const isCodes = key === "countries" || key === "continents";
+    const entries = isCodes ? wordsOf(text.toUpperCase()) : text.split("\n").map((line) => line.trim()).filter(Boolean);
+    if (entries.length || form.has(`own ${key}`)) view[key] = entries;
+  }
+  if (form.get("recursion")) view.recursion = form.get("recursion") === "yes";
+  if (form.has("own routes")) {
+    const [suffixes = [], servers = [], ways = []] = ["suffix", "servers", "way"].map((key) => form.getAll(key).map(String));
+    view.routes = suffixes.flatMap((suffix, n): Route[] => {
+      const [kind = "", tls] = ways[n]!.split(" ");
+      return suffix || servers[n] ? [{ suffix: suffix.trim(), servers: wordsOf(servers[n]!), kind, tls: Boolean(tls) }] : [];
+    });
+  }
+  return view;
+}
+
+/** Without *view*, it makes one.  *lists* are the block lists of the cluster. */
+export function ViewEditor({ view, views, lists, onClose }: { view: View | undefined; views: View[]; lists: string[]; onClose: () => void }) {
+  const { problems: found, isBusy, run } = useAction();
+  const sentAt = useRef(-1);
+  const problems = found.map((problem) => locate(problem, sentAt.current));
+  // The button is far below most fields.
+  useEffect(() => document.querySelector<HTMLElement>(".pairs [aria-invalid=true]")?.focus(), [found]);
+  const [own, setOwn] = useState<string[]>(OPTIONAL.filter((key) => view?.[key]));
+  const [routes, setRoutes] = useState<(Route | undefined)[]>(view?.routes?.length ? view.routes : [undefined]);
+  const others = views.filter(({ name }) => name !== view?.name);
+  const next = view && views[views.findIndex(({ name }) => name === view.name) + 1]?.name;
+
+  const save = (event: SubmitEvent) => {
+    event.preventDefault();
+    const form = new FormData(event.target as HTMLFormElement);
+    const edited = readView(form);
+    const edit = (now: View[]) => {
+      const there = now.find(({ name }) => name === view?.name);
+      if (JSON.stringify(there) !== JSON.stringify(view)) throw new ApiError(409, [{ detail: t.views.overtaken }]);
+      const after = placed(now.filter((each) => each !== there), edited, String(form.get("next")));
+      sentAt.current = after.indexOf(edited);
+      return after;
+    };
+    void run(() => changeViews(edit).then(onClose));
+  };
+
+  const at = (key: string) => problems.filter(({ pointer }) => pointer === key);
+  const field = (key: keyof typeof t.views.fields, input: (shared: object) => ComponentChildren) => {
+    const [label, placeholder] = t.views.fields[key];
+    return (
+      <div>
+        <label>
+          {label}
+          {input({ name: key, placeholder, "aria-invalid": at(key).length > 0, autocapitalize: "none" })}
+        </label>
+        <Problems of={at(key)} />
+      </div>
+    );
+  };
+  const lines = (key: ListKey, usual: string[] = []) => field(key, (shared) => <textarea {...shared} rows={3} spellcheck={false} defaultValue={(view?.[key] ?? usual).join("\n")} />);
+  const codes = (key: ListKey) => field(key, (shared) => <input {...shared} defaultValue={view?.[key]?.join(" ") ?? ""} />);
+  const optional = (key: (typeof OPTIONAL)[number], contents: ComponentChildren) => (
+    <div class="whole">
+      <label>
+        <input type="checkbox" name={`own ${key}`} checked={own.includes(key)} onChange={() => setOwn(own.includes(key) ? own.filter((each) => each !== key) : [...own, key])} />
+        {t.views.own[key]}
+      </label>
+      {own.includes(key) && contents}
+    </div>
+  );
+  return (
+    <Dialog title={view ? t.views.edit(view.name) : t.views.new} onClose={onClose} isWide>
+      <form class="pairs" onSubmit={save}>
+        {field("name", (shared) => <input {...shared} required autofocus={!view} readOnly={Boolean(view)} defaultValue={view?.name ?? ""} />)}
+        {field("next", (shared) => (
+          <select {...shared}>
+            {others.map(({ name }) => (
+              <option key={name} value={name} selected={name === next}>{t.views.before(name)}</option>
+            ))}
+            <option value="" selected={!next}>{t.views.last}</option>
+          </select>
+        ))}
+        {lines("networks")}
+        {lines("keys")}
+        {codes("countries")}
+        {codes("continents")}
+        {lines("zones")}
+        {lines("allowed_names")}
+        {field("recursion", (shared) => (
+          <select {...shared}>
+            <option value="">{t.views.resolves.usual}</option>
+            <option value="yes" selected={view?.recursion === true}>{t.views.resolves.yes}</option>
+            <option value="no" selected={view?.recursion === false}>{t.views.resolves.no}</option>
+          </select>
+        ))}
+        {optional("block_lists", lines("block_lists", lists))}
+        {optional("upstreams", lines("upstreams"))}
+        {optional("routes", (
+          <>
+            {routes.map((route, n) => (
+              <RouteFields key={n} route={route} />
+            ))}
+            <Problems of={at("routes")} />
+            <button type="button" class="quiet" onClick={() => setRoutes([...routes, undefined])}>+ {t.views.route.another}</button>
+            <small>{t.views.route.help}</small>
+          </>
+        ))}
+        <div class="whole">
+          <Problems of={at("")} />
+          <button class="main" disabled={isBusy}>{t.save}</button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}
+
+function RouteFields({ route }: { route: Route | undefined }) {
+  const way = `${route?.kind ?? "forward"}${route?.tls ? " tls" : ""}`;
+  return (
+    <div class="fields">
+      <label>
+        {t.views.route.suffix}
+        <input name="suffix" placeholder="corp.example" autocapitalize="none" defaultValue={route?.suffix ?? ""} />
+      </label>
+      <label>
+        {t.views.route.servers}
+        <input name="servers" placeholder="10.0.0.53 10.0.1.53" autocapitalize="none" defaultValue={route?.servers.join(" ") ?? ""} />
+      </label>
+      <label>
+        {t.views.route.way}
+        <select name="way">
+          {Object.entries(t.views.route.ways).map(([value, label]) => (
+            <option key={value} value={value} selected={value === way}>{label}</option>
+          ))}
+        </select>
+      </label>
+    </div>
+  );
+}

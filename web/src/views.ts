@@ -1,0 +1,77 @@
+// Views: groups of clients, as the setting `views` lists them.
+import { ApiError, ask, get, readsAll, type KnownView, type Problem } from "./api";
+import { followed } from "./live";
+import { changeList, insisting, LISTS, readLists, withException } from "./settings";
+import { t } from "./texts";
+
+export const VIEWS = "views";
+
+export const listViews = async (): Promise<KnownView[]> => (await get<{ views: KnownView[] }>("/v1/views")).views;
+
+/** All views that the account can know of; without any, the page says nothing about views. */
+export const knownViews = followed(/setting views|\(view /, async () => {
+  // For the list, the node looks at every zone.
+  const hasNone = readsAll() && !(await readLists(VIEWS))[0]?.length;
+  return hasNone ? [] : listViews();
+});
+
+export type Route = { suffix: string; servers: string[]; kind?: string; tls?: boolean };
+/** What is missing or null is as for clients without a view. */
+export type View = {
+  name: string;
+  networks?: string[];
+  countries?: string[];
+  continents?: string[];
+  keys?: string[];
+  zones?: string[];
+  recursion?: boolean | null;
+  block_lists?: string[] | null;
+  allowed_names?: string[];
+  routes?: Route[] | null;
+  upstreams?: string[] | null;
+};
+
+/** Return *views* with what *edit* makes of the one called *name*. */
+function withView(views: View[], name: string, edit: (view: View) => View): View[] {
+  if (!views.some((view) => view.name === name)) throw new ApiError(409, [{ detail: t.views.gone(name) }]);
+  return views.map((view) => (view.name === name ? edit(view) : view));
+}
+
+/** Return *views* with *view* before the one called *next*, or else at the end. */
+export function placed(views: View[], view: View, next?: string): View[] {
+  const at = views.findIndex(({ name }) => name === next);
+  return at < 0 ? [...views, view] : views.toSpliced(at, 0, view);
+}
+
+export const changeViews = (edit: (views: View[]) => View[]): Promise<void> => changeList(VIEWS, edit);
+
+/** Block this name no more for the clients of one view, for some *hours*. */
+export const allowInView = (view: string, name: string, hours: number): Promise<void> =>
+  changeViews((views) => withView(views, view, (found) => ({ ...found, allowed_names: withException(found.allowed_names ?? [], name, hours) })));
+
+/** Return the policy zone for names that are blocked by hand in a view. */
+export const listOf = (view: string) => `view-${view}.rpz`;
+
+/** Block a name for the clients of one view: one change adds it to the view's list, puts that in force,
+ * and ends the view's exception for the name. */
+export const blockInView = (view: string, name: string): Promise<void> =>
+  insisting(async () => {
+    const [plain, list] = [name.toLowerCase().replace(/\.$/, ""), listOf(view)];
+    const [views = [], usual = []] = (await readLists<unknown>(VIEWS, LISTS)) as [View[], string[]];
+    const value = withView(views, view, (found) => ({
+      ...found,
+      block_lists: [...new Set([list, ...(found.block_lists ?? usual)])],
+      allowed_names: (found.allowed_names ?? []).filter((entry) => entry.split(" ")[0] !== plain),
+    }));
+    await ask("POST", "/v1/changes", {
+      changes: [{ do: "replace", name: `${plain}.${list}`, type: "CNAME", records: ["."] }, { do: "set-setting", name: VIEWS, value }],
+      preconditions: [{ if: "setting", name: VIEWS, value: views }],
+    });
+  });
+
+/** Return a problem of the setting without its path.  If it is about the view with the number *own*, the
+ * pointer is the key of the field. */
+export function locate(problem: Problem, own = -1): Problem {
+  const [path = "", number, key] = /^views\.(\d+)\.?(\w*)\S*: /.exec(problem.detail) ?? [];
+  return { ...problem, detail: problem.detail.slice(path.length), pointer: Number(number) === own ? key || "networks" : "" };
+}
