@@ -168,7 +168,7 @@ def _run_staged(view: StateView, command: Command, change: RunStaged) -> tuple[O
         recorded = view.operation(staged.operation_id)
     if recorded is not None:
         outcome, effects = parse_outcome(recorded), Effects()
-    elif not all(each.may_be_staged for each in staged.operations):
+    elif any(each.staged_since > view.meta().schema for each in staged.operations):
         outcome, effects = Rejected(("a staged command may not stage anything itself",)), Effects()
     else:
         outcome, effects = judge(view, staged)

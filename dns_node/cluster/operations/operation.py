@@ -52,8 +52,8 @@ class LogOperation(msgspec.Struct, frozen=True, array_like=True):
     able to change members, secrets, settings or the history."""
     is_alone: ClassVar[bool] = False
     """A command with it has no other operation."""
-    may_be_staged: ClassVar[bool] = True
-    """It may be in a staged command."""
+    staged_since: ClassVar[float] = 1
+    """The schema from which it may be in a staged command; infinite if it never may."""
     is_small: ClassVar[bool] = False
     """It changes no more than the records of a type at a name, or a key."""
     is_repeatable: ClassVar[bool] = False

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator
 from hashlib import sha256
+from math import inf
 
 import msgspec
 
@@ -50,7 +51,7 @@ class StageSlice(LogOperation, frozen=True, tag="slice"):
 
     is_for_voters = False
     is_alone = True
-    may_be_staged = False
+    staged_since = inf
 
     def find_fault(self) -> str:
         return "" if is_stage(self.stage) else _BAD_STAGE
@@ -83,7 +84,7 @@ class RunStaged(LogOperation, frozen=True, tag="run"):
 
     is_for_voters = False
     is_alone = True
-    may_be_staged = False
+    staged_since = inf
 
     def find_fault(self) -> str:
         return "" if is_stage(self.stage) else _BAD_STAGE
@@ -122,7 +123,7 @@ class StageRows(LogOperation, frozen=True, tag="rows"):
 
     is_for_voters = False
     is_alone = True
-    may_be_staged = False
+    staged_since = inf
 
     @classmethod
     def of(
@@ -199,7 +200,7 @@ class PublishRows(LogOperation, frozen=True, tag="publish"):
     is_listed: bool = False
 
     is_for_voters = False
-    may_be_staged = False
+    staged_since = 3  # The signed rows of the zone's layers come with it, and may be many.
 
     def find_fault(self) -> str:
         is_right = is_source(self.source_node, self.source_path)

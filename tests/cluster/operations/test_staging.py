@@ -9,9 +9,10 @@ from dns_node.cluster.operations import staging
 from dns_node.cluster.operations.command import Applied, Rejected, compose_command
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.members import Trim
-from dns_node.cluster.operations.staging import RunStaged, StageRows, StageSlice
+from dns_node.cluster.operations.staging import PublishRows, RunStaged, StageRows, StageSlice
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrset import RRset
+from dns_node.dns.wire.rrtypes import NS, SOA
 from dns_node.store import outcomes
 from tests.cluster.operations.commands import Store, add, candidates, command, operation_id, remove
 
@@ -62,6 +63,17 @@ def test_a_staged_command_may_run_under_its_own_operation_id(store):
     outer = command(run, operation_id=inner.operation_id)
     outcome = store.apply(outer)
     assert outcome.changed and store.apply(outer) == outcome
+
+
+@pytest.mark.parametrize("schema", [2, 3])
+def test_a_staged_command_may_publish_rows_from_schema_3_on(store, schema):
+    with store.writer.begin() as transaction:
+        transaction.put_schema(schema)
+    store.schema = schema
+    rrsets = RRset(NS, 60, (APEX,)), RRset(SOA, 60, (APEX + APEX + bytes(20),))
+    store.do(StageRows.of(b"r", ((APEX, rrsets),)))
+    store.do(stage(store, compose_command(command(PublishRows(b"r", APEX, "new", b"")))))
+    assert (store.rrset("example.com NS") is not None) == (schema == 3)
 
 
 def test_a_staged_command_with_a_slice_missing_is_refused(store):
