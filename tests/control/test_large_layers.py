@@ -1,5 +1,6 @@
 """The views and pools of a large zone follow it when it is signed ahead."""
 
+import asyncio
 from contextlib import closing
 
 import pytest
@@ -7,10 +8,11 @@ import pytest
 from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.control.answer import Done
 from dns_node.control.request import Edits, Undo
-from dns_node.control.signing import signed_by_us
+from dns_node.control.signing import signed_by_us, zone_signing
+from dns_node.control.signing.large_signing import CLOSING, HELD_S, find_held_s
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.zone.nsec_chain import without_signing
-from tests.cluster.operations.commands import add
+from tests.cluster.operations.commands import add, remove
 from tests.control.layered_node import APEX, ZONE, LayeredNode, put_pool
 from tests.control.signed_node import DAY_S
 from tests.control.test_large_signing import make_all, meanwhile
@@ -35,6 +37,27 @@ def test_what_a_view_gets_while_its_zone_is_signed_is_signed_too(node, monkeypat
     node.do(f"DNSSEC {ZONE} on")
     assert records(node, "office", f"new.{ZONE}") == ["10.0.0.8"]
     check_published(node)
+
+
+@pytest.mark.parametrize("change", ["file", "edits"])
+def test_a_change_that_concerns_many_names_keeps_the_views(node, monkeypatch, change):
+    node.do(f"DNSSEC {ZONE} on")
+    monkeypatch.setattr(zone_signing, "CONCERNED_AT_ONCE", 0)
+    if change == "file":
+        nodes = node.nodes(ZONE)
+        del nodes[parse_name(f"n.{ZONE}")]
+        node.load(ZONE, {owner: without_signing(each) for owner, each in nodes.items()})
+    else:
+        node.make(remove(f"n.{ZONE} A"), office(add(f"new.{ZONE} A 10.0.0.8")))
+        assert records(node, "office", f"new.{ZONE}") == ["10.0.0.8"]
+    assert not records(node, "office", f"n.{ZONE}")
+    check_published(node)
+
+
+def test_changes_are_held_back_longer_for_a_zone_with_layers(node):
+    asyncio.run(node.store.large_signing.hold_back(APEX))
+    with node.store.view() as view:
+        assert find_held_s(view, view.stage(CLOSING)) > HELD_S
 
 
 @pytest.mark.long

@@ -47,7 +47,7 @@ from dns_node.control.signing.zone_keys import compose_keys
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
-from dns_node.dns.zone.node_row import compose_node
+from dns_node.dns.zone.node_row import compose_node, parse_owner_key
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import StageHeader
 
@@ -65,6 +65,8 @@ QUICKER_MAX: Final = 2
 """So often others may be quicker before their changes are held back."""
 HELD_S: Final = 3.0
 """A change is not held back any longer: the node that wanted it may have ended."""
+LAYER_NAME_S: Final = 0.001
+"""But so much longer for each name in the zone's layers, which the last command signs."""
 LOOK_S: Final = 0.02
 
 reactor: Any = _reactor
@@ -132,7 +134,10 @@ class LargeSigning:
         Raises StoreError while the store is closed."""
         while (stage := self._find_closing(request)) is not None:
             if self._held[0] != stage.zone_id:
-                self._held = stage.zone_id, reactor.seconds() + HELD_S
+                self._held = (
+                    stage.zone_id,
+                    reactor.seconds() + find_held_s(self._store.shared_view(), stage),
+                )
             if reactor.seconds() > self._held[1]:
                 return
             await deferLater(reactor, LOOK_S)
@@ -291,6 +296,13 @@ class LargeSigning:
                 found = tuple(each for each in stages if view.stage(each) is not None)
             if found:
                 await self._store.change_once(SIGNER, Edits((Trim(0, (), found),)), NO_OPTIONS)
+
+
+def find_held_s(view: LmdbReader, closing: StageHeader) -> float:
+    """Return for how long changes are held back at most by the stage *closing*."""
+    header = view.zone(parse_owner_key(closing.first))
+    layers = () if header is None else header.layers
+    return HELD_S + LAYER_NAME_S * sum(layer.edited.names for layer in layers)
 
 
 def _check(answer: Answer) -> None:

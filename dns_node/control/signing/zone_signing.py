@@ -19,6 +19,7 @@ from dns_node.cluster.operations.needs import SIGNING, ZoneFound, secret_name
 from dns_node.cluster.operations.note_keys import REPLACING, signing_key
 from dns_node.cluster.operations.sealing import unseal
 from dns_node.cluster.operations.secrets import PutSecret
+from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import PutSigned, RestoreZone
 from dns_node.control.mass_removal import Loss, find_loss
@@ -267,6 +268,9 @@ def sign_command(
     signed = _find_signed(view, zones, keys)
     if not signed:
         return command  # As most are.
+    for each in command.operations:
+        if isinstance(each, PublishRows) and each.mode == "sign":  # Its edits were signed ahead.
+            signed = {zone_id: apex for zone_id, apex in signed.items() if apex != each.apex}
     together = list(zip(command.operations, zones, strict=True))
     for operation, found in together:
         if found is None or found[1].zone_id not in signed or not isinstance(operation, Import):
