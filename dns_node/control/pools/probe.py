@@ -3,7 +3,7 @@ used, and no redirect is followed."""
 
 import socket
 from functools import cache
-from typing import Any
+from typing import Any, Final
 
 from OpenSSL import SSL
 from twisted.internet import error
@@ -24,9 +24,13 @@ from dns_node.control.pools.http_reply import (
 from dns_node.control.pools.votes import Result
 from dns_node.dns.zone.pool import PoolCheck, find_unfit, parse_url
 
+LATE_S: Final = 0.25
+"""A timer that is so late shows that this node has paused."""
+
 
 def run_check(reactor: Any, address: str, check: PoolCheck) -> Deferred[Result]:
-    """Return the result of *check* at *address*, within its timeout.  Never fails."""
+    """Return the result of *check* at *address*, within its timeout; if this node pauses
+    past that, the check gets the time once more.  Never fails."""
     if why := find_unfit(address) or _find_inability(address, check.target_port):
         return succeed(Result("unable", why))
     return _Probe(reactor, address, check).done
@@ -78,7 +82,8 @@ class _Probe(Protocol, ClientFactory):
             creator: Any = _WithServerName(self._url.host)
             factory = TLSMemoryBIOFactory(creator, True, factory, reactor)
             factory.noisy = False
-        self._timer = reactor.callLater(check.patience_s, self._time_out)
+        self._reactor, self._end_s = reactor, reactor.seconds() + check.patience_s
+        self._timer = reactor.callLater(check.patience_s, self._look_at_time)
         self._connector = reactor.connectTCP(address, check.target_port, factory, timeout=None)
 
     def buildProtocol(self, addr: Any) -> "_Probe":
@@ -109,6 +114,13 @@ class _Probe(Protocol, ClientFactory):
 
     def connectionLost(self, reason: Failure = connectionDone) -> None:
         self._end_with(_describe(reason))
+
+    def _look_at_time(self) -> None:
+        # The member must not pay for a pause of this node: its reply may be waiting unread.
+        if self._reactor.seconds() - self._end_s > LATE_S:
+            self._timer = self._reactor.callLater(self._check.patience_s, self._time_out)
+        else:
+            self._time_out()
 
     def _time_out(self) -> None:
         what = "reply" if self.connected else "connection"

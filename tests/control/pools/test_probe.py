@@ -3,6 +3,7 @@
 import socket
 import ssl
 import threading
+import time
 from contextlib import contextmanager, suppress
 from datetime import datetime
 
@@ -110,6 +111,17 @@ def test_a_silent_server_is_down_after_the_timeout(reactor, scheme):
     with serving(b"") as (port, _):
         check = PoolCheck(url=f"{scheme}://a.invalid:{port}/", timeout_s=0.5)
         assert result_of(reactor, check).state == "down"
+
+
+def test_a_pause_of_the_node_is_no_failure_of_the_member(reactor):
+    with serving(OK + b"\r\n") as (port, _):
+        found = []
+        check = PoolCheck(url=f"http://a.invalid:{port}/", **PATIENT)
+        run_check(reactor, HERE, check).addBoth(found.append)
+        reactor.seconds = lambda: time.time() + 60
+        while not found or reactor.getWriters():
+            reactor.iterate(0.01)
+    assert found[0].state == "up"
 
 
 def test_an_https_check_names_the_host_of_the_url(reactor, certificate):
