@@ -50,14 +50,18 @@ async def pool(talk: Conversation, request: Request) -> VerbReply:
                 (f"there is no pool at {name} HELP POOL shows how to make one.",), REFUSED
             )
         return VerbReply(tuple(_pool_lines((await talk.api.pools.describe([stored]))[0])))
-    edit: PoolEdit = partial(remove_members if line.order == "remove" else edit_pool, line)
-    if line.order in ("pause", "resume"):
-        edit = pausing(tuple(line.members), line.order == "pause")
     try:
-        answer = await change_pool(talk.api, talk.actor, line.owner, edit, request.options)
+        answer = await change_pool(talk.api, talk.actor, line.owner, edit_of(line), request.options)
     except InputError as error:
         return refused(f"POOL {name}", *map(str, error.problems))
     return reply_to(answer, f"POOL {name}", request.options)
+
+
+def edit_of(line: PoolLine) -> PoolEdit:
+    """Return what a *line* that is no question does to its pool."""
+    if line.order in ("pause", "resume"):
+        return pausing(tuple(line.members), line.order == "pause")
+    return partial(remove_members if line.order == "remove" else edit_pool, line)
 
 
 async def pools(talk: Conversation, request: Request) -> VerbReply:

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from dns_node.control import request as control
 from dns_node.control.answer import Refused
+from dns_node.control.pools.orders import change_pool
 from dns_node.control.request import BringBack, Edits, Undo
 from dns_node.control.signing.signing_orders import change_signing
 from dns_node.control.slices import Slices
@@ -17,6 +18,8 @@ from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rdata import type_text
 from dns_node.doors.console import requests
 from dns_node.doors.console.conversation import Conversation
+from dns_node.doors.console.pool_line import PoolLine
+from dns_node.doors.console.pool_verbs import edit_of
 from dns_node.doors.console.record_verbs import find_shown
 from dns_node.doors.console.replies import DONE, REFUSED, UNKNOWN, VerbReply
 from dns_node.doors.console.requests import Request
@@ -136,6 +139,11 @@ async def _answer(talk: Conversation, verb: Verb, request: Request) -> msgspec.S
             return await _change(talk, request, value)
         case ClearView():
             return changed(await clear(talk, value, request.options))
+        case PoolLine(owner) if not value.is_question:
+            edit_pool = edit_of(value)
+            return changed(
+                await change_pool(talk.api, talk.actor, owner, edit_pool, request.options)
+            )
         case requests.RollCookies(is_at_once):
             return changed(await talk.api.roll_cookies(is_at_once))
         case requests.Load() | requests.Reload():
