@@ -84,8 +84,8 @@ webserver-port=API
 class Newcomer:
     """A node that others move to."""
 
-    def __init__(self, folder: Path):
-        self.cluster = Cluster(folder, nodes=1)
+    def __init__(self, folder: Path, **settings: object):
+        self.cluster = Cluster(folder, nodes=1, settings=settings)
 
     def moves_in(self, *words: str, zones: int, old: OldServer) -> str:
         """Import that many *zones* and verify them; returns what is printed."""

@@ -25,15 +25,29 @@ _NOT_UTF_8 = re.compile("[\udc80-\udcff]")
 ZERO_OCTET = "a zero octet: this is not text"
 
 
+@dataclass(frozen=True, slots=True)
+class LuaRecord:
+    """A record of PowerDNS that computes answers; *text* is their type and the quoted script."""
+
+    where: str
+    owner: WireName
+    ttl_s: int
+    text: str
+
+
 @dataclass(slots=True)
 class ZoneContents:
     """The records of one zone in a file: apex, RRsets by owner and type, and warnings (``file:line:
-    text``).  *has_serial* says whether the file states the SOA's serial."""
+    text``).  *has_serial* says whether the file states the SOA's serial.
+
+    It has *lua_records* only if the reader was asked to keep them.
+    """
 
     origin: WireName
     nodes: ZoneNodes
     warnings: list[str] = field(default_factory=list)
     has_serial: bool = False
+    lua_records: tuple[LuaRecord, ...] = ()
 
 
 @dataclass(slots=True)

@@ -20,6 +20,7 @@ from dns_node.dns.zone.chunks import clear_in_steps
 from dns_node.dns.zone.contents import (
     ZERO_OCTET,
     Inherited,
+    LuaRecord,
     Problems,
     ZoneBuilder,
     ZoneContents,
@@ -64,6 +65,7 @@ def read_master_file(
     allowance: Allowance | None = None,
     records: "ZoneRecords | None" = None,
     was_loaded: Callable[[WireName], bool] = lambda zone: False,
+    keeps_lua: bool = False,
 ) -> ZoneContents:
     """Return the zone in *text*; *path* is used in messages and for relative includes.
 
@@ -80,16 +82,16 @@ def read_master_file(
     with the line at which the file exceeded the *allowance*.
 
     With *records*, which are empty, the native module reads what it is sure of, with the same
-    result.
+    result.  LUA records cost a warning, unless the caller *keeps_lua*.
     """
     draft = ZoneBuilder() if records is None else PackedBuilder(records)
     folders, names = (zone_dir, include_dir), ZoneNaming(path, text, origin, was_loaded)
     allowance = allowance or Allowance()
-    reader = _Reader(draft, folders, names, allowance)
+    reader = _Reader(draft, folders, names, allowance, keeps_lua)
     reader.read(path, text)
     contents = reader.finish(path, limits if is_judged else None)
     if is_judged and has_names_without_dots(contents.origin, contents.nodes):
-        reader = _Reader(ZoneBuilder(), folders, names, allowance, contents)
+        reader = _Reader(ZoneBuilder(), folders, names, allowance, keeps_lua, contents)
         reader.read(path, text)
         contents = reader.finish(path, limits)
     return contents
@@ -104,6 +106,7 @@ class _Reader:
         include_dirs: tuple[str | None, str | None],
         names: ZoneNaming,
         allowance: Allowance,
+        keeps_lua: bool,
         whole: ZoneContents | None = None,
     ) -> None:
         self.draft, self.problems = draft, Problems()
@@ -118,6 +121,7 @@ class _Reader:
         self.stack: list[str] = []
         self.path = ""
         self.has_noted = False
+        self.lua_records: list[LuaRecord] | None = [] if keeps_lua else None
         self.below_root: WireName | None = None
         """The zone whose SOA record was written at the root."""
 
@@ -171,7 +175,7 @@ class _Reader:
             rest = self.note_once(place, *without_age(rest))
             if foreign := type_of_others(rest):
                 self.find_origin(place)
-                self.leave_out(owner_text, foreign, place)
+                self.leave_out(owner_text, foreign, rest, place)
                 return
             ttl_s, rrtype, data = parse_fields(rest, WRITTEN_TTL_S_MAX)
             if ttl_s is not None:
@@ -207,12 +211,25 @@ class _Reader:
             rdata = parse_name("invalid.")  # It never resolves either (RFC 6761 section 6.4).
         self.draft.add(state.owner, rrtype, ttl_s, rdata, place)
 
-    def leave_out(self, owner_text: str, kind: str, place: int) -> None:
-        """Warn of a record of a *kind* that only other servers know, and take over its owner."""
+    def leave_out(self, owner_text: str, kind: str, fields: str, place: int) -> None:
+        """Warn of a record of a *kind* that only other servers know, and take over its owner.
+        *fields* is the rest of its line."""
         if owner_text:
             self.state.owner = spell_name(owner_text, self.state.origin)
-        program = "PowerDNS" if kind == "LUA" else "Windows DNS"
-        self.draft.warn(place, f"{kind} records only work on {program}; this one is left out.")
+        if kind != "LUA":
+            self.draft.warn(
+                place, f"{kind} records only work on Windows DNS; this one is left out."
+            )
+        elif self.lua_records is None or self.state.owner is None:
+            what = "LUA records only work on PowerDNS; this one is left out."
+            cure = "POOL and views do the same here, and dns-node import makes them from PowerDNS."
+            self.draft.warn(place, f"{what} {cure}")
+        else:
+            at = fields.upper().index(kind)
+            stated = [word for word in fields[:at].split() if word[0].isdigit()]
+            ttl_s = parse_ttl(stated[0]) if stated else self.implied_ttl_s()
+            where, text = self.draft.where(place), fields[at + len(kind) :].strip()
+            self.lua_records.append(LuaRecord(where, self.state.owner.lower(), ttl_s, text))
 
     def note_once(self, place: int, value: T, warning: str) -> T:
         """Return *value*, after adding its *warning*, if any, for the first of such lines."""
@@ -368,6 +385,7 @@ class _Reader:
                 problems.add(draft.where(draft.place_of(apex, SOA) or 0), what)
         problems.raise_if_any()
         contents.warnings[:0] = draft.warnings
+        contents.lua_records = tuple(self.lua_records or ())
         clear_in_steps(draft.nodes)
         return contents
 

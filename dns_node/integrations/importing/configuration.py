@@ -1,13 +1,17 @@
 """The configuration of another nameserver as one value, the same for every program.  Pure."""
 
 import ipaddress
-from collections.abc import Callable, Iterable, Mapping, Sequence
+import re
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import count
 from typing import Any, Final
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import BadText, name_text, parse_name
 from dns_node.dns.wire.rrset import WireName
+from dns_node.integrations.importing.clients import Addresses, Clients
+from dns_node.integrations.importing.tailored import Tailoring
 from dns_node.transfers.tsig_key import TsigKeyText
 
 FILES_MAX: Final = 10_000
@@ -54,6 +58,9 @@ class ConfiguredZone:
 
     *where* is its place in the configuration; relative includes in the zone file start at
     *include_dir* ('': the directory of the file).
+
+    If clients get different contents, these are in *versions*.  Those who have no version get the
+    zone itself, unless it *is_private*.  *tailoring* is what the configuration adds to the file.
     """
 
     apex: WireName
@@ -64,6 +71,30 @@ class ConfiguredZone:
     grants: tuple[Grant, ...] = ()
     notified: tuple[OtherServer, ...] = ()
     text: str = ""
+    versions: tuple["Version", ...] = ()
+    is_private: bool = False
+    tailoring: Tailoring = Tailoring()
+
+
+@dataclass(frozen=True, slots=True)
+class Version:
+    """The *zone* that the clients of *view* get ('': those without a view), as far as they are
+    *among* some addresses (None: all of them)."""
+
+    view: str
+    zone: ConfiguredZone
+    among: Addresses | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class OtherView:
+    """A view of the other server.  No address is among the *clients* of two views.  *settings* are
+    further keys of its entry in `views`."""
+
+    name: str
+    where: str
+    clients: Clients
+    settings: Mapping[str, Any] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,6 +106,13 @@ class OtherConfiguration:
     keys: tuple[TsigKeyText, ...] = ()
     settings: Mapping[str, Any] = field(default_factory=dict)
     left: tuple[Problem, ...] = ()
+    views: tuple[OtherView, ...] = ()
+
+
+def view_name(text: str, taken: Collection[str] = ()) -> str:
+    """Return a name like *text* that a view can have here, and that is not *taken*."""
+    name = re.sub("[^a-z0-9_]+", "-", text.lower()).strip("-_")[:58] or "view"
+    return next(each for n in count(1) if (each := f"{name}-{n}" if n > 1 else name) not in taken)
 
 
 def read_apex(text: str, where: str) -> WireName:
@@ -116,15 +154,6 @@ def signing_problem(where: str, apex: WireName, program: str) -> Problem:
         "is a DS record, validating resolvers will reject the answers after the switch.",
         "To keep it signed, import it from the running server, then its keys: "
         f"dns-node import @127.0.0.1 {name[:-1] or name} --replace",
-    )
-
-
-def clients_problem(where: str, what: str) -> Problem:
-    """Return the note for a zone or a view that only some clients may see."""
-    return Problem(
-        where,
-        f"{what}: only some clients get answers there; here, all clients in access.query do.",
-        "Leave these zones out if others must not see them.",
     )
 
 

@@ -2,10 +2,10 @@
 
 import argparse
 import json
+import os
 import shlex
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field, replace
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
 from itertools import chain
 from typing import Final
 
@@ -13,22 +13,20 @@ from dns_node.config.address import Address, parse_address
 from dns_node.config.launch import prepare
 from dns_node.config.node_options import add_node_options, arguments_of_any
 from dns_node.config.option_parser import new_parser
-from dns_node.control.extent import Extent
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted, say
 from dns_node.dns.wire.messages import Question
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
-from dns_node.dns.zone.contents import ZoneContents, read_text
-from dns_node.dns.zone.signed import is_signed
-from dns_node.doors.console.replies import describe_extent
+from dns_node.dns.zone.contents import read_text
 from dns_node.integrations.directadmin import import_command as directadmin
-from dns_node.integrations.importing.comparison import compare, find_signed, questions_about
+from dns_node.integrations.importing.comparison import compare
 from dns_node.integrations.importing.configuration import (
     ConfiguredZone,
     OtherConfiguration,
     read_apex,
 )
+from dns_node.integrations.importing.import_run import ImportRun
 from dns_node.integrations.importing.loading import RunningNode
 from dns_node.integrations.importing.other_server import open_server
 from dns_node.integrations.importing.powerdns import open_powerdns
@@ -43,9 +41,6 @@ from dns_node.transfers.tsig_key import BadKey, read_key
 
 EXIT_NOT_ALL: Final = 1
 """Some zones were not imported, or the servers answer differently."""
-AT_ONCE: Final = 500
-"""Zones that are handed over together."""
-READERS: Final = 8
 DIFFERENCES_SHOWN: Final = 100
 SECONDARIES: Final = "transfers.secondaries"
 
@@ -79,11 +74,12 @@ def import_command(words: list[str]) -> int:
     own_words = node_words(options)
     for line in _describe(found, node.id):
         say(with_node(line, own_words))
+    result = ImportRun(running, here, source, _name_of(options), has_questions=there is not None)
+    result.run(zones)
+    zones = tuple(zone for zone in zones if zone.apex not in result.left_out)
     for line in _take_secondaries(running, zones):
         say(with_node(line, own_words))
-    result = _Import(running, here, has_questions=there is not None)
-    result.run(source, [zone for zone in zones if zone.file])
-    say("\n".join(result.lines(is_dry_run=options.dry_run)))
+    say("\n".join(result.lines()))
     for line in take_rights(running, found, zones):
         say(with_node(line, own_words))
     status = EXIT_NOT_ALL if result.problems else 0
@@ -123,7 +119,9 @@ def _new_parser() -> argparse.ArgumentParser:
         "--catalog", metavar="ZONE", action="append", default=[],
         help="with @HOST: import all zones in this catalog zone",
     )  # fmt: skip
-    parser.add_argument("--view", metavar="NAME", help="with BIND: which view to import")
+    parser.add_argument(
+        "--view", metavar="NAME", help="with BIND: import only this view, for all clients"
+    )
     parser.add_argument(
         "--root", metavar="DIR", default="",
         help="where the files of the other server lie, if it uses chroot or they are a copy",
@@ -153,6 +151,14 @@ def _open(options: argparse.Namespace) -> Source:
     found = open_server(primary, key, options.catalog, options.zone)
     options.zone = []
     return found
+
+
+def _name_of(options: argparse.Namespace) -> str:
+    """Return what stands for the old server in each import from it."""
+    source: str = options.source
+    if source.startswith(("@", "http://", "https://")):
+        return source.rstrip("/")
+    return os.path.abspath(source)
 
 
 def _address(text: str, where: str) -> Address:
@@ -195,9 +201,12 @@ def _describe(found: OtherConfiguration, node_id: str) -> Iterator[str]:
         yield f"  dns-node ctl SETTINGS transfers.notify add {shlex.quote(json.dumps(notified))}"
 
 
-def _take_secondaries(node: RunningNode, zones: Iterable[ConfiguredZone]) -> Iterator[str]:
+def _take_secondaries(node: RunningNode, zones: Sequence[ConfiguredZone]) -> Iterator[str]:
     """Yield how to go on copying the secondary ones among *zones*, after loading the catalogs that
     this needs into the *node*; InputError."""
+    if node.is_dry_run and any(zone.is_private and zone.primaries for zone in zones):
+        yield "Private secondary zones are left out of a dry run, since nothing hides them yet."
+        zones = [zone for zone in zones if not zone.is_private]
     entries, catalogs = list_secondaries(zones)
     before = node.ask(f"SETTINGS {SECONDARIES}")["settings"][0]["value"]
     for catalog in catalogs:
@@ -210,83 +219,6 @@ def _take_secondaries(node: RunningNode, zones: Iterable[ConfiguredZone]) -> Ite
         value = json.dumps(with_others(before, entries))
         yield "To go on copying the secondary zones, make accounts with their keys, then run:"
         yield f"  dns-node ctl SETTINGS {SECONDARIES} {shlex.quote(value)}"
-
-
-@dataclass(slots=True)
-class _Import:
-    """The import of many zones into *node*, which answers at *here*, and what came of it."""
-
-    node: RunningNode
-    here: Address
-    has_questions: bool
-    taken: int = 0
-    changed: int = 0
-    extent: Extent = Extent()
-    problems: list[Problem] = field(default_factory=list)
-    notes: list[str] = field(default_factory=list)
-    questions: dict[bool, list[Question]] = field(default_factory=dict)
-    """About zones that are signed there (True) and others."""
-
-    def run(self, source: Source, zones: Sequence[ConfiguredZone]) -> None:
-        """Import *zones*, some at a time."""
-        with ThreadPoolExecutor(READERS) as pool:
-            for at in range(0, len(zones), AT_ONCE):
-                results = pool.map(lambda zone: _read(source, zone), zones[at : at + AT_ONCE])
-                found = [contents for one in results if (contents := self._contents(one))]
-                self._load(found, source.folder)
-
-    def _contents(self, result: ZoneContents | InputError) -> ZoneContents | None:
-        if isinstance(result, InputError):
-            self.problems += result.problems
-            return None
-        self.notes += result.warnings
-        return result
-
-    def _without_signed(self, zones: Sequence[ZoneContents]) -> list[ZoneContents]:
-        """Return *zones* without those that would lose their signatures here."""
-        plain = [zone.origin for zone in zones if not is_signed(zone.nodes[zone.origin])]
-        signed = set() if self.node.is_forced else find_signed(self.here, plain)
-        # What the cluster signs itself, it signs again.
-        signed = {
-            apex for apex in signed
-            if self.node.ask(f"DNSSEC {name_text(apex)}")["signed"] != "here"
-        }  # fmt: skip
-        for apex in signed:
-            what = "it is signed here, and its contents there are not."
-            cure = "To end its signatures, remove its DS record first, and add --force."
-            self.problems.append(Problem(name_text(apex), what, cure))
-        return [zone for zone in zones if zone.origin not in signed]
-
-    def _load(self, zones: Sequence[ZoneContents], folder: str) -> None:
-        zones = self._without_signed(zones)
-        if not zones:
-            return
-        loaded = self.node.load(zones, folder)
-        self.taken += len(zones) - loaded.refused
-        self.changed += len(loaded.changed)
-        self.extent += loaded.extent
-        self.problems += loaded.problems
-        self.notes += loaded.notes
-        if self.has_questions:
-            for zone in zones:
-                found = self.questions.setdefault(is_signed(zone.nodes[zone.origin]), [])
-                found += questions_about(zone.nodes)
-
-    def lines(self, *, is_dry_run: bool) -> Iterator[str]:
-        """Yield what happened."""
-        yield from (f"warning: {note}" for note in self.notes)
-        yield from (f"Not imported: {problem}" for problem in self.problems)
-        yield from describe_extent(self.extent)
-        more = " (dry run: nothing was changed)" if is_dry_run else ""
-        same = self.taken - self.changed
-        yield f"{counted(self.changed, 'zone')} imported, {same} unchanged{more}."
-
-
-def _read(source: Source, zone: ConfiguredZone) -> ZoneContents | InputError:
-    try:
-        return source.read(zone)
-    except InputError as error:
-        return error
 
 
 def _verify(there: Address, here: Address, questions: Mapping[bool, Sequence[Question]]) -> int:

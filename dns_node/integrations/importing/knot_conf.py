@@ -21,6 +21,8 @@ from dns_node.integrations.importing.configuration import (
     signing_problem,
 )
 from dns_node.integrations.importing.keyed_lines import Block, read_blocks
+from dns_node.integrations.importing.knot_geoip import GEOIP, read_modules
+from dns_node.integrations.importing.tailored import Tailoring
 from dns_node.transfers.tsig_key import TsigKeyText
 
 SECTIONS: Final = frozenset((
@@ -39,7 +41,9 @@ def read_knot_conf(path: str, read: ReadFiles) -> OtherConfiguration:
     known: dict[str, dict[str, Block]] = {}
     for block in blocks:
         known.setdefault(block.section, {})[block.value("id") or block.value("target")] = block
-    reader = _Reader(known, [])
+    left: list[Problem] = []
+    modules = read_modules(known.get(GEOIP, {}), read, os.path.dirname(path), left)
+    reader = _Reader(known, modules, left)
     zones = tuple(
         reader.zone(block) for block in blocks if block.section == "zone" and block.value("domain")
     )
@@ -52,13 +56,15 @@ def read_knot_conf(path: str, read: ReadFiles) -> OtherConfiguration:
         for name, key in known.get("key", {}).items()
         if name
     )
-    return OtherConfiguration(zones, keys, settings, tuple(reader.left))
+    return OtherConfiguration(zones, keys, settings, tuple(dict.fromkeys(left)))
 
 
 @dataclass(slots=True)
 class _Reader:
     known: Mapping[str, Mapping[str, Block]]
     """The items of each section by their id."""
+    modules: Mapping[str, Tailoring]
+    """What each geoip module answers, by the name that zones use for it."""
     left: list[Problem]
 
     def zone(self, zone: Block) -> ConfiguredZone:
@@ -69,16 +75,21 @@ class _Reader:
         name = name_text(apex)
         if parts.value("dnssec-signing").lower() in _YES:
             self.left.append(signing_problem(zone.where, apex, "Knot DNS"))
-        for option in ("module", "catalog-role"):
-            if parts.value(option) not in ("", "none", "member"):
-                what = f"zone {name}: {option} {parts.value(option)} was not taken."
-                self.left.append(Problem(zone.where, what))
         primaries = tuple(self._servers(parts.values("master")))
+        tailoring = Tailoring()
+        for option in ("module", "catalog-role"):
+            for value in parts.values(option):
+                if value in self.modules and not primaries:
+                    tailoring += self.modules[value].within(apex)
+                elif value not in ("none", "member"):
+                    what = f"zone {name}: {option} {value} was not taken."
+                    self.left.append(Problem(zone.where, what))
         storage = parts.value("storage", _STORAGE)
         file = _expand(parts.value("file", "%s.zone"), name.removesuffix(".") or ".")
         return ConfiguredZone(
             apex, zone.where, "" if primaries else os.path.join(storage, file), "", primaries,
             tuple(self._grants(parts)), tuple(self._servers(parts.values("notify"))),
+            tailoring=tailoring,
         )  # fmt: skip
 
     def _servers(self, names: tuple[str, ...]) -> Iterator[OtherServer]:

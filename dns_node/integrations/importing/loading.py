@@ -4,7 +4,7 @@ import io
 import json
 import os
 import shutil
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from glob import escape
 from hashlib import sha256
@@ -27,11 +27,11 @@ from dns_node.processes.supervisor.privileges import User, acting_as
 
 @dataclass(slots=True)
 class Loaded:
-    """The zones that were changed, by name, how many were *refused*, what the node said, and how
+    """The zones that were changed, by name, those that were *refused*, what the node said, and how
     much has changed."""
 
     changed: list[str] = field(default_factory=list)
-    refused: int = 0
+    refused: set[str] = field(default_factory=set)
     problems: list[Problem] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
     extent: Extent = Extent()
@@ -52,6 +52,11 @@ class RunningNode:
         return "force" in self.options
 
     @property
+    def is_replacing(self) -> bool:
+        """Whether changes that were made here are to go."""
+        return "replace" in self.options
+
+    @property
     def is_dry_run(self) -> bool:
         """Whether nothing may be changed."""
         return "dry-run" in self.options
@@ -64,6 +69,15 @@ class RunningNode:
         if status != DONE:
             raise InputError([_problem(item, {}) for item in _items(reply)])
         return reply
+
+    def commit(self, lines: Iterable[str], *, is_forced: bool) -> bool:
+        """Make console *lines* one change; return whether it has changed anything.  Raises
+        InputError as `ask` does."""
+        with acting_as(self.user):
+            status, reply = self._ask("BEGIN", *lines, "COMMIT force" if is_forced else "COMMIT")
+        if status != DONE:
+            raise InputError([_problem(item, {}) for item in _items(reply)])
+        return bool(reply.get("changed"))
 
     def load(self, zones: Sequence[ZoneContents], folder: str) -> Loaded:
         """Load *zones* at once, by way of a *folder* in the data directory (see `Source`); raises
@@ -86,12 +100,13 @@ class RunningNode:
                 shutil.rmtree(folder, ignore_errors=True)
         return _read_reply(reply, {path: name_text(zone.origin) for path, zone in files.items()})
 
-    def _ask(self, line: str) -> tuple[int, dict[str, Any]]:
+    def _ask(self, *lines: str) -> tuple[int, dict[str, Any]]:
+        """Return the exit status of *lines*, and the first document that answers one."""
         out, err = io.StringIO(), io.StringIO()
-        status = run_ctl(self.data_dir, [line], out, err, output="json")
+        status = run_ctl(self.data_dir, ["-"], out, err, iter(lines), output="json")
         if status == NO_NODE or not out.getvalue():
             raise InputError([Problem("", err.getvalue().strip())])
-        return status, json.loads(out.getvalue())
+        return status, json.JSONDecoder().raw_decode(out.getvalue().lstrip())[0]
 
 
 def _file_name(apex: WireName) -> str:
@@ -114,10 +129,12 @@ def _read_reply(reply: dict[str, Any], names: dict[str, str]) -> Loaded:
     changes = reply.get("changes", [])
     problems = [_problem(item, names) for item in _items(reply)]
     notes = [*reply.get("notes", []), *chain.from_iterable(each["notes"] for each in changes)]
-    refused = [name for name in names.values() if any(_concerns(one, name) for one in problems)]
+    refused = {name for name in names.values() if any(_concerns(one, name) for one in problems)}
+    if "title" in reply and not refused:
+        refused = set(names.values())
     return Loaded(
         [zone["name"] for change in changes for zone in change["zones"]],
-        len(refused),
+        refused,
         problems,
         [_named(note, names).removeprefix("warning: ") for note in notes],
         msgspec.convert(reply.get("extent") or {}, Extent),

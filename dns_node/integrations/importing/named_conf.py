@@ -1,7 +1,7 @@
 """Reads BIND's ``named.conf``: zones, keys, rights, forwarders, and what can't be taken.  Pure."""
 
 import os
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
 from typing import Any, Final
@@ -10,21 +10,25 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
+from dns_node.integrations.importing.clients import EVERYBODY, NOBODY, Clients
 from dns_node.integrations.importing.configuration import (
     ConfiguredZone,
     OtherConfiguration,
     OtherServer,
     ReadFiles,
-    clients_problem,
     read_apex,
     read_server,
     signing_problem,
+    view_name,
 )
 from dns_node.integrations.importing.named_access import read_match_list, read_update_policy
+from dns_node.integrations.importing.named_clients import MatchLists, find_clients
 from dns_node.integrations.importing.named_settings import NamedSettings
 from dns_node.integrations.importing.named_syntax import Statement, read_statements
+from dns_node.integrations.importing.named_views import NamedView, join_views
 from dns_node.transfers.tsig_key import TsigKeyText
 
+_ALL: Final = Clients(EVERYBODY)
 _WITH_FILE: Final = ("primary", "master", "native")
 """The types of zones whose contents are in a file; ``native`` is one of PowerDNS, which reads such
 files too."""
@@ -58,28 +62,26 @@ _DIFFERENT_ANSWERS: Final = {
 """Options that clients notice, and what to do about them."""
 
 
-def read_named_conf(path: str, read: ReadFiles, view: str | None = None) -> OtherConfiguration:
+def read_named_conf(
+    path: str, read: ReadFiles, view: str | None = None, interfaces: Sequence[str] | None = None
+) -> OtherConfiguration:
     """Return what the ``named.conf`` at *path* says, with all files that it includes.
 
-    Of several views only the one called *view* is taken.  Raises InputError.
+    With *view*, only the one of that name is taken, for all clients.  *interfaces* are as in
+    `MatchLists`.  Raises InputError.
     """
     statements, directory = read_statements(path, read)
-    left: list[Problem] = []
     views = [one for one in statements if one.name == "view" and _is_internet(one)]
-    chosen = _choose_view(views, view, left)
-    merged = [one for one in statements if one.name != "view"]
-    if chosen is not None:
-        merged += _with_shared(chosen, views)
-        clients = [one for one in chosen.items if one.name == "match-clients"]
-        if clients and not read_match_list(clients[0].items, {}).has_all:
-            left.append(clients_problem(clients[0].where, f'view "{chosen.value}"'))
-    options = tuple(chain.from_iterable(one.items for one in merged if one.name == "options"))
-    if chosen is not None:
-        options = (*options, *chosen.items)
-    acls = {one.value: one.items for one in merged if one.name == "acl"}
-    servers = {one.value: one for one in merged if one.name in _SERVER_LISTS}
-    folder = directory or os.path.dirname(path)
-    return _Reader(merged, options, acls, servers, folder, left).read()
+    general = [one for one in statements if one.name != "view"]
+    whole = _Whole(general, views, directory or os.path.dirname(path), [])
+    inner = chain.from_iterable(one.items for one in views)
+    acls = {one.value: one.items for one in chain(general, inner) if one.name == "acl"}
+    lists = MatchLists(acls, interfaces, whole.leave)
+    if view is None and views:
+        found = join_views(*whole.read_views(lists), lists)
+    else:
+        found = join_views(whole.read_view(whole.choose(view, lists), lists), (), lists)
+    return replace(found, left=tuple(dict.fromkeys(whole.left)))
 
 
 def _is_internet(view: Statement) -> bool:
@@ -87,36 +89,94 @@ def _is_internet(view: Statement) -> bool:
     return len(view.words) < 3 or view.words[2].upper() in ("IN", "INTERNET")
 
 
-def _choose_view(
-    views: list[Statement], wanted: str | None, left: list[Problem]
-) -> Statement | None:
-    """Return the view whose zones are taken; the others are added to *left*."""
-    chosen = next((one for one in views if one.value == wanted), None)
-    if wanted is not None and chosen is None:
-        known = ", ".join(one.value for one in views) or "there is none"
-        raise InputError([Problem("--view", f"there is no view {wanted}.", f"Known: {known}.")])
-    if wanted is None and len(views) == 1:
-        chosen = views[0]
-    for view in views:
-        if view is not chosen:
-            zones = counted(sum(one.name == "zone" for one in view.items), "zone")
-            what = f'view "{view.value}" ({zones}): all clients get the same answers here.'
-            cure = "" if wanted else f"To take its zones, add --view {view.value}."
-            left.append(Problem(view.where, what, cure))
-    return chosen
+@dataclass(slots=True)
+class _Whole:
+    """The *views* of a configuration, and its *general* statements."""
+
+    general: list[Statement]
+    views: list[Statement]
+    directory: str
+    left: list[Problem]
+
+    def leave(self, where: str, what: str) -> None:
+        """Note what is not taken."""
+        self.left.append(Problem(where, what))
+
+    def choose(self, wanted: str | None, lists: MatchLists) -> Statement | None:
+        """Return the view called *wanted*; InputError if there is none."""
+        if wanted is None:
+            return None
+        chosen = next((one for one in self.views if one.value == wanted), None)
+        if chosen is None:
+            known = ", ".join(one.value for one in self.views) or "there is none"
+            raise InputError([Problem("--view", f"there is no view {wanted}.", f"Known: {known}.")])
+        for one in chosen.items:
+            if one.name == "match-clients" and not lists.allowed(one.items).is_public:
+                what = "only some clients get answers there; with --view, all clients do here."
+                self.leave(one.where, f'view "{wanted}": {what}')
+        return chosen
+
+    def read_views(self, lists: MatchLists) -> tuple[NamedView, list[NamedView]]:
+        """Return what everybody else gets, and the other views that have clients."""
+        all_clients, public = find_clients(self.views, lists)
+        others: list[NamedView] = []
+        rest = EVERYBODY
+        for number, (view, clients) in enumerate(zip(self.views, all_clients, strict=True)):
+            rest -= clients.addresses
+            if number == public:
+                # Its keys and places must still lead past the other views.
+                clients = replace(clients, addresses=NOBODY)
+            if clients:
+                name = view_name(view.value, [one.name for one in others])
+                others.append(self.read_view(view, lists, name, clients))
+            elif number != public:
+                zones = counted(sum(one.name == "zone" for one in view.items), "zone")
+                what = f"no client gets it, so its version of {zones} is left out."
+                self.leave(view.where, f'view "{view.value}": {what}')
+        if public is None:
+            return self.read_view(None, lists, "", Clients(rest)), others
+        view = self.views[public]
+        if rest:
+            what = f"here it also takes the clients of no view, such as {rest.networks()[0]}."
+            self.leave(view.where, f'view "{view.value}": {what}')
+        clients = Clients(all_clients[public].addresses | rest)
+        return self.read_view(view, lists, "", clients), others
+
+    def read_view(
+        self, view: Statement | None, lists: MatchLists, name: str = "", clients: Clients = _ALL
+    ) -> NamedView:
+        """Return what the server has in *view* (None: outside of views), which is called *name*
+        here."""
+        merged = [*self.general, *(_with_shared(view, self.views) if view else ())]
+        options = tuple(chain.from_iterable(one.items for one in merged if one.name == "options"))
+        options += view.items if view else ()
+        servers = {one.value: one for one in merged if one.name in _SERVER_LISTS}
+        asking = {
+            read_apex(zone.value, zone.where): one
+            for zone in merged if zone.name == "zone"
+            for one in zone.items if one.name == "allow-query"
+        }  # fmt: skip
+        found = _Reader(merged, options, lists.acls, servers, self.directory, self.left).read(name)
+        stated = {one.name: one for one in options}
+        return NamedView(name, view.where if view else "", clients, stated, asking, found)
 
 
 def _with_shared(view: Statement, views: list[Statement]) -> Iterator[Statement]:
-    """Yield the statements in *view*, with the zones that it shares with another one (in-view)."""
+    """Yield the statements in *view*.  A zone that it shares with another one (in-view) has the
+    options that it has there."""
     zones = {
-        (other.value, zone.value.lower().rstrip(".")): zone
+        (other.value, zone.value.lower().rstrip(".")): (other, zone)
         for other in views
         for zone in other.items
         if zone.name == "zone"
     }
     for one in view.items:
         place = next((part.value for part in one.items if part.name == "in-view"), "")
-        yield zones.get((place, one.value.lower().rstrip(".")), one)
+        if shared := zones.get((place, one.value.lower().rstrip("."))):
+            other, zone = shared
+            inherited = (part for part in other.items if part.name in (*_INHERITED, "allow-query"))
+            one = replace(zone, blocks=((*inherited, *zone.items),))
+        yield one
 
 
 @dataclass(slots=True)
@@ -128,13 +188,13 @@ class _Reader:
     directory: str
     left: list[Problem]
 
-    def read(self) -> OtherConfiguration:
-        """Return all of the configuration."""
-        self._note_statements()
+    def read(self, view: str) -> OtherConfiguration:
+        """Return all of the configuration, for the clients of *view* ('': the others)."""
+        self._note_statements(view)
         zones = tuple(chain.from_iterable(map(self._zone, self._all("zone"))))
         keys = tuple(map(_read_key, self._all("key")))
         settings = NamedSettings(self.options, self.acls, self._servers, self._leave)
-        return OtherConfiguration(zones, keys, settings.read(self._all("zone")), tuple(self.left))
+        return OtherConfiguration(zones, keys, settings.read(self._all("zone"), view))
 
     def _all(self, *names: str) -> Iterator[Statement]:
         return (one for one in self.statements if one.name in names)
@@ -142,11 +202,11 @@ class _Reader:
     def _leave(self, where: str, what: str, cure: str = "") -> None:
         self.left.append(Problem(where, what, cure))
 
-    def _note_statements(self) -> None:
+    def _note_statements(self, view: str) -> None:
         for one in self._all("dlz", "dyndb", "plugin", "template"):
             self._leave(one.where, f"{' '.join(one.words[:2])}: there is no counterpart.")
         for one in self.options:
-            if one.name in _DIFFERENT_ANSWERS:
+            if one.name in _DIFFERENT_ANSWERS and not (view and one.name == "response-policy"):
                 self._leave(one.where, f"{one.name} was not taken.", _DIFFERENT_ANSWERS[one.name])
 
     # ---- zones
@@ -178,19 +238,10 @@ class _Reader:
             cure = f"Transfer it: dns-node import @SERVER {name[:-1] or name}."
             self._leave(zone.where, f"zone {name}: {what}", cure)
             return
-        if "allow-query" in own and not self._is_general(own["allow-query"]):
-            self.left.append(clients_problem(own["allow-query"].where, f"zone {name}"))
         if "allow-transfer" not in parts and kind != "native":
             self._leave(zone.where, f"zone {name}: {_OPEN_TRANSFER}", _OPEN_TRANSFER_CURE)
         self._note_signing(zone, parts, apex)
         yield replace(found, file=os.path.join(self.directory, file))
-
-    def _is_general(self, asking: Statement) -> bool:
-        """Return whether the clients that may ask for a zone are those for all zones, or all."""
-        found = read_match_list(asking.items, self.acls)
-        general = [one for one in self.options if one.name == "allow-query"]
-        same = read_match_list(general[-1].items, self.acls).networks if general else None
-        return not found.problem and (found.has_all or found.networks == same)
 
     def _note_signing(
         self, zone: Statement, parts: Mapping[str, Statement], apex: WireName

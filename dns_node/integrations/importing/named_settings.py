@@ -23,14 +23,15 @@ class NamedSettings:
     servers: Callable[[Statement | None], Iterator[OtherServer]]
     leave: Callable[[str, str], None]
 
-    def read(self, zones: Iterable[Statement]) -> dict[str, Any]:
-        """Return the keys of our configuration that say the same; some *zones* are routes."""
+    def read(self, zones: Iterable[Statement], view: str = "") -> dict[str, Any]:
+        """Return the keys of our configuration that say the same; some *zones* are routes.  For a
+        *view* they don't say who may ask."""
         options = {one.name: one for one in self.options}
         found: dict[str, Any] = {}
         if "listen-on" in options or "listen-on-v6" in options:
             places = [*self._places("listen-on", ANY[0]), *self._places("listen-on-v6", ANY[1])]
             found["query_loc"] = places
-        access = dict(self._access(options))
+        access = {} if view else dict(self._access(options))
         recursion = dict(self._recursion(options))
         if routes := list(self._routes(zones)):
             recursion["routes"] = routes

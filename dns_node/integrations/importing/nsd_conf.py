@@ -8,19 +8,21 @@ from typing import Final
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import name_text
+from dns_node.integrations.importing.clients import EVERYBODY, Addresses
 from dns_node.integrations.importing.configuration import (
     ConfiguredZone,
     Grant,
     OtherConfiguration,
     OtherServer,
     ReadFiles,
-    clients_problem,
+    Version,
     listen_addresses,
     read_apex,
     read_network,
     read_place,
 )
 from dns_node.integrations.importing.keyed_lines import Block, read_blocks
+from dns_node.integrations.importing.versions import join_versions
 from dns_node.transfers.tsig_key import TsigKeyText
 
 SECTIONS: Final = frozenset(
@@ -84,14 +86,31 @@ def _read_zone(
     primaries = tuple(_servers(parts.lines.get("request-xfr", ())))
     if not file and not primaries:
         left.append(Problem(zone.where, f"zone {name_text(apex)}: it has no zone file."))
-    if "allow-query" in parts.lines:
-        left.append(clients_problem(zone.where, f"zone {name_text(apex)}"))
     path = "" if primaries or not file else os.path.join(folder, _expand(file, apex))
-    return ConfiguredZone(
+    found = ConfiguredZone(
         apex, zone.where, path,
         folder, primaries, tuple(_grants(parts, left)),
         tuple(_servers(parts.lines.get("notify", ()))),
     )  # fmt: skip
+    among = _find_clients(parts, f"zone {name_text(apex)}", left)
+    return join_versions([Version("", found, among)], lambda *said: left.append(Problem(*said)))
+
+
+def _find_clients(zone: Block, name: str, left: list[Problem]) -> Addresses | None:
+    """Return the addresses that may ask for *zone*; None for all."""
+    if "allow-query" not in zone.lines:
+        return None
+    networks: dict[str, list[str]] = {"NOKEY": [], "BLOCKED": []}
+    for first, *key in filter(None, zone.lines["allow-query"]):
+        networks.setdefault("".join(key[:1]), []).extend(_networks(first, zone.where))
+    allowed = Addresses.of(*networks["NOKEY"]) - Addresses.of(*networks["BLOCKED"])
+    if not allowed.is_public and len(networks) > 2:
+        what = "keys in allow-query have no counterpart; only its addresses with NOKEY may ask."
+        left.append(Problem(zone.where, f"{name}: {what}"))
+    if allowed.is_public and allowed != EVERYBODY:
+        what = "allow-query keeps some clients out; here they get answers too."
+        left.append(Problem(zone.where, f"{name}: {what}"))
+    return None if allowed.is_public else allowed
 
 
 def _with_patterns(block: Block, patterns: Mapping[str, Block], seen: tuple[str, ...]) -> Block:

@@ -13,6 +13,7 @@ from dns_node.integrations.importing.configuration import (
     OtherConfiguration,
     read_apex,
 )
+from dns_node.integrations.importing.lua_records import without_lua
 from dns_node.integrations.importing.source import Source
 from dns_node.transfers.catalog import BrokenCatalog, read_members
 from dns_node.transfers.client import Primary, TransferError, transfer
@@ -26,7 +27,8 @@ def open_server(
     """Return the zones *names* at *primary* and the members of its *catalogs*; InputError."""
 
     def read(zone: ConfiguredZone) -> ZoneContents:
-        return ZoneContents(zone.apex, _transfer(primary, key, zone.apex), has_serial=True)
+        nodes = _transfer(primary, key, zone.apex)
+        return without_lua(ZoneContents(zone.apex, nodes, has_serial=True))
 
     apexes = [read_apex(name, name) for name in names]
     for catalog in catalogs:

@@ -21,11 +21,14 @@ from dns_node.integrations.importing.configuration import (
     read_server,
     signing_problem,
 )
+from dns_node.integrations.importing.powerdns_views import join_variants, split_variant
 from dns_node.integrations.importing.source import Source
 from dns_node.transfers.tsig_key import TsigKeyText
 
 ANSWER_S: Final = 60.0
 SIZE_OCTETS_MAX: Final = 1 << 30
+_NO: Final = ("no", "off", "false")
+_LUA_IS_ON: Final = "ENABLE-LUA-RECORDS"
 _OWN: Final = ("127.0.0.0/8", "::1")
 """Who may transfer by default: the machine itself."""
 
@@ -72,23 +75,45 @@ def open_powerdns(url: str, key: str) -> Source:
     """Return the zones of the server with the API at *url*; InputError."""
     api = PowerDns(url.rstrip("/"), key)
     left: list[Problem] = []
-    ids = {}
-    zones = []
     settings = {row["name"]: str(row.get("value", "")) for row in api.list("/config")}
+    ids, variants, with_lua = {}, {}, set()
     for row in api.list("/zones"):
-        zone = _with_general(_read_zone(api, row, left), settings)
-        zones.append(zone)
-        ids[zone.apex] = str(row["id"])
+        name = str(row["name"])
+        ids[name] = str(row["id"])
+        metadata = {
+            str(one["kind"]): tuple(map(str, one["metadata"]))
+            for one in api.list(f"/zones/{quote(ids[name])}/metadata")
+        }
+        variants[name] = _with_general(_read_zone(row, metadata, left), settings)
+        if settings.get("enable-lua-records") != "no" or "1" in metadata.get(_LUA_IS_ON, ()):
+            with_lua.add(name)
+    networks, listed = _read_views(api) if settings.get("views", "no") not in _NO else ({}, {})
+    zones, views = join_variants(variants, networks, listed, left)
+    if settings.get("edns-subnet-processing", "no") not in _NO:
+        what = "edns-subnet-processing: here, Client Subnet counts only from listed resolvers."
+        left.append(Problem(api.url, what, "List them in access.client_subnet."))
     keys = tuple(
         TsigKeyText(one["name"], one["algorithm"], one["key"])
         for one in (api.list(f"/tsigkeys/{quote(row['id'])}") for row in api.list("/tsigkeys"))
     )
 
     def read(zone: ConfiguredZone) -> ZoneContents:
-        text = api.get(f"/zones/{quote(ids[zone.apex])}/export", "text/plain").decode()
-        return read_master_file(zone.where, text, origin=zone.apex)
+        text = api.get(f"/zones/{quote(ids[zone.file])}/export", "text/plain").decode()
+        contents = read_master_file(zone.where, text, origin=zone.apex, keeps_lua=True)
+        if contents.lua_records and zone.file not in with_lua:
+            what = "its LUA records are left out: PowerDNS does not run them (enable-lua-records)."
+            contents.warnings.append(f"{zone.where}: {what}")
+            contents.lua_records = ()
+        return contents
 
-    return Source(OtherConfiguration(tuple(zones), keys, {}, tuple(left)), read)
+    return Source(OtherConfiguration(zones, keys, {}, tuple(left), views), read)
+
+
+def _read_views(api: PowerDns) -> tuple[dict[str, str], dict[str, list[str]]]:
+    """Return the view of each network, and the zones of each view."""
+    networks = {str(one["network"]): str(one["view"]) for one in api.list("/networks")["networks"]}
+    names = map(str, api.list("/views")["views"])
+    return networks, {name: api.list(f"/views/{quote(name)}")["zones"] for name in names}
 
 
 def _with_general(zone: ConfiguredZone, settings: Mapping[str, str]) -> ConfiguredZone:
@@ -106,15 +131,13 @@ def _split(value: str) -> list[str]:
     return value.replace(",", " ").split()
 
 
-def _read_zone(api: PowerDns, row: Mapping[str, Any], left: list[Problem]) -> ConfiguredZone:
+def _read_zone(
+    row: Mapping[str, Any], metadata: Mapping[str, Sequence[str]], left: list[Problem]
+) -> ConfiguredZone:
     name = str(row["name"])
-    apex = read_apex(name, api.url)
+    apex = read_apex(split_variant(name)[0], name)
     if row.get("dnssec"):
         left.append(signing_problem(name, apex, "PowerDNS"))
-    metadata = {
-        str(one["kind"]): tuple(map(str, one["metadata"]))
-        for one in api.list(f"/zones/{quote(str(row['id']))}/metadata")
-    }
     primaries = tuple(_servers(row.get("masters", ())))
     is_secondary = str(row.get("kind")).lower() in ("slave", "secondary", "consumer")
     return ConfiguredZone(

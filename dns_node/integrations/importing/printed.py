@@ -21,10 +21,13 @@ _COMMAND: Final = re.compile(r"\bdns-node (ctl|import-keys|import)\b")
 def in_groups(problems: Iterable[Problem]) -> Iterator[Problem]:
     """Yield *problems*; of many zones with the same one, only the first, with their number."""
     groups: dict[str, list[Problem]] = {}
+    seen: set[object] = set()
     for problem in problems:
         zone = _ZONE.match(problem.what)
         text = problem.what[zone.end() :] if zone else f"{problem}"
-        groups.setdefault(text, []).append(problem)
+        if (key := (text, zone and zone[1])) not in seen or not zone:  # Views repeat their zones.
+            seen.add(key)
+            groups.setdefault(text, []).append(problem)
     for text, group in groups.items():
         if len(group) <= SHOWN:
             yield from group

@@ -23,6 +23,8 @@ from dns_node.transfers.tsig_key import TsigKeyText
 
 SETTING: Final = "transfers.rules"
 RULE_OCTETS_MAX: Final = 900
+_NO_RIGHT: Final = "allow notify on invalid"
+"""For a key that only chooses a view: an account needs a rule."""
 _ZONES: Final = re.compile(r" on .*?(?= names | types | from |$)")
 _ODD: Final = re.compile(r"""[\s,;"'`$\\]""")
 """What ends a word of a rule, or has a meaning for a shell: the rest could be a right that nobody
@@ -94,13 +96,15 @@ def take_rights(
         replace(zone, grants=tuple(grant for grant in zone.grants if _is_plain(zone, grant)))
         for zone in zones
     ]
-    if not any(zone.grants for zone in zones):
+    of_views = [key for view in found.views for key in view.clients.keys if is_key_text(key)]
+    if not of_views and not any(zone.grants for zone in zones):
         return
     here = {zone["name"] for zone in node.ask("ZONES")["zones"]}
     are_all = here <= {name_text(zone.apex) for zone in zones}
     rules = rules_by_key(zones, are_all=are_all)
     yield from _take_addresses(node, rules.pop("", ()))
     known = {one["name"]: one["rules"] for one in node.ask("ACCOUNT")["accounts"]}
+    rules |= {key: (_NO_RIGHT,) for key in of_views if key not in rules and key not in known}
     keys = {spell_key(key.name): key for key in found.keys}
     for name, wanted in rules.items():
         before = known.get(name, ())

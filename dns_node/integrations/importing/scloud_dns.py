@@ -11,7 +11,6 @@ from dns_node.integrations.importing.configuration import (
     Grant,
     OtherConfiguration,
     OtherServer,
-    clients_problem,
     read_apex,
     read_network,
     read_server,
@@ -167,7 +166,9 @@ class _Reader:
         if not zone.get("file"):
             self.left.append(Problem(self.where, f"zone {name}: it has no zone file."))
         if zone.get("allow_query_acl"):
-            self.left.append(clients_problem(self.where, f"zone {name}"))
+            what = "only some clients get answers there; here, all clients in access.query do."
+            cure = "If others must not see it, list it in the zones of a view first."
+            self.left.append(Problem(self.where, f"zone {name}: {what}", cure))
         return replace(found, file=zone.get("file", ""))
 
     def _grants(self, zone: Mapping[str, Any], update: Mapping[str, Any] | None) -> Iterator[Grant]:

@@ -29,10 +29,12 @@ def list_secondaries(
     """Return the entries that go on copying the secondary ones among *zones*, and the catalogs that
     some of these need."""
     groups: dict[tuple[OtherServer, ...], list[ConfiguredZone]] = {}
-    for zone in zones:
-        if zone.primaries:
-            groups.setdefault(zone.primaries, []).append(zone)
     entries, catalogs = [], []
+    for zone in zones:
+        if zone.primaries and zone.is_private:  # A catalog would tell everybody its name.
+            entries.append(_entry(name_text(zone.apex), zone.primaries))
+        elif zone.primaries:
+            groups.setdefault(zone.primaries, []).append(zone)
     for primaries, group in groups.items():
         if len(group) <= ENTRIES_MAX:
             entries += [_entry(name_text(zone.apex), primaries) for zone in group]

@@ -23,6 +23,7 @@ from dns_node.dns.zone.contents import ZoneContents, read_text
 from dns_node.dns.zone.master_file import read_master_file
 from dns_node.integrations.importing.configuration import ConfiguredZone, OtherConfiguration
 from dns_node.integrations.importing.dns_go import read_dns_go
+from dns_node.integrations.importing.interfaces import list_interfaces
 from dns_node.integrations.importing.knot_conf import read_knot_conf
 from dns_node.integrations.importing.named_conf import read_named_conf
 from dns_node.integrations.importing.nsd_conf import read_nsd_conf
@@ -114,7 +115,7 @@ def _read_other(path: str, text: str, folder: Folder, view: str | None) -> Other
         what = f"this is the configuration of {program}."
         raise InputError([Problem(path, what, _CURES[program])])
     if not is_keyed:
-        return read_named_conf(path, folder.read, view)
+        return read_named_conf(path, folder.read, view, None if folder.root else list_interfaces())
     is_knot = program == KNOT or os.path.basename(path).startswith("knot")
     return (read_knot_conf if is_knot else read_nsd_conf)(path, folder.read)
 
@@ -132,6 +133,7 @@ def _read_file(zone: ConfiguredZone, folder: Folder, configuration_dir: str) -> 
         include_dir=folder.place(zone.include_dir) if zone.include_dir else None,
         origin=zone.apex,
         records=None if native is None else native.ZoneRecords(),
+        keeps_lua=True,
     )
     if os.path.exists(f"{file}.jnl"):
         what = "later dynamic updates may be only in its journal; run rndc sync, and import again."

@@ -104,9 +104,6 @@ def test_what_can_not_be_taken_is_said_with_its_place():
 
 
 def test_one_view_can_be_chosen():
-    found = views()
-    assert not found.zones
-    assert ["--view guests" in one.cure for one in found.left] == [True, False]
     guests = views("guests")
     staff = zones_of(views("staff"))
     assert [*staff] == ["staff.example.", "example.com."]
@@ -166,7 +163,8 @@ def test_where_everybody_could_transfer_the_consequence_is_said():
 def test_clients_of_a_zone_are_no_exception_if_they_are_those_of_all_zones():
     text = "options { allow-transfer { none; }; allow-query { 10/8; }; };"
     assert not main(text + ZONE.replace("type", "allow-query { 10.0.0.0/8; }; type")).left
-    assert main(text + ZONE.replace("type", "allow-query { 10.1.0.0/16; }; type")).left
+    (zone,) = main(text + ZONE.replace("type", "allow-query { 10.1.0.0/16; }; type")).zones
+    assert zone.is_private
 
 
 def test_files_of_powerdns_have_zones_of_a_type_of_its_own():

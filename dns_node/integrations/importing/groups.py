@@ -1,0 +1,100 @@
+"""The views that an import needs here.  Pure.
+
+A client has one view.  Other servers also tell clients apart for single zones and records, so their
+views are split until all clients of one get the same answers.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from dns_node.integrations.importing.clients import EVERYBODY, NOBODY, Addresses, Clients
+from dns_node.integrations.importing.configuration import OtherView, view_name
+
+Split = tuple[str | None, Clients]
+"""Clients that get something of their own, and the view there in which they do (None: in any)."""
+
+
+@dataclass(frozen=True, slots=True)
+class Group:
+    """The view here called *name*, whose *clients* have *view* there ('': none)."""
+
+    name: str
+    view: str
+    clients: Clients
+    settings: Mapping[str, Any] = field(default_factory=dict)
+
+    def is_among(self, clients: Clients) -> bool:
+        """Return whether its clients are among those of a split."""
+        own = self.clients
+        if own.addresses:
+            return own.addresses <= clients.addresses
+        places = {*own.countries} & {*clients.countries} or {*own.continents} & {
+            *clients.continents
+        }
+        return bool(places)
+
+
+def find_groups(views: Sequence[OtherView], splits: Iterable[Split]) -> list[Group]:
+    """Return the views that tell apart all that *views* and *splits* do, in their order."""
+    splits = list(dict.fromkeys(splits))
+    rest = EVERYBODY
+    for view in views:
+        rest -= view.clients.addresses
+    groups: list[Group] = []
+    taken = [view.name for view in views]
+    for view in (*views, OtherView("", "", Clients(rest))):
+        sets = [clients.addresses for name, clients in splits if name in (None, view.name)]
+        main, parts = _split(view.clients, sets)
+        for part in parts:
+            first = part.networks()[0].replace("::/", "-")
+            taken.append(view_name(f"{view.name or 'net'}-{first}", taken))
+            groups.append(Group(taken[-1], view.name, Clients(part), view.settings))
+        if view.name:
+            groups.append(Group(view.name, view.name, main, view.settings))
+    for kind, word in (("countries", "country"), ("continents", "continent")):
+        for codes in _split_places(getattr(clients, kind) for _, clients in splits):
+            taken.append(view_name(f"{word}-{codes[0]}", taken))
+            places = Clients(countries=codes) if word == "country" else Clients(continents=codes)
+            groups.append(Group(taken[-1], "", places))
+    return groups
+
+
+def _split(clients: Clients, sets: Sequence[Addresses]) -> tuple[Clients, list[Addresses]]:
+    """Return those *clients* that keep the name of their view, and the other parts, each of which
+    lies inside or outside of each of *sets*; the smallest is first."""
+    outside, parts = clients.addresses, list[Addresses]()
+    for each in filter(None, sets):
+        parts = [half for part in parts for half in (part & each, part - each) if half]
+        if inside := outside & each:
+            parts.append(inside)
+            outside -= inside
+    parts.sort(key=lambda part: (part.size, part.bounds))
+    main = replace(clients, addresses=outside)
+    return (main, parts) if main or not parts else (Clients(parts[-1]), parts[:-1])
+
+
+def _split_places(sets: Iterable[Sequence[str]]) -> list[tuple[str, ...]]:
+    """Return the codes that are in the same ones of *sets*."""
+    found: dict[str, list[int]] = {}
+    for number, codes in enumerate(sets):
+        for code in codes:
+            found.setdefault(code, []).append(number)
+    alike: dict[tuple[int, ...], list[str]] = {}
+    for code in sorted(found):
+        alike.setdefault(tuple(found[code]), []).append(code)
+    return [tuple(codes) for codes in alike.values()]
+
+
+def compose_entries(groups: Iterable[Group]) -> Iterator[dict[str, Any]]:
+    """Yield the entries of `views` for *groups*, without their private zones."""
+    taken = NOBODY
+    for group in groups:
+        clients = group.clients
+        listed = {
+            "networks": clients.addresses.networks_after(taken), "countries": clients.countries,
+            "continents": clients.continents, "keys": clients.keys,
+        }  # fmt: skip
+        taken |= clients.addresses
+        stated = {key: list(values) for key, values in listed.items() if values}
+        yield {"name": group.name, **stated, **group.settings}

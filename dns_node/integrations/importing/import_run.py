@@ -1,0 +1,260 @@
+"""One import of many zones into the running node, and what came of it."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from typing import Final
+
+from dns_node.config.address import Address
+from dns_node.control.extent import Extent
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.printable import counted
+from dns_node.dns.wire.messages import Question
+from dns_node.dns.wire.names import name_text
+from dns_node.dns.wire.rrset import WireName
+from dns_node.dns.wire.rrtypes import AAAA, A
+from dns_node.dns.zone.contents import ZoneContents
+from dns_node.dns.zone.signed import is_signed
+from dns_node.doors.console.replies import describe_extent
+from dns_node.integrations.importing.comparison import find_signed, questions_about
+from dns_node.integrations.importing.configuration import ConfiguredZone
+from dns_node.integrations.importing.groups import Group, find_groups
+from dns_node.integrations.importing.loading import RunningNode
+from dns_node.integrations.importing.remembered import (
+    Remembered,
+    RememberedZone,
+    Told,
+    read_remembered,
+    save_remembered,
+)
+from dns_node.integrations.importing.source import Source
+from dns_node.integrations.importing.taking_layers import Layers
+from dns_node.integrations.importing.taking_views import ViewsSetting
+from dns_node.integrations.importing.views_setting import Listing
+from dns_node.integrations.importing.zone_plan import (
+    ReadZone,
+    ZonePlan,
+    find_files,
+    plan_zone,
+    read_zone,
+    splits_of,
+)
+from dns_node.processes.supervisor.privileges import acting_as
+
+AT_ONCE: Final = 500
+"""Zones that are handed over together."""
+READERS: Final = 8
+
+
+@dataclass(slots=True)
+class ImportRun:
+    """The import from *source*, which is called *name*, into *node*, which answers at *here*."""
+
+    node: RunningNode
+    here: Address
+    source: Source
+    name: str
+    has_questions: bool
+    taken: set[str] = field(default_factory=set)
+    changed: set[str] = field(default_factory=set)
+    left_out: set[WireName] = field(default_factory=set)
+    """Private zones that would be public here."""
+    extent: Extent = Extent()
+    problems: list[Problem] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+    told: list[str] = field(default_factory=list)
+    questions: dict[bool, list[Question]] = field(default_factory=dict)
+    """About zones that are signed there (True) and others."""
+
+    def run(self, zones: Sequence[ConfiguredZone]) -> None:
+        """Import *zones*.  Those that are more than a file wait until all views are known."""
+        with acting_as(self.node.user):
+            remembered = read_remembered(self.node.data_dir)
+        files, waiting = [zone for zone in zones if zone.file], []
+        with ThreadPoolExecutor(READERS) as pool:
+            for at in range(0, len(files), AT_ONCE):
+                plain = []
+                for read in self._noted(pool.map(self._read, files[at : at + AT_ONCE])):
+                    if read.is_plain and name_text(read.zone.apex) not in remembered.zones:
+                        plain.append(ZonePlan(read.files[read.zone.file][0]))
+                    else:
+                        waiting.append(read)
+                self._load(plain)
+        copied = [zone for zone in zones if zone.primaries]
+        if waiting or self.source.configuration.views or remembered.views.get(self.name) or any(
+            zone.is_private or name_text(zone.apex) in remembered.zones for zone in copied
+        ):  # fmt: skip
+            try:
+                self._run_with_views(waiting, copied, remembered)
+            finally:
+                if not self.node.is_dry_run:
+                    with acting_as(self.node.user):
+                        save_remembered(self.node.data_dir, remembered)
+
+    def _read(self, zone: ConfiguredZone) -> ReadZone | InputError:
+        try:
+            return read_zone(zone, self.source.read)
+        except InputError as error:
+            return error
+
+    def _noted(self, results: Iterable[ReadZone | InputError]) -> Iterator[ReadZone]:
+        for result in results:
+            if isinstance(result, InputError):
+                self.problems += result.problems
+            else:
+                self.notes += (note for each, _ in result.files.values() for note in each.warnings)
+                yield result
+
+    def _run_with_views(
+        self, reads: Sequence[ReadZone], copied: Sequence[ConfiguredZone], remembered: Remembered
+    ) -> None:
+        zones = {name_text(zone.apex): zone for zone in (*(read.zone for read in reads), *copied)}
+        groups = self._find_groups(reads, remembered)
+        private = {n: set(find_files(zone, groups)) for n, zone in zones.items() if zone.is_private}
+        setting = ViewsSetting(self.node, self.name, remembered)
+        has_views = self._prepare(setting, groups, private, zones)
+        reads = [read for read in reads if read.zone.apex not in self.left_out]
+        there = {zone["name"].lower() for zone in self.node.ask("ZONES")["zones"]}
+        plans = {name_text(plan.base.origin): plan for plan in self._plan(reads, groups)}
+        for at in range(0, len(plans), AT_ONCE):
+            self._load(list(plans.values())[at : at + AT_ONCE], there)
+        for name in self.taken.intersection(plans).union(name_text(z.apex) for z in copied):
+            last = remembered.zones.setdefault(name, RememberedZone(self.name))
+            if name not in there:
+                last.views, last.pools = {}, {}
+        for read in reads:
+            if (name := name_text(read.zone.apex)) in self.taken:
+                remembered.zones[name].splits = tuple(Told.of(each) for _, each in read.splits())
+        self._take_layers(
+            {n: p for n, p in plans.items() if n in self.taken}, remembered, has_views
+        )
+        done = [name for name, zone in zones.items() if name in self.taken or zone.primaries]
+        was_private = [name for name in done if remembered.zones[name].listed is not None]
+        try:
+            if has_views:
+                shown = {name: private[name] for name in done if name in private}
+                setting.finish(shown, [name for name in was_private if name not in private])
+                self.told += [f"{counted(len(shown), 'zone')} private."] if shown else []
+        except InputError as error:
+            self.problems += error.problems
+        for name in done:
+            if remembered.zones[name] == RememberedZone(remembered.zones[name].source):
+                del remembered.zones[name]
+
+    def _find_groups(self, reads: Sequence[ReadZone], remembered: Remembered) -> list[Group]:
+        """Return the views for *reads*, and for the zones that stay as they were imported."""
+        whole = self.source.configuration
+        names = {name_text(read.zone.apex) for read in reads}
+        others = {
+            n: z for n, z in remembered.zones.items() if n not in names and z.source == self.name
+        }
+        groups = find_groups(whole.views, [
+            *(split for zone in whole.zones for split in splits_of(zone)),
+            *(split for read in reads for split in read.splits()),
+            *((None, each.clients) for zone in others.values() for each in zone.splits),
+        ])  # fmt: skip
+        stale = [name for name, zone in others.items() if zone.views]
+        if stale and {g.name for g in groups} != remembered.views.get(self.name, {}).keys():
+            self.notes.append(f"the views have changed, so import these too: {' '.join(stale)}")
+        return groups
+
+    def _prepare(
+        self, setting: ViewsSetting, groups: Sequence[Group], private: Listing,
+        zones: dict[str, ConfiguredZone],
+    ) -> bool:  # fmt: skip
+        """Make the views; return whether that has worked."""
+        try:
+            setting.prepare(groups, private)
+        except InputError as error:
+            self.problems += (Problem("the views", each.what, each.cure) for each in error.problems)
+            self.problems += (
+                Problem(name, "without its views it would be public.") for name in private
+            )
+            self.left_out = {zones[name].apex for name in private}
+            return False
+        self.told += setting.lines
+        return True
+
+    def _plan(self, reads: Iterable[ReadZone], groups: Sequence[Group]) -> Iterator[ZonePlan]:
+        for read in reads:
+            try:
+                plan = plan_zone(read, groups)
+            except InputError as error:
+                name = name_text(read.zone.apex)
+                self.problems += (Problem(name, each.what, each.cure) for each in error.problems)
+                continue
+            self.notes += plan.notes
+            yield plan
+
+    def _take_layers(
+        self, plans: dict[str, ZonePlan], remembered: Remembered, has_views: bool
+    ) -> None:
+        layers = Layers(self.node)
+        differing: dict[str, list[str]] = {}
+        for view in self.node.ask("VIEWS")["views"] if self.node.is_replacing else ():
+            if view["name"] in remembered.views.get(self.name, ()):
+                for zone in view["zones"]:
+                    differing.setdefault(zone["name"], []).append(view["name"])
+        for name, plan in plans.items():
+            layers.take_pools(plan, remembered.zones[name])
+            if has_views:
+                layers.take_views(plan, remembered.zones[name], differing.get(name, ()))
+        self.changed |= layers.changed
+        self.problems += layers.problems
+        self.notes += layers.notes
+        self.told += layers.lines()
+
+    def _without_signed(
+        self, zones: Sequence[ZoneContents], there: set[str] | None
+    ) -> list[ZoneContents]:
+        """Return *zones* without those that would lose their signatures here.  If some may be
+        private, so that DNS does not tell, *there* are the names of all zones here."""
+        if self.node.is_forced:
+            return list(zones)
+        plain = [zone.origin for zone in zones if not is_signed(zone.nodes[zone.origin])]
+        if there is None:
+            suspects = find_signed(self.here, plain)
+        else:
+            suspects = {apex for apex in plain if name_text(apex) in there}
+        # What the cluster signs itself, it signs again.
+        signed = {
+            apex for apex in suspects
+            if self.node.ask(f"DNSSEC {name_text(apex)}")["signed"] == "elsewhere"
+        }  # fmt: skip
+        for apex in signed:
+            what = "it is signed here, and its contents there are not."
+            cure = "To end its signatures, remove its DS record first, and add --force."
+            self.problems.append(Problem(name_text(apex), what, cure))
+        return [zone for zone in zones if zone.origin not in signed]
+
+    def _load(self, plans: Sequence[ZonePlan], there: set[str] | None = None) -> None:
+        zones = self._without_signed([plan.base for plan in plans], there)
+        if not zones:
+            return
+        loaded = self.node.load(zones, self.source.folder)
+        self.taken |= {name_text(zone.origin) for zone in zones} - loaded.refused
+        self.changed |= {name.lower() for name in loaded.changed}
+        self.extent += loaded.extent
+        self.problems += loaded.problems
+        self.notes += loaded.notes
+        for plan in plans if self.has_questions else ():
+            found = self.questions.setdefault(is_signed(plan.base.nodes[plan.base.origin]), [])
+            found += _questions(plan)
+
+    def lines(self) -> Iterator[str]:
+        """Yield what happened."""
+        yield from (f"warning: {note}" for note in self.notes)
+        yield from (f"Not imported: {problem}" for problem in self.problems)
+        yield from describe_extent(self.extent)
+        yield from self.told
+        more = " (dry run: nothing was changed)" if self.node.is_dry_run else ""
+        same = len(self.taken - self.changed)
+        yield f"{counted(len(self.changed), 'zone')} imported, {same} unchanged{more}."
+
+
+def _questions(plan: ZonePlan) -> Iterator[Question]:
+    """Yield a question for each name and type of any view, except where a pool chooses."""
+    own = (Question(*key) for each in plan.differences.values() for key in each if key[1])
+    for question in dict.fromkeys((*questions_about(plan.base.nodes), *own)):
+        if question.qname not in plan.pools or question.qtype not in (A, AAAA):
+            yield question

@@ -1,0 +1,276 @@
+"""The Lua records of PowerDNS as pools and as records for some clients.  Pure."""
+
+import re
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Final
+
+from msgspec import structs
+
+from dns_node.diagnostics.errors import InputError
+from dns_node.dns.wire.names import BadText, name_text, parse_name
+from dns_node.dns.wire.rdata import parse_type, rdata_text, spell_master_rdata, type_text
+from dns_node.dns.wire.rrset import Node, WireName
+from dns_node.dns.wire.rrtypes import AAAA, CNAME, TXT, A
+from dns_node.dns.wire.spelling import spelled_rrset
+from dns_node.dns.zone.contents import LuaRecord, ZoneContents
+from dns_node.dns.zone.nodes import PlainNodes
+from dns_node.dns.zone.pool import Pool, PoolCheck, PoolMember, validate_pool
+from dns_node.dns.zone.signed import is_signed
+from dns_node.integrations.importing.clients import Addresses, Clients, first_matches
+from dns_node.integrations.importing.lua_syntax import Call, OtherLuaError, Value, parse_script
+from dns_node.integrations.importing.tailored import Tailored, Tailoring, scale_weights
+
+LUA: Final = 65402
+"""The type that these records have in transfers: the type of their answers, and strings."""
+
+_STRING: Final = re.compile(r'"((?:[^"\\]|\\.)*)"', re.DOTALL)
+_ESCAPE: Final = re.compile(r"\\(?:(\d{3})|(.))", re.DOTALL)
+_SELECTORS: Final = {
+    "pickrandom": "random", "pickhashed": "hashed", "pickclosest": "pickclosest", "all": "all",
+}  # fmt: skip
+_HASHED: Final = "a client won't always get the same address: it is drawn for each query"
+_OTHER_CHECKS: Final = {
+    "source": "each node checks from its own address",
+    "useragent": "checks send our own User-Agent",
+    "headers": "checks send no further headers",
+    "byteslimit": "checks read up to 64 KiB",
+    "minimumFailures": "a member goes when most nodes say that it is down",
+    "failOnIncompleteCheck": "members count as up until they are checked",
+}
+"""Options without a counterpart, and what happens instead."""
+
+
+def without_lua(contents: ZoneContents) -> ZoneContents:
+    """Return a transferred zone with its Lua records set apart.  A signed one stays whole."""
+    nodes = contents.nodes
+    owners = [owner for owner, node in nodes.items() if LUA in node]
+    if not owners:
+        return contents
+    if is_signed(nodes[contents.origin]):
+        what = "the zone is signed, so its LUA records are copied as they are and answer nothing."
+        cure = "Import its keys, then import it from the API of PowerDNS with --replace."
+        return replace(contents, warnings=[f"{name_text(contents.origin)}: {what} {cure}"])
+    rest, records = PlainNodes(nodes), []
+    for owner in owners:
+        rrset = nodes[owner][LUA]
+        for rdata in rrset.rdatas:
+            text = f"{type_text(int.from_bytes(rdata[:2]))} {rdata_text(TXT, rdata[2:])}"
+            records.append(LuaRecord(name_text(contents.origin), owner, rrset.ttl_s, text))
+        rest[owner] = {rrtype: each for rrtype, each in nodes[owner].items() if rrtype != LUA}
+        if not rest[owner]:
+            del rest[owner]
+    return replace(contents, nodes=rest, lua_records=tuple(records))
+
+
+def read_lua_records(contents: ZoneContents, warn: Callable[[str], None]) -> Tailoring:
+    """Return what the Lua records of a zone come to; *warn* hears what will be different."""
+    scripts = [(record, *_split(record.text)) for record in contents.lua_records]
+    shared = {record.owner: script for record, kind, script in scripts if kind == "LUA"}
+
+    def include(name: str) -> str:
+        try:
+            return shared[parse_name(f"{name}.{name_text(contents.origin)}")]
+        except (KeyError, BadText):
+            raise OtherLuaError(f"there is no LUA record {name[:63]} to include") from None
+
+    records: list[Tailored] = []
+    pools: dict[WireName, Pool] = {}
+    for record, kind, script in scripts:
+        if kind == "LUA":
+            continue
+        notes: list[str] = []
+        try:
+            reader = _Reader(record, parse_type(kind), notes)
+            read = reader.read(parse_script(script, include))
+            node = contents.nodes.get(record.owner, {})
+            found = reader.join(read, pools, node) if isinstance(read, Pool) else read
+        except (OtherLuaError, BadText) as error:
+            found, notes = None, [f"it is left out, and gives no answer: {error}".rstrip(".")]
+        records += [replace(found, is_added=True)] if found else []
+        for note in dict.fromkeys(notes):
+            warn(f"{record.where}: {name_text(record.owner)} LUA {kind}: {note}.")
+    return Tailoring(tuple(records), tuple(pools.items()))
+
+
+def _split(text: str) -> tuple[str, str]:
+    """Return the type and the script in the *text* of a record."""
+    kind, *rest = text.split(None, 1) or [""]
+    script = "".join(_STRING.findall("".join(rest)))
+    script = _ESCAPE.sub(lambda found: found[2] or chr(int(found[1])), script)
+    return "LUA" if kind.upper() == f"TYPE{LUA}" else kind.upper(), script
+
+
+@dataclass(frozen=True, slots=True)
+class _Reader:
+    """Reads one *record*, whose answers have *rrtype*; what will be different goes to *notes*."""
+
+    record: LuaRecord
+    rrtype: int
+    notes: list[str]
+
+    def read(self, value: Value) -> Tailored | Pool:
+        """Return what a script that returns *value* answers; raises OtherLuaError, BadText."""
+        match value:
+            case Call("view", (list(pairs),)):
+                return self._view(pairs)
+            case Call("ifportup", (float(port), list(members), *options)):
+                return self._checked(PoolCheck(port=int(port)), members, _options(options))
+            case Call("ifurlup", (str(url), list(members), *options)):
+                return self._checked(PoolCheck(url=url, status=(200,)), members, _options(options))
+            case Call("pickwrandom" | "pickwhashed" as function, (list(pairs),)):
+                self.notes.extend([_HASHED] if function == "pickwhashed" else [])
+                return self._weighted(pairs)
+            case Call("all", (values,)):
+                return self._plain(_strings(values))
+            case Call(function, (list(values),)) if function in _SELECTORS:
+                if self.rrtype not in (A, AAAA):
+                    return Tailored(self.record.owner, others=self._one_of(_strings(values)))
+                return self._pool([_strings(values)], _SELECTORS[function], None)
+            case Call(function, _):
+                raise OtherLuaError(f"this call of {function} has no counterpart")
+        return self._plain(_strings(value))
+
+    def join(self, pool: Pool, pools: dict[WireName, Pool], node: Node) -> Tailored | None:
+        """Add *pool* to *pools*, where a name has one for both families.  If that can't be done,
+        return its best addresses as ordinary records.  *node* is what the name has besides."""
+        other = pools.get(self.record.owner)
+        try:
+            if self.rrtype in node:
+                raise OtherLuaError("the name has such records besides")
+            if other is not None and _kind_of(other) != _kind_of(pool):
+                raise OtherLuaError("the name has one already, which checks or chooses otherwise")
+            if other is not None:
+                members, ttl_s = other.members + pool.members, min(other.ttl, pool.ttl)
+                pools[self.record.owner] = validate_pool(Pool(members, pool.check, ttl_s))
+            else:
+                pools[self.record.owner] = validate_pool(pool)
+        except (OtherLuaError, InputError) as error:
+            why = str(error).rstrip(".")
+            self.notes[:] = [
+                f"its addresses are answered unchecked, since it can't be a pool: {why}"
+            ]
+            return self._plain([each.address for each in pool.members if each.priority == 1])
+        return None
+
+    def _node(self, values: Sequence[str]) -> Node:
+        if self.rrtype == TXT:
+            values = [each if each.startswith('"') else f'"{each}"' for each in values]
+        rdatas = [spell_master_rdata(self.rrtype, each) for each in values]
+        rrset = spelled_rrset(self.record.owner, self.rrtype, self.record.ttl_s, rdatas)
+        return {self.rrtype: rrset} if rdatas else {}
+
+    def _plain(self, values: Sequence[str]) -> Tailored:
+        return Tailored(self.record.owner, others=self._node(values))
+
+    def _one_of(self, values: Sequence[str]) -> Node:
+        """Return the records for *values*, of which PowerDNS draws one."""
+        if len(set(values)) > 1 and self.rrtype == CNAME:
+            self.notes.append(f"only addresses can be drawn, so the answer is always {values[0]}")
+            return self._node(values[:1])
+        if len(set(values)) > 1:
+            self.notes.append("all values of a list are answered, not one of them")
+        return self._node(values)
+
+    def _view(self, pairs: Sequence[Value]) -> Tailored:
+        sets, nodes = [], []
+        for pair in pairs:
+            if not isinstance(pair, list) or len(pair) != 2:
+                raise OtherLuaError("view takes pairs of networks and values")
+            sets.append(_addresses(_strings(pair[0])))
+            nodes.append(self._one_of(_strings(pair[1])))
+        cases = list(zip(first_matches(sets), nodes, strict=True))
+        others = next((node for among, node in cases if among.is_public), None)
+        own = [(Clients(among), node) for among, node in cases if among and node != others]
+        return Tailored(self.record.owner, tuple(own), others)
+
+    def _weighted(self, pairs: Sequence[Value]) -> Tailored | Pool:
+        weights: dict[str, float] = {}
+        for pair in pairs:
+            match pair:
+                case [float(weight), str(value)]:
+                    weights[value] = weights.get(value, 0) + weight
+                case _:
+                    raise OtherLuaError("it takes pairs of a weight and a value")
+        if self.rrtype not in (A, AAAA):
+            values = sorted(weights, key=weights.__getitem__, reverse=True)
+            return Tailored(self.record.owner, others=self._one_of(values))
+        self._node(list(weights))
+        members = (PoolMember(*each) for each in scale_weights(weights).items())
+        return Pool(tuple(members), None, self.record.ttl_s)
+
+    def _checked(
+        self, check: PoolCheck, members: list[Value], options: Mapping[str, Value]
+    ) -> Pool:
+        if self.rrtype not in (A, AAAA):
+            raise OtherLuaError("only addresses can be checked")
+        selector = "random"
+        for name, value in options.items():
+            match name, value:
+                case "selector", "random" | "hashed" | "pickclosest" | "all":
+                    selector = str(value)
+                case "stringmatch", str(text) if check.url:
+                    check = structs.replace(check, text=text)
+                case "httpcode", _ if check.url:
+                    check = structs.replace(check, status=(_number(value),))
+                case "interval", _:
+                    check = structs.replace(check, interval_s=_number(value))
+                case "timeout", _:
+                    check = structs.replace(check, timeout_s=float(_number(value)))
+                case "backupSelector", _:
+                    pass
+                case _:
+                    instead = _OTHER_CHECKS.get(name, "it has no effect")
+                    self.notes.append(f"the option {name} is not taken: {instead}")
+        if options.get("backupSelector", "random") != selector:
+            self.notes.append("if all members are down, the selector still chooses among them")
+        if check.patience_s > (limit_s := min(check.interval_s, 10)):
+            self.notes.append(f"a check may take {limit_s} s, not {check.patience_s:g} s")
+            check = structs.replace(check, timeout_s=float(limit_s))
+        is_nested = any(isinstance(each, list) for each in members)
+        return self._pool(list(map(_strings, members if is_nested else [members])), selector, check)
+
+    def _pool(self, lists: Sequence[list[str]], selector: str, check: PoolCheck | None) -> Pool:
+        self.notes.extend([_HASHED] if selector == "hashed" else [])
+        members: dict[str, PoolMember] = {}
+        for priority, addresses in enumerate(filter(None, lists), 1):
+            self._node(addresses)  # They must be of the record's family.
+            for address in addresses:
+                weight = addresses.count(address) if selector in ("random", "hashed") else 0
+                member = PoolMember(address, weight, priority, locate=selector == "pickclosest")
+                members.setdefault(address, member)
+        return Pool(tuple(members.values()), check, self.record.ttl_s)
+
+
+def _kind_of(pool: Pool) -> tuple[object, ...]:
+    return pool.check, any(each.weight for each in pool.members)
+
+
+def _options(given: Sequence[Value]) -> Mapping[str, Value]:
+    match given:
+        case [] | [[]]:
+            return {}
+        case [dict(options)]:
+            return options
+    raise OtherLuaError("its options are not a table")
+
+
+def _strings(value: Value) -> list[str]:
+    values = value if isinstance(value, list) else [value]
+    found = [each for each in values if isinstance(each, str)]
+    if len(found) < len(values):
+        raise OtherLuaError("it computes values, and only strings can be taken")
+    return found
+
+
+def _number(value: Value) -> int:
+    if isinstance(value, float) or (isinstance(value, str) and re.fullmatch("[0-9]{1,9}", value)):
+        return int(value)
+    raise OtherLuaError("an option is not a number")
+
+
+def _addresses(networks: Sequence[str]) -> Addresses:
+    try:
+        return Addresses.of(*networks)
+    except ValueError as error:
+        raise OtherLuaError(str(error)) from None

@@ -1,0 +1,164 @@
+"""Which clients the address match lists of ``named.conf`` take, and so which view each gets.  Pure.
+
+The first element that a client matches decides.  A list within a list counts as matched only where
+it says yes; where it says no, the outer list goes on.
+"""
+
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import groupby
+from typing import Final
+
+from dns_node.dns.wire.key_names import spell_key
+from dns_node.integrations.importing.clients import (
+    EVERYBODY,
+    NOBODY,
+    Addresses,
+    Clients,
+    first_matches,
+)
+from dns_node.integrations.importing.configuration import read_network
+from dns_node.integrations.importing.named_access import LOCAL
+from dns_node.integrations.importing.named_syntax import Statement
+
+Elements = tuple[Statement, ...]
+Mark = tuple[str, str]
+"""What a client may have besides its address: ``key``, ``country`` or ``continent``, and which."""
+
+ALL: Final[Elements] = (Statement(("any",), (), ""),)
+_NO_MARK: Final[Mark] = ("", "")
+_GEOIP: Final = re.compile(
+    r"geoip(?: db \S+ |_\w+db_| )(country|continent)[ _]([a-z]{2})", re.IGNORECASE
+)
+_YES: Final = ("yes", "true", "1")
+_DEPTH_MAX: Final = 32
+
+
+@dataclass(slots=True)
+class MatchLists:
+    """Evaluates lists that may name *acls*.  *interfaces* are the addresses of the server's machine
+    with their prefix lengths, None if they aren't known.  *leave* notes a problem with its place.
+
+    An element without a counterpart matches nobody.
+    """
+
+    acls: Mapping[str, Elements]
+    interfaces: Sequence[str] | None
+    leave: Callable[[str, str], None]
+    marks: dict[Mark, None] = field(default_factory=dict)
+    """Those that the lists have mentioned so far."""
+    _known: dict[tuple[str, Mark], Addresses] = field(default_factory=dict)
+
+    def allowed(self, elements: Elements, mark: Mark = _NO_MARK, depth: int = 0) -> Addresses:
+        """Return the addresses from which *elements* take a client with *mark*."""
+        allowed, undecided = NOBODY, EVERYBODY
+        for is_denied, run in groupby(map(_without_sign, elements), key=lambda each: each[0]):
+            plain, matched = [], NOBODY
+            for _, element in run:
+                if network := read_network(element.name):
+                    plain.append(network)
+                else:
+                    matched |= self._matched(element, mark, depth)
+            matched |= Addresses.of(*plain)
+            if not is_denied:
+                allowed |= matched & undecided
+            undecided -= matched
+        return allowed
+
+    def _matched(self, element: Statement, mark: Mark, depth: int) -> Addresses:
+        word = element.words[0] if element.words else ""
+        if found := _mark_of(element):
+            self.marks[found] = None
+            return EVERYBODY if found == mark else NOBODY
+        if element.name == "any":
+            return EVERYBODY
+        if element.name in ("localhost", "localnets"):
+            return self._local(element)
+        if not word and depth < _DEPTH_MAX:
+            return self.allowed(element.items, mark, depth + 1)
+        if word in self.acls and depth < _DEPTH_MAX:
+            if (word, mark) not in self._known:
+                self._known[word, mark] = NOBODY  # It may name itself.
+                self._known[word, mark] = self.allowed(self.acls[word], mark, depth + 1)
+            return self._known[word, mark]
+        what = f"{' '.join(element.words)} has no counterpart, so it matches no client here."
+        self.leave(element.where, what)
+        return NOBODY
+
+    def _local(self, element: Statement) -> Addresses:
+        if self.interfaces is None:
+            what = "the addresses of the old machine are unknown, so only loopback counts."
+            self.leave(element.where, f"{element.name}: {what} Write them into the list.")
+            return Addresses.of(*LOCAL)
+        hosts = (each.partition("/")[0] for each in self.interfaces)
+        found = Addresses.of(*(self.interfaces if element.name == "localnets" else hosts))
+        what = f"taken as {', '.join(found.networks())}; it won't follow changes of this machine."
+        self.leave(element.where, f"{element.name}: {what}")
+        return found
+
+
+def _without_sign(element: Statement) -> tuple[bool, Statement]:
+    """Return whether *element* turns clients away, and which ones it is about."""
+    is_denied = element.name.startswith("!")
+    if is_denied:
+        words = (element.words[0][1:], *element.words[1:])
+        element = replace(element, words=words if words[0] else words[1:])
+    return (not is_denied, ALL[0]) if element.name == "none" else (is_denied, element)
+
+
+def _mark_of(element: Statement) -> Mark | None:
+    if element.name == "key":
+        return "key", spell_key(element.value)
+    place = _GEOIP.fullmatch(" ".join(element.words))
+    return (place[1].lower(), place[2].upper()) if place else None
+
+
+def find_clients(views: Sequence[Statement], lists: MatchLists) -> tuple[list[Clients], int | None]:
+    """Return the clients of each of *views*, and which of them takes everybody else."""
+    elements = [_elements_of(view, lists) for view in views]
+    plain = first_matches(lists.allowed(each) for each in elements)
+    public = next((number for number, each in enumerate(plain) if each.is_public), None)
+    marks: list[list[Mark]] = [[] for _ in views]
+    for mark in list(lists.marks):
+        marked = first_matches(lists.allowed(each, mark) for each in elements)
+        gains = [(after - before).size for before, after in zip(plain, marked, strict=True)]
+        if not any(gains):
+            # A country that is kept out of its continent's view needs a view before that one.
+            if mark[0] == "country" and any(kind == "continent" for kind, _ in lists.marks):
+                what = "its clients get the view of their continent here."
+                lists.leave(views[0].where, f"geoip country {mark[1]} has no view; {what}")
+            continue
+        number = gains.index(max(gains))
+        marks[number].append(mark)
+        if mark[0] == "key" and marked[number] != EVERYBODY:
+            what = f"here, requests with the key {mark[1]} get this view from every address."
+            lists.leave(views[number].where, f'view "{views[number].value}": {what}')
+    found = [
+        Clients(
+            addresses, *(tuple(_of_kind(own, kind)) for kind in ("key", "country", "continent"))
+        )
+        for addresses, own in zip(plain, marks, strict=True)
+    ]
+    return found, public
+
+
+def _of_kind(marks: Sequence[Mark], wanted: str) -> Iterator[str]:
+    return (value for kind, value in marks if kind == wanted)
+
+
+def _elements_of(view: Statement, lists: MatchLists) -> Elements:
+    """Return the list of a view's clients.  A view for everybody that has further conditions gets
+    none, or its records would be public."""
+    parts = {one.name: one for one in view.items}
+    elements = parts["match-clients"].items if "match-clients" in parts else ALL
+    conditions = []
+    if (one := parts.get("match-destinations")) and lists.allowed(one.items) != EVERYBODY:
+        conditions.append(one)
+    if (one := parts.get("match-recursive-only")) and one.value.lower() in _YES:
+        conditions.append(one)
+    is_lost = bool(conditions) and lists.allowed(elements).is_public
+    for one in conditions:
+        effect = "nobody gets this view" if is_lost else "match-clients alone decides"
+        lists.leave(one.where, f'view "{view.value}": {one.name} has no counterpart, so {effect}.')
+    return () if is_lost else elements

@@ -1,0 +1,186 @@
+"""BIND's views and ``allow-query`` as one base zone for each name, and versions of it.  Pure."""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Final
+
+from dns_node.diagnostics.printable import counted
+from dns_node.dns.wire.key_names import spell_key
+from dns_node.dns.wire.names import name_text
+from dns_node.dns.wire.rrset import WireName
+from dns_node.integrations.importing.clients import EVERYBODY, NOBODY, Addresses, Clients
+from dns_node.integrations.importing.configuration import (
+    ConfiguredZone,
+    OtherConfiguration,
+    OtherView,
+    Version,
+)
+from dns_node.integrations.importing.named_clients import MatchLists
+from dns_node.integrations.importing.named_syntax import Statement
+from dns_node.integrations.importing.versions import join_versions, within
+
+_NO: Final = ("no", "false", "0")
+_RESOLVING: Final = ("allow-recursion", "allow-query-cache", "allow-query")
+"""The first of these that is stated says for whom BIND resolves."""
+
+Leave = Callable[[str, str], None]
+
+
+@dataclass(frozen=True, slots=True)
+class NamedView:
+    """One view, read as if it were the whole configuration.  Its *name* is '' if it takes everybody
+    else.  *asking* has the ``allow-query`` of the zones that state their own."""
+
+    name: str
+    where: str
+    clients: Clients
+    options: Mapping[str, Statement]
+    asking: Mapping[WireName, Statement]
+    found: OtherConfiguration
+
+
+def join_views(
+    base: NamedView, views: Sequence[NamedView], lists: MatchLists
+) -> OtherConfiguration:
+    """Return the configuration in which the clients of *views* get what these have, and all others
+    what *base* has.  Problems go to *lists*."""
+    everything = (base, *views)
+    general = _find_general(everything, lists)
+    versions: dict[WireName, list[Version]] = {}
+    for view in everything:
+        for zone in view.found.zones:
+            among = _find_among(view, zone, general, lists)
+            version = Version(view.name, within(zone, view.clients) if view.name else zone, among)
+            versions.setdefault(zone.apex, []).append(version)
+    zones = tuple(join_versions(each, lists.leave) for each in versions.values())
+    settings = {key: _copy(value) for key, value in base.found.settings.items()}
+    if general is None and "query" in settings.get("access", ()):
+        settings["access"]["query"] = ["any"]
+    for view in views:
+        _note_missing(view, zones, lists.leave)
+    others = _resolving(base, views, settings, lists) if views else ()
+    keys = {spell_key(key.name): key for view in everything for key in view.found.keys}
+    return OtherConfiguration(zones, tuple(keys.values()), settings, views=tuple(others))
+
+
+def _copy(value: Any) -> Any:
+    return dict(value) if isinstance(value, dict) else value
+
+
+def _lists_of(view: NamedView) -> Iterator[Statement | None]:
+    yield view.options.get("allow-query")
+    yield from view.asking.values()
+
+
+def _find_general(views: Sequence[NamedView], lists: MatchLists) -> Addresses | None:
+    """Return the clients that `access.query` is to list; None if it can't stand for the general
+    ``allow-query``, since that has exceptions or further clients may ask for some zone."""
+    stated = views[0].options.get("allow-query")
+    if stated is None or "query" not in views[0].found.settings.get("access", ()):
+        return None
+    general = lists.allowed(stated.items)
+    for view in views:
+        reach = EVERYBODY if view.clients.has_places else view.clients.addresses
+        for one in _lists_of(view):
+            if not (lists.allowed(one.items) if one else EVERYBODY) & reach <= general:
+                return None
+    return general
+
+
+def _find_among(
+    view: NamedView, zone: ConfiguredZone, general: Addresses | None, lists: MatchLists
+) -> Addresses | None:
+    """Return which clients of *view* may ask for *zone*; None: all."""
+    stated = view.asking.get(zone.apex) or view.options.get("allow-query")
+    if stated is None:
+        return None
+    allowed, clients = lists.allowed(stated.items), view.clients
+    if allowed == (general or EVERYBODY):
+        return None
+    name = f"zone {name_text(zone.apex)}"
+    if allowed.is_public:
+        what = "allow-query keeps a few clients out; here they get answers too."
+        lists.leave(stated.where, f"{name}: {what}")
+        return None
+    by_key = clients.keys and all(
+        lists.allowed(stated.items, ("key", key)) == EVERYBODY for key in clients.keys
+    )
+    if clients.addresses <= allowed and not clients.has_places and (clients.addresses or by_key):
+        return None
+    if any(not lists.allowed(stated.items, mark) <= allowed for mark in list(lists.marks)):
+        what = "keys and places in allow-query have no counterpart; only its addresses may ask."
+        lists.leave(stated.where, f"{name}: {what}")
+    return allowed
+
+
+def _note_missing(view: NamedView, zones: Sequence[ConfiguredZone], leave: Leave) -> None:
+    own = {zone.apex for zone in view.found.zones}
+    if missing := [zone for zone in zones if not zone.is_private and zone.apex not in own]:
+        some = f"{counted(len(missing), 'public zone')}, such as {name_text(missing[0].apex)}"
+        what = "Here its clients get answers from these zones too."
+        leave(view.where, f'view "{view.name}" lacks {some} {what}')
+
+
+# ---- resolving
+
+
+def _resolving(
+    base: NamedView, views: Sequence[NamedView], settings: dict[str, Any], lists: MatchLists
+) -> Iterator[OtherView]:
+    """Yield *views* with what they resolve otherwise than *base*.  Where only some clients of a
+    view may resolve, they are added to `access.recursion` in *settings*."""
+    general = settings.get("recursion", {})
+    resolving = None
+    for view in views:
+        own, clients = view.found.settings.get("recursion", {}), view.clients
+        allowed = _resolved_for(view, lists)
+        reach = EVERYBODY if clients.has_places or not clients.addresses else clients.addresses
+        values: dict[str, Any] = {}
+        if not allowed or reach <= allowed:
+            values["recursion"] = bool(allowed)
+        else:
+            resolving = _resolved_for(base, lists) if resolving is None else resolving
+            resolving = (resolving - clients.addresses) | (allowed & reach)
+        if allowed:
+            values |= _own_resolving(view, own, general, lists.leave)
+            values |= _block_lists(view, base, lists.leave)
+        yield OtherView(view.name, view.where, clients, values)
+    if resolving is not None:
+        settings.setdefault("access", {})["recursion"] = resolving.networks()
+
+
+def _resolved_for(view: NamedView, lists: MatchLists) -> Addresses:
+    if "recursion" in view.options and view.options["recursion"].value.lower() in _NO:
+        return NOBODY
+    stated = next((view.options[name] for name in _RESOLVING if name in view.options), None)
+    default = (Statement(("localnets",), (), view.where),)
+    return lists.allowed(default if stated is None else stated.items)
+
+
+def _own_resolving(
+    view: NamedView, own: Mapping[str, Any], general: Mapping[str, Any], leave: Leave
+) -> dict[str, Any]:
+    for key in ("fallback", "validation", "negative_trust_anchors"):
+        if own.get(key) != general.get(key) and (key != "fallback" or "upstreams" in own):
+            wanted = f"it needs {own.get(key, 'the default')}".lower()
+            what = f"recursion.{key} is the same for all views here; {wanted}."
+            leave(view.where, f'view "{view.name}": {what}')
+    keys = ("upstreams", "routes")
+    return {key: own.get(key, []) for key in keys if own.get(key) != general.get(key)}
+
+
+def _block_lists(view: NamedView, base: NamedView, leave: Leave) -> dict[str, Any]:
+    """Return the key that gives *view* its response policy zones, if it needs one."""
+    stated = view.options.get("response-policy")
+    if stated is None:
+        return {"block_lists": []} if "response-policy" in base.options else {}
+    names = []
+    for zone in stated.items:
+        options = [word.lower() for word in zone.words[2:]]
+        action = options[options.index("policy") + 1 :][:1] if "policy" in options else []
+        if action not in ([], ["given"], ["nxdomain"]):
+            what = f"policy {action[0]} has no counterpart in a view, so the zone blocks nothing."
+            leave(zone.where, f"response-policy {zone.value}: {what}")
+        else:
+            names.append(zone.value.lower())
+    return {"block_lists": names}

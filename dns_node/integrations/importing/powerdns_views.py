@@ -1,0 +1,76 @@
+"""The views of PowerDNS 5: networks lead to views, and these list variants of zones.  Pure."""
+
+from collections.abc import Mapping, Sequence
+
+from dns_node.diagnostics.errors import Problem
+from dns_node.dns.wire.rrset import WireName
+from dns_node.integrations.importing.clients import (
+    EVERYBODY,
+    NOBODY,
+    Addresses,
+    Clients,
+    first_matches,
+)
+from dns_node.integrations.importing.configuration import (
+    ConfiguredZone,
+    OtherView,
+    Version,
+    view_name,
+)
+from dns_node.integrations.importing.versions import join_versions, within
+
+
+def split_variant(name: str) -> tuple[str, str]:
+    """Return the zone and the variant ('': none) in a name like ``example.org..internal``."""
+    zone, dots, variant = name.rpartition("..")
+    return (f"{zone}.", variant) if dots and variant else (name, "")
+
+
+def join_variants(
+    variants: Mapping[str, ConfiguredZone],
+    networks: Mapping[str, str],
+    listed: Mapping[str, Sequence[str]],
+    left: list[Problem],
+) -> tuple[tuple[ConfiguredZone, ...], tuple[OtherView, ...]]:
+    """Return the zones and the views of a server that has *variants* by their names, a view for
+    each of *networks*, and some variants *listed* in each view.  Problems are added to *left*.
+
+    A view for nearly everybody gives the base zones, since those without a variant may be internal.
+    """
+    clients = _find_clients(networks)
+    public = next(name for name in (*clients, "") if not name or clients[name].is_public)
+    plain = {zone.apex: zone for name, zone in variants.items() if not split_variant(name)[1]}
+
+    def zones_of(view: str) -> dict[WireName, ConfiguredZone]:
+        own = (variants[name] for name in listed.get(view, ()) if name in variants)
+        return plain | {zone.apex: zone for zone in own}
+
+    versions = {apex: [Version("", zone)] for apex, zone in zones_of(public).items()}
+    views: list[OtherView] = []
+    for there in sorted(clients.keys() - {public}, key=lambda name: (clients[name].size, name)):
+        name = view_name(there or "others", [each.name for each in views])
+        views.append(OtherView(name, f"view {there}", Clients(clients[there])))
+        for apex, zone in zones_of(there).items():
+            others = versions.setdefault(apex, [])
+            if not others or others[0] != Version("", zone):
+                others.append(Version(name, within(zone, views[-1].clients)))
+    used = {version.zone.where for each in versions.values() for version in each}
+    unused = sorted(variants.keys() - used)
+    left += (Problem(name, "no network leads to this variant; it is left out.") for name in unused)
+    zones = tuple(
+        join_versions(each, lambda where, what: left.append(Problem(where, what)))
+        for each in versions.values()
+    )
+    return zones, tuple(views)
+
+
+def _find_clients(networks: Mapping[str, str]) -> dict[str, Addresses]:
+    """Return the addresses of each view that has any, '' for those without a view.  The narrowest
+    network decides."""
+    listed = [(Addresses.of(network), view) for network, view in networks.items()]
+    listed = [*sorted(listed, key=lambda each: each[0].size), (EVERYBODY, "")]
+    found: dict[str, Addresses] = {}
+    for (_, view), own in zip(listed, first_matches(each for each, _ in listed), strict=True):
+        if own:
+            found[view] = found.get(view, NOBODY) | own
+    return found

@@ -1,0 +1,123 @@
+"""Makes the views of an import in the running node, and keeps its private zones private."""
+
+import json
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.printable import counted
+from dns_node.integrations.importing.groups import Group, compose_entries
+from dns_node.integrations.importing.loading import RunningNode
+from dns_node.integrations.importing.remembered import Remembered
+from dns_node.integrations.importing.views_setting import (
+    Entry,
+    Listing,
+    find_listing,
+    find_strangers,
+    merge_entries,
+    with_listing,
+)
+
+
+@dataclass(slots=True)
+class ViewsSetting:
+    """The setting `views` of *node* during an import from *source*.
+
+    It is changed twice.  Before zones are loaded, no view gains one that is private already, since
+    that may still have the records of other views.  Afterwards each gets its own.
+    """
+
+    node: RunningNode
+    source: str
+    remembered: Remembered
+    lines: list[str] = field(default_factory=list)
+    """What to tell."""
+
+    def prepare(self, groups: Sequence[Group], private: Listing) -> None:
+        """Make *groups*, and hide the *private* zones from everybody else, on all nodes.  Raises
+        InputError if that is not certain."""
+        wanted, last = list(compose_entries(groups)), self.remembered.views.get(self.source, {})
+        if not wanted and not last and not private:
+            return
+        present = self._read()
+        strangers = find_strangers(present, last, wanted)
+        if strangers and not self.node.is_replacing:
+            what = f"the view {', '.join(strangers)} exists here with other clients."
+            raise InputError([Problem("", what, "Add --replace to make it like there.")])
+        names = {entry["name"] for entry in wanted}
+        others = (views for key, views in self.remembered.views.items() if key != self.source)
+        shared = {name for views in others for name in views} - names
+        own = {name: entry for name, entry in last.items() if name not in shared}
+        entries = merge_entries(present, own, wanted, is_exact=self.node.is_replacing)
+        listing = find_listing(present)
+        for zone, views in private.items():
+            listing[zone] = listing[zone] - self._lost(zone, views) if zone in listing else views
+        self._write(with_listing(entries, listing), is_awaited=bool(private))
+        self.lines += _describe(present, entries)
+        self.remembered.views[self.source] = {entry["name"]: entry for entry in wanted}
+
+    def finish(self, private: Listing, public: Collection[str]) -> None:
+        """Show the loaded *private* zones to their views, and those that are *public* now to all.
+        Raises InputError."""
+        if self.node.is_dry_run or not (private or public):
+            return
+        present = self._read()
+        listing = find_listing(present)
+        for zone, views in private.items():
+            listing[zone] = listing.get(zone, set()) | views
+        self._write(with_listing(present, listing))
+        for zone, views in private.items():
+            self.remembered.zones[zone].listed = tuple(sorted(views))
+        if public:
+            listing = {zone: views for zone, views in listing.items() if zone not in public}
+            self._write(with_listing(present, listing))
+            for zone in public:
+                self.remembered.zones[zone].listed = None
+
+    def _lost(self, zone: str, views: set[str]) -> set[str]:
+        """Return the imported views that are to lose *zone*, which is for *views* now."""
+        if self.node.is_replacing:
+            return set(self.remembered.views.get(self.source, ())) - views
+        known = self.remembered.zones.get(zone)
+        return set(known and known.listed or ()) - views
+
+    def _read(self) -> list[Entry]:
+        (setting,) = self.node.ask("SETTINGS views")["settings"]
+        if setting["overridden"]:
+            what = "the configuration file of this node has views of its own."
+            raise InputError([Problem("", what, "Make them a setting of the cluster.")])
+        entries: list[Entry] = setting["value"]
+        return entries
+
+    def _write(self, entries: Sequence[Entry], *, is_awaited: bool = False) -> None:
+        words = [word for word in self.node.options if word != "replace"]
+        value = json.dumps(entries, separators=(",", ":"))
+        reply = self.node.ask(" ".join(["SETTINGS views", value, "wait=all", *words]))
+        late = [*reply.get("not_visible_on", ()), *reply.get("unreachable", ())]
+        if late and is_awaited:
+            what = f"node {', '.join(late)} has not confirmed the views."
+            raise InputError([Problem("", what, "Import again when all nodes are up.")])
+
+
+def _describe(present: Iterable[Entry], entries: Sequence[Entry]) -> Iterator[str]:
+    before = {entry["name"]: _without_zones(entry) for entry in present}
+    for entry in entries:
+        if before.pop(entry["name"], None) != _without_zones(entry):
+            yield f"View {entry['name']}: {'; '.join(_parts(entry))}"
+    yield from (f"View {name} is removed." for name in before)
+
+
+def _without_zones(entry: Entry) -> Entry:
+    return {key: value for key, value in entry.items() if key != "zones"}
+
+
+def _parts(entry: Mapping[str, object]) -> Iterator[str]:
+    for key, value in entry.items():
+        if key in ("name", "zones"):
+            continue
+        if not isinstance(value, list):
+            yield f"{key} {json.dumps(value)}"
+        elif key == "routes" or len(value) > 8:
+            yield f"{key}: {counted(len(value), 'item')}"
+        else:
+            yield f"{key} {', '.join(value) or 'none'}"

@@ -1,0 +1,46 @@
+"""The versions that a zone has in the views of another nameserver, as one zone.  Pure."""
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+
+from dns_node.dns.wire.key_names import spell_key
+from dns_node.dns.wire.names import name_text
+from dns_node.integrations.importing.clients import EVERYBODY, Addresses, Clients
+from dns_node.integrations.importing.configuration import ConfiguredZone, Grant, Version
+
+
+def join_versions(versions: Sequence[Version], leave: Callable[[str, str], None]) -> ConfiguredZone:
+    """Return the zone that has *versions*, and the rights of all of them.  It is private unless the
+    first one is for everybody without a view.  *leave* notes a problem with its place."""
+    first = versions[0]
+    is_private = bool(first.view) or first.among is not None
+    kept = [each for each in versions if each.zone.primaries == first.zone.primaries]
+    for lost in (each for each in versions if each not in kept):
+        effect = "goes without it" if is_private else "gets the public version"
+        what = f"a secondary zone can't differ between views, so the view {lost.view} {effect}."
+        leave(lost.zone.where, f"zone {name_text(first.zone.apex)}: {what}")
+    return replace(
+        first.zone,
+        grants=tuple(dict.fromkeys(grant for each in kept for grant in each.zone.grants)),
+        notified=tuple(dict.fromkeys(server for each in kept for server in each.zone.notified)),
+        versions=tuple(kept if is_private else kept[1:]),
+        is_private=is_private,
+    )
+
+
+def within(zone: ConfiguredZone, clients: Clients) -> ConfiguredZone:
+    """Return a view's *zone* with rights for its *clients* only: others would get them for the base
+    zone."""
+    grants = (found for grant in zone.grants for found in _narrowed(grant, clients))
+    return replace(zone, grants=tuple(grants))
+
+
+def _narrowed(grant: Grant, clients: Clients) -> Iterator[Grant]:
+    stated = Addresses.of(*grant.networks) if grant.networks else EVERYBODY
+    if stated <= clients.addresses or spell_key(grant.key) in clients.keys:
+        yield grant
+        return
+    if inside := stated & clients.addresses:
+        yield replace(grant, networks=tuple(inside.networks()))
+    if not grant.key:
+        yield from (replace(grant, key=key) for key in clients.keys)

@@ -1,0 +1,90 @@
+"""The setting `views` after an import: its views among those that are there already.  Pure."""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import Any, Final
+
+from dns_node.dns.wire.names import name_text, parse_name
+from dns_node.integrations.importing.clients import Addresses
+
+Entry = dict[str, Any]
+Listing = dict[str, set[str]]
+"""The views that list each private zone, by its absolute name."""
+
+NOBODY: Final[Entry] = {"name": "_nobody", "networks": ["100::1/128"]}
+"""Lists the private zones that no client may ask.  Its address is never used (RFC 6666)."""
+
+
+def find_listing(entries: Iterable[Entry]) -> Listing:
+    """Return the private zones of *entries*."""
+    listing: Listing = {}
+    for entry in entries:
+        for zone in entry.get("zones", ()):
+            views = listing.setdefault(name_text(parse_name(zone)), set())
+            views |= {entry["name"]} - {NOBODY["name"]}
+    return listing
+
+
+def find_strangers(
+    present: Sequence[Entry], last: Collection[str], wanted: Sequence[Entry]
+) -> list[str]:
+    """Return the names of *wanted* views that are *present* with other clients, though the *last*
+    import did not make them."""
+    clients = {entry["name"]: _clients_of(entry) for entry in present if entry["name"] not in last}
+    return [
+        entry["name"]
+        for entry in wanted
+        if clients.get(entry["name"], _clients_of(entry)) != _clients_of(entry)
+    ]
+
+
+def _clients_of(entry: Entry) -> tuple[object, ...]:
+    networks = [each for text in entry.get("networks", ()) for each in _spelled_out(text)]
+    keys = {parse_name(key) for key in entry.get("keys", ())}
+    return (
+        Addresses.of(*networks),
+        keys,
+        *({*entry.get(k, ())} for k in ("countries", "continents")),
+    )
+
+
+def _spelled_out(network: str) -> tuple[str, ...]:
+    return ("0.0.0.0/0", "::/0") if network == "any" else (network,)
+
+
+def merge_entries(
+    present: Sequence[Entry], last: Mapping[str, Entry], wanted: Sequence[Entry], *, is_exact: bool
+) -> list[Entry]:
+    """Return the *present* entries with what has changed from the *last* import to the *wanted*
+    ones.  If it *is_exact*, changes that were made here are taken back."""
+    known = {entry["name"]: entry for entry in present}
+    fresh = {}
+    for entry in wanted:
+        name = entry["name"]
+        before, here = last.get(name, {}), known.get(name)
+        if here is None or is_exact:
+            fresh[name] = entry
+            continue
+        changed = {key for key in before.keys() | entry.keys() if before.get(key) != entry.get(key)}
+        kept = {key: value for key, value in here.items() if key not in changed}
+        fresh[name] = kept | {key: value for key, value in entry.items() if key in changed}
+    staying = [name for name in known if name in fresh or name not in last]
+    if [name for name in staying if name in fresh] != list(fresh):
+        at = next((n for n, name in enumerate(staying) if name in fresh), len(staying))
+        staying = [*staying[:at], *fresh, *(name for name in staying[at:] if name not in fresh)]
+    return [fresh.get(name) or known[name] for name in staying]
+
+
+def with_listing(entries: Sequence[Entry], listing: Listing) -> list[Entry]:
+    """Return *entries* with exactly the private zones in *listing*.  A zone whose views are all
+    gone stays private."""
+    entries = [entry for entry in entries if entry["name"] != NOBODY["name"]]
+    names = {entry["name"] for entry in entries}
+    listing = {zone: views & names or {NOBODY["name"]} for zone, views in listing.items()}
+    if any(NOBODY["name"] in views for views in listing.values()):
+        entries.insert(0, NOBODY)
+    found = []
+    for entry in entries:
+        zones = sorted(zone for zone, views in listing.items() if entry["name"] in views)
+        rest = {key: value for key, value in entry.items() if key != "zones"}
+        found.append(rest | {"zones": zones} if zones else rest)
+    return found

@@ -1,0 +1,184 @@
+"""What one zone of another nameserver is here: a base zone, differences of views, pools.  Pure."""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+
+from dns_node.control.view_contents import compare_view
+from dns_node.dns.wire.names import name_text
+from dns_node.dns.wire.rdata import spell_master_rdata
+from dns_node.dns.wire.rrset import Node, RRset, WireName
+from dns_node.dns.wire.rrtypes import NS, SOA, ZONEMD
+from dns_node.dns.wire.soa import with_serial
+from dns_node.dns.wire.spelling import spelled_rrset
+from dns_node.dns.zone.contents import ZoneContents
+from dns_node.dns.zone.differences import merge
+from dns_node.dns.zone.nodes import PlainNodes
+from dns_node.dns.zone.nsec_chain import without_signing
+from dns_node.dns.zone.pool import Pool
+from dns_node.dns.zone.signed import is_signed
+from dns_node.integrations.importing.clients import Clients
+from dns_node.integrations.importing.configuration import ConfiguredZone
+from dns_node.integrations.importing.groups import Group, Split
+from dns_node.integrations.importing.lua_records import read_lua_records
+from dns_node.integrations.importing.tailored import Tailoring
+
+Nodes = Mapping[WireName, Node]
+Differences = Mapping[tuple[WireName, int], RRset]
+"""The stored RRsets of one view, by owner and type (`dns.zone.differences`)."""
+
+
+@dataclass(frozen=True, slots=True)
+class ReadZone:
+    """A *zone* with the contents and the computed answers of each of its *files*."""
+
+    zone: ConfiguredZone
+    files: Mapping[str, tuple[ZoneContents, Tailoring]]
+
+    @property
+    def is_plain(self) -> bool:
+        """Whether all clients get the same file, as it is."""
+        is_tailored = any(tailoring for _, tailoring in self.files.values())
+        return len(self.files) == 1 and not self.zone.is_private and not is_tailored
+
+    def splits(self) -> Iterator[Split]:
+        """Yield the clients for which some of its records are."""
+        for _, tailoring in self.files.values():
+            yield from ((None, clients) for each in tailoring.records for clients, _ in each.cases)
+
+
+@dataclass(frozen=True, slots=True)
+class ZonePlan:
+    """The *base* zone, the *differences* of views, and *pools*, whose addresses the base has."""
+
+    base: ZoneContents
+    differences: Mapping[str, Differences] = field(default_factory=dict)
+    pools: Mapping[WireName, Pool] = field(default_factory=dict)
+    notes: tuple[str, ...] = ()
+
+
+def read_zone(zone: ConfiguredZone, read: Callable[[ConfiguredZone], ZoneContents]) -> ReadZone:
+    """Return *zone* with what *read* returns for each of its files; InputError."""
+    files = {}
+    for each in (zone, *(version.zone for version in zone.versions)):
+        if each.file not in files:
+            contents = read(each)
+            scripted = read_lua_records(contents, contents.warnings.append)
+            files[each.file] = contents, each.tailoring + scripted
+    return ReadZone(zone, files)
+
+
+def splits_of(zone: ConfiguredZone) -> Iterator[Split]:
+    """Yield the clients that alone may ask for a version of *zone*."""
+    return ((each.view, Clients(each.among)) for each in zone.versions if each.among is not None)
+
+
+def find_files(zone: ConfiguredZone, groups: Sequence[Group]) -> dict[str, str]:
+    """Return the file of the version that each of *groups* gets, if it gets *zone* at all."""
+    found = {} if zone.is_private else {group.name: zone.file for group in groups}
+    for version in zone.versions:
+        for group in groups:
+            may_ask = version.among is None or group.is_among(Clients(version.among))
+            if group.view == version.view and may_ask:
+                found[group.name] = version.zone.file
+    return found
+
+
+def plan_zone(read: ReadZone, groups: Sequence[Group]) -> ZonePlan:
+    """Return how *groups* get what they got of a zone; InputError if views can't differ so.
+
+    The base of a private zone has only what all its views have: none of them must see the records
+    of another one, not even until its own differences are stored.
+    """
+    zone, apex = read.zone, read.zone.apex
+    files = find_files(zone, groups)
+    seen = {g.name: _tailor(*read.files[files[g.name]], g) for g in groups if g.name in files}
+    first = next(iter(files.values()), zone.file) if zone.is_private else zone.file
+    contents, tailoring = read.files[first]
+    base, pools = _tailor(contents, tailoring, None), dict(tailoring.pools)
+    if zone.is_private and any(nodes is not base for nodes in seen.values()):
+        base = _shared(apex, list(seen.values()))
+        for file in files.values():
+            pools = {owner: pool for owner, pool in read.files[file][1].pools
+                     if pools.get(owner) == pool}  # fmt: skip
+    differences = {
+        name: {(owner, rrtype): rrset for owner, rrtype, rrset in put.rrsets if rrset}
+        for name, nodes in seen.items()
+        if nodes is not base and (put := compare_view(apex, name, base.items(), nodes)).rrsets
+    }
+    notes = tuple(_find_losses(read, files, base, pools))
+    if base is not contents.nodes:
+        contents = replace(contents, nodes=PlainNodes(base))
+    return ZonePlan(contents, differences, pools, notes)
+
+
+def _tailor(contents: ZoneContents, tailoring: Tailoring, group: Group | None) -> Nodes:
+    """Return the records that *group* gets (None: the other clients), with all addresses that pools
+    answer while everything is up."""
+    if not tailoring:
+        return contents.nodes
+    nodes = {owner: found for owner, node in contents.nodes.items()
+             if (found := without_signing(node))}  # fmt: skip
+    for each in tailoring.records:
+        cases = (node for clients, node in each.cases if group and group.is_among(clients))
+        own, there = dict(next(cases, each.others or {})), nodes.get(each.owner, {})
+        for rrtype in own.keys() & there.keys() if each.is_added else ():
+            rdatas = own[rrtype].written_rdatas + there[rrtype].written_rdatas
+            own[rrtype] = spelled_rrset(each.owner, rrtype, own[rrtype].ttl_s, rdatas)
+        if own:
+            nodes[each.owner] = merge(there, own)
+    for owner, pool in tailoring.pools:
+        nodes[owner] = merge(nodes.get(owner, {}), _addresses_of(owner, pool))
+    return nodes
+
+
+def _addresses_of(owner: WireName, pool: Pool) -> Node:
+    node = {}
+    for rrtype in {member.rrtype for member in pool.members}:
+        members = [member for member in pool.members if member.rrtype == rrtype]
+        best = min(member.priority for member in members)
+        rdatas = (spell_master_rdata(rrtype, m.address) for m in members if m.priority == best)
+        node[rrtype] = spelled_rrset(owner, rrtype, pool.ttl, rdatas)
+    return node
+
+
+def _shared(apex: WireName, versions: Sequence[Nodes]) -> Nodes:
+    """Return the RRsets that all *versions* have, with the SOA and the NS of the first."""
+    first, *others = versions
+    nodes = {}
+    for owner, node in first.items():
+        theirs = [without_signing(each.get(owner)) for each in others]
+        shared = {
+            rrtype: rrset
+            for rrtype, rrset in without_signing(node).items()
+            if (owner == apex and rrtype in (SOA, NS))
+            or (rrtype != ZONEMD and all(each.get(rrtype) == rrset for each in theirs))
+        }
+        if shared:
+            nodes[owner] = shared
+    return nodes
+
+
+def _find_losses(
+    read: ReadZone, files: Mapping[str, str], base: Nodes, pools: Mapping[WireName, Pool]
+) -> Iterator[str]:
+    """Yield what the views that get *files* will get otherwise than there."""
+    apex = read.zone.apex
+    name, soa = f"zone {name_text(apex)}", without_signing(base[apex])[SOA]
+    for file, (contents, tailoring) in read.files.items():
+        top = contents.nodes[apex]
+        if is_signed(top) and not is_signed(base[apex]):
+            yield f"{name}: the signatures in {file} are left out. Sign the zone here."
+        view = next((view for view in files if files[view] == file), None)
+        if view is None:
+            continue
+        if with_serial(without_signing(top)[SOA], 0) != with_serial(soa, 0):
+            yield f"{name}: views share one SOA, so its names or times change for {view}."
+        elif top[SOA].rdatas != soa.rdatas:
+            yield (
+                f"{name}: views share one serial. If that of the view {view} was higher, make its "
+                "secondary servers transfer the zone again."
+            )
+        for owner, pool in tailoring.pools:
+            if pools.get(owner) != pool:
+                what = f"a view can't have a pool of its own, so {view} gets all addresses of"
+                yield f"{name}: {what} {name_text(owner)}, unchecked."

@@ -1,0 +1,169 @@
+"""Which clients get which version of a zone after BIND's views have moved in."""
+
+from ipaddress import ip_address, ip_network
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from dns_node.config.load import parse_settings
+from dns_node.integrations.importing.clients import Addresses, Clients, first_matches
+from dns_node.integrations.importing.configuration import Grant, OtherView
+from dns_node.integrations.importing.groups import compose_entries, find_groups
+from dns_node.integrations.importing.interfaces import list_interfaces
+from dns_node.integrations.importing.named_conf import read_named_conf
+from dns_node.integrations.importing.zone_plan import find_files, splits_of
+
+NODES = {"0": {"raft_loc": "127.0.0.1:1", "query_loc": "127.0.0.1:2"}}
+
+
+def read(text, interfaces=("127.0.0.1/8", "192.168.1.5/24")):
+    text = f"options {{ allow-transfer {{ none; }}; recursion no; }}; {text}"
+    return read_named_conf("/named.conf", lambda path: [(path, text)], None, interfaces)
+
+
+def view(name, clients, more="", zone=""):
+    """Return a view in which a.example has a file with the view's name."""
+    zone = f'zone a.example {{ type primary; file "{name}"; {zone} }};'
+    return f"view {name} {{ match-clients {{ {clients} }}; {more} {zone} }};"
+
+
+def groups_of(found):
+    return find_groups(found.views, (each for zone in found.zones for each in splits_of(zone)))
+
+
+def entries_of(found):
+    entries = list(compose_entries(groups_of(found)))
+    parse_settings({"nodes": NODES, "views": entries})
+    return entries
+
+
+def view_for(address, entries):
+    fitting = (
+        entry["name"]
+        for entry in entries
+        if any(ip_address(address) in ip_network(each) for each in entry.get("networks", ()))
+    )
+    return next(fitting, "")
+
+
+def file_for(address, found):
+    """Return the file of the first zone that a client gets, None for none."""
+    zone, name = found.zones[0], view_for(address, entries_of(found))
+    file = find_files(zone, groups_of(found)).get(name, None if zone.is_private else zone.file)
+    return file and file.lstrip("/")
+
+
+@pytest.mark.parametrize(("clients", "inside", "outside"), [
+    ("10/8;", "10.1.1.1", "11.0.0.1"),
+    ("!10.1/16; 10/8;", "10.2.0.1", "10.1.0.1"),
+    ("10/8; ! 10.1/16;", "10.1.0.1", "11.0.0.1"),
+    ("some; 10.1.1/24;", "10.1.1.1", "10.1.2.1"),  # A "no" of a nested list decides nothing.
+    ("!some; 10/8;", "10.1.0.1", "10.2.0.1"),
+    ("!{ !10.1/16; any; }; 10/8;", "10.1.0.1", "10.2.0.1"),
+    ("10.1/16; none; 10/8;", "10.1.0.1", "10.2.0.1"),
+    ("localnets;", "192.168.1.9", "192.168.2.9"),
+    ("localhost;", "192.168.1.5", "192.168.1.9"),
+    ("fd00::/8;", "fd00::1", "10.0.0.1"),
+])  # fmt: skip
+def test_the_first_element_that_matches_decides(clients, inside, outside):
+    found = read("acl some { !10.1/16; 10/8; };" + view("in", clients) + view("out", "any;"))
+    assert [file_for(each, found) for each in (inside, outside)] == ["in", "out"]
+
+
+def test_the_view_for_nearly_everybody_is_the_base_wherever_it_stands():
+    found = read(view("out", "!10/8; any;") + view("in", "any;"))
+    assert found.zones[0].file == "/out"
+    assert entries_of(found) == [{"name": "in", "networks": ["10.0.0.0/8"], "recursion": False}]
+
+
+def test_without_a_view_for_everybody_all_zones_are_private():
+    found = read(view("a", "10.1/16;") + view("b", "10/8;"))
+    assert [file_for(a, found) for a in ("10.1.0.1", "10.2.0.1", "11.0.0.1")] == ["a", "b", None]
+    assert entries_of(found)[1]["networks"] == ["10.0.0.0/8"]
+
+
+@pytest.mark.parametrize(
+    "more", ["match-destinations { 10.0.0.53; };", "match-recursive-only yes;"]
+)
+def test_a_view_that_has_other_conditions_than_its_clients_does_not_become_public(more):
+    found = read(view("in", "any;", more) + view("out", "any;"))
+    assert file_for("11.0.0.1", found) == "out" and not found.views
+    assert any(more.split()[0] in problem.what for problem in found.left)
+
+
+def test_keys_and_places_choose_views():
+    found = read(
+        view("in", "!key b; key a; 10/8;")
+        + view("far", "geoip country nz; geoip_countryDB_country_CN; geoip continent EU;")
+        + view("out", "any;")
+    )
+    assert [(each.name, each.clients) for each in found.views] == [
+        ("in", Clients(Addresses.of("10.0.0.0/8"), ("a",))),
+        ("far", Clients(countries=("NZ", "CN"), continents=("EU",))),
+        ("out", Clients(keys=("b",))),
+    ]
+
+
+def test_allow_query_of_a_zone_narrows_its_view():
+    found = read(view("in", "10/8;", zone="allow-query { 10.1/16; 11/8; };"))
+    assert [file_for(a, found) for a in ("10.1.0.1", "10.2.0.1", "11.0.0.1")] == ["in", None, None]
+
+
+def test_the_general_allow_query_makes_zones_private_if_another_is_for_everybody():
+    found = read(
+        'options { allow-query { 10/8; }; }; zone a.example { type primary; file "a"; };'
+        'zone b.example { type primary; file "b"; allow-query { any; }; };'
+    )
+    assert [zone.is_private for zone in found.zones] == [True, False]
+    assert found.settings["access"]["query"] == ["any"]
+
+
+def test_rights_in_a_view_are_none_to_the_base_zone():
+    rights = "allow-transfer { any; }; allow-update { key k; };"
+    (zone,) = read(view("in", "10/8;", zone=rights) + view("out", "any;")).zones
+    assert zone.grants == (
+        Grant("transfer", ("10.0.0.0/8",)),
+        Grant("update", ("10.0.0.0/8",), "k"),
+    )
+
+
+def test_a_view_keeps_its_way_of_resolving():
+    more = """recursion yes; allow-recursion { 10/8; }; forwarders { 10.0.0.53; };
+        response-policy { zone "ads.rpz"; };
+        zone corp.example { type forward; forwarders { 10.0.0.54; }; };"""
+    partly = "recursion yes; allow-recursion { 11.1/16; };"
+    found = read(view("in", "10/8;", more) + view("lab", "11/8;", partly) + view("out", "any;"))
+    assert entries_of(found) == [
+        {
+            "name": "in", "networks": ["10.0.0.0/8"], "recursion": True,
+            "upstreams": ["10.0.0.53:53"], "block_lists": ["ads.rpz"],
+            "routes": [{"suffix": "corp.example", "servers": ["10.0.0.54:53"]}],
+        },
+        {"name": "lab", "networks": ["11.0.0.0/8"]},
+    ]  # fmt: skip
+    assert found.settings["access"]["recursion"] == ["11.1.0.0/16"]
+
+
+def test_this_machine_has_a_loopback_interface():
+    assert "127.0.0.1/8" in list_interfaces()
+
+
+NETWORKS = st.builds("10.0.0.{}/{}".format, st.integers(0, 15), st.integers(28, 32))
+SETS = st.lists(st.lists(NETWORKS, max_size=3).map(lambda some: Addresses.of(*some)), max_size=4)
+
+
+@given(SETS, SETS)
+def test_clients_share_a_view_only_if_nothing_tells_them_apart(of_views, splits):
+    sets = [each for each in first_matches(of_views) if each]
+    views = [OtherView(f"v{n}", "", Clients(each)) for n, each in enumerate(sets)]
+    groups = find_groups(views, [(None, Clients(each)) for each in splits])
+    entries = list(compose_entries(groups))
+    parse_settings({"nodes": NODES, "views": entries})
+    for address in (f"10.0.0.{n}" for n in range(17)):
+        client = Addresses.of(address)
+        group = {each.name: each for each in groups}.get(view_for(address, entries))
+        there = next((each.name for each in views if client <= each.clients.addresses), "")
+        assert (group.view if group else "") == there
+        for each in splits:
+            assert (client <= each) == bool(group and group.is_among(Clients(each)))
