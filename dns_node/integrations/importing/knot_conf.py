@@ -64,7 +64,7 @@ class _Reader:
     known: Mapping[str, Mapping[str, Block]]
     """The items of each section by their id."""
     modules: Mapping[str, Tailoring]
-    """What each geoip module answers, by the name that zones use for it."""
+    """The answers of each geoip module, by the name that zones use for it."""
     left: list[Problem]
 
     def zone(self, zone: Block) -> ConfiguredZone:

@@ -1,5 +1,5 @@
-"""What earlier imports made of views and pools, so that the next one applies only what has changed
-on the old server, and keeps what was changed here."""
+"""The views and pools that earlier imports made.  The next one applies only what has changed on the
+old server, and so keeps changes made here."""
 
 import os
 from pathlib import Path

@@ -31,7 +31,7 @@ class ViewsSetting:
     source: str
     remembered: Remembered
     lines: list[str] = field(default_factory=list)
-    """What to tell."""
+    """The lines to print."""
 
     def prepare(self, groups: Sequence[Group], private: Listing) -> None:
         """Make *groups*, and hide the *private* zones from everybody else, on all nodes.  Raises
