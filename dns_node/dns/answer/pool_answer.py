@@ -1,8 +1,9 @@
 """Which addresses of a pool a client gets.
 
 The candidates are the choices for the client's view, if there are any; else those nearest to its
-location, if that is known and some have one; else all.  If they have weights, one is drawn.
-Otherwise the client gets the first, or all addresses if neither view nor location has selected any.
+location, if that is known and some have one; else those that are for no view; else all.  If they
+have weights, one is drawn.  Otherwise the client gets the first, or all addresses if all are
+candidates.
 """
 
 from collections.abc import Callable, Sequence
@@ -67,6 +68,8 @@ def _pick(choices: Sequence[Choice], asker: Asker, sections: Sections) -> Choice
             least = min(_haversine(here, there) for _, there in located)
             nearest = [each for each, there in located if _haversine(here, there) == least]
             return _draw(nearest, asker) or nearest[0]
+    if for_views and (others := [each for each in choices if not each.view]):
+        return _draw(others, asker) or others[0]
     return _draw(choices, asker)
 
 

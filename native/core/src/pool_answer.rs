@@ -93,7 +93,8 @@ fn pick<'a>(
     sections: &mut Sections<'_, '_>,
 ) -> Option<Choice<'a>> {
     let for_views = choices.clone().filter(|choice| !choice.view_name.is_empty());
-    sections.depends_on_view |= for_views.clone().next().is_some();
+    let has_views = for_views.clone().next().is_some();
+    sections.depends_on_view |= has_views;
     let own = for_views.filter(|choice| choice.view_name == asker.view_name);
     if let Some(first) = own.clone().next() {
         return draw(own, asker).or(Some(first));
@@ -107,7 +108,11 @@ fn pick<'a>(
             return draw(nearest.clone(), asker).or_else(|| nearest.next());
         }
     }
-    draw(choices, asker)
+    let others = choices.clone().filter(|choice| has_views && choice.view_name.is_empty());
+    match others.clone().next() {
+        Some(first) => draw(others, asker).or(Some(first)),
+        None => draw(choices, asker),
+    }
 }
 
 /// Return one of *choices* by their weights, None if they have none.

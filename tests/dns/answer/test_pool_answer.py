@@ -42,11 +42,12 @@ def test_members_are_answered_as_often_as_their_weights_say(varying):
     assert counts == pytest.approx({(1,): 200, (2,): 600, (3,): 1200}, abs=10)
 
 
-def test_the_view_goes_before_the_location_and_others_get_all_members():
+def test_the_view_goes_before_the_location_and_others_get_the_members_of_no_view():
     pool = pool_of({"view": "office"}, {"location": BERLIN}, {"view": "office"})
     assert chosen(pool, BERLIN, view_name="office") == (1, 3)
     assert chosen(pool, SYDNEY, view_name="lab") == (2,)
-    assert chosen(pool, view_name="lab") == (1, 2, 3)
+    assert chosen(pool, view_name="lab") == (2,)
+    assert chosen(pool_of({"view": "office"}, {"view": "home"}), view_name="lab") == (1, 2)
 
 
 def test_the_nearest_member_may_lie_across_the_date_line():
