@@ -93,6 +93,8 @@ class Condition:
     is_met: Callable[[], bool]
     programs: tuple[str, ...] = ()
     """What has to be installed before it can be checked or used."""
+    package: str = ""
+    """The Debian package that meets it, if there is one."""
 
 
 @functools.cache
@@ -146,6 +148,12 @@ CONDITIONS = {
     "go": _program("go", "install Go"),
     "helm": _program("helm", "install Helm"),
     "ipv6": Condition("enable IPv6", _has_ipv6),
+    "knot-geoip": Condition(
+        "install knot-module-geoip",
+        lambda: any(Path("/usr/lib").glob("*/knot/*/geoip.so")),
+        ("knotd",),
+        package="knot-module-geoip",
+    ),
     "kube-apiserver": _program("kube-apiserver", "build the API server of Kubernetes"),
     "loop": Condition("use a kernel with loop devices", Path("/dev/loop-control").exists),
     "mounts": Condition(
@@ -224,4 +232,4 @@ def how_to_get(*names: str) -> str:
 
 
 if __name__ == "__main__":
-    print(*sorted(set(PACKAGES.values())))
+    print(*sorted({*PACKAGES.values(), *(each.package for each in CONDITIONS.values())} - {""}))

@@ -416,10 +416,7 @@ PLACES = {
 }
 
 
-@pytest.mark.needs("knotd")
-@pytest.mark.skipif(
-    not any(Path("/usr/lib").glob("*/knot/*/geoip.so")), reason="needs knot-module-geoip"
-)
+@pytest.mark.needs("knot-geoip")
 def test_the_geoip_module_of_knot_is_answered_the_same(tmp_path):
     old = OldServer(tmp_path / "knot", "knot.conf", KNOT_CONF, awaited="a.example")
     for name, text in KNOT_FILES.items():
