@@ -8,11 +8,12 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 from typing import Final
 
+import dns.edns
 import dns.rcode
 
 from dns_node.diagnostics.errors import WireError
 from dns_node.dns.answer.query import parse
-from dns_node.dns.wire.codes import AA, RA
+from dns_node.dns.wire.codes import AA, RA, REFUSED, SERVFAIL
 from dns_node.dns.wire.messages import parse as parse_message
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rdata import type_text
@@ -102,10 +103,31 @@ def _is_trusted(directory: str) -> bool:
     return status.st_uid in (0, os.geteuid()) and not status.st_mode & 0o022
 
 
+def may_be_rewritten(reply: bytes, has_opt: bool) -> bool:
+    """Return whether the header of *reply* is like that of one which a policy zone has replaced."""
+    return int.from_bytes(reply[2:4]) & (AA | RA) == RA and int.from_bytes(reply[10:12]) > has_opt
+
+
+def _find_extended_error(reply: bytes) -> str | None:
+    """Return the first extended error (RFC 8914) of a failure in words; None if there is none."""
+    if reply[3] & 15 not in (SERVFAIL, REFUSED) or reply[10:12] == b"\0\0":
+        return None
+    try:
+        edns = parse_message(reply).edns
+    except WireError:
+        return None
+    value = edns.options.get(dns.edns.OptionType.EDE, b"") if edns else b""
+    if len(value) < 2:
+        return None
+    name = dns.edns.EDECode.to_text(dns.edns.EDECode.make(int.from_bytes(value[:2])))
+    text = value[2:202].decode(errors="replace")
+    return name.replace("_", " ").lower() + f" ({text})" * bool(text)
+
+
 def _find_policy_zone(reply: bytes, *, has_opt: bool) -> str | None:
     """Return the policy zone that has rewritten *reply*, None if none has: its SOA is in the
     additional section, also when the reply comes from a cache."""
-    if int.from_bytes(reply[2:4]) & (AA | RA) != RA or int.from_bytes(reply[10:12]) <= has_opt:
+    if not may_be_rewritten(reply, has_opt):
         return None
     try:
         records = parse_message(reply).additional
@@ -136,6 +158,8 @@ def line_of(event: Event, node: str, worker: int) -> str:
         "class": qclass,
         "rcode": dns.rcode.to_text(dns.rcode.Rcode.make(rcode)),
         "blocked_by": blocked_by,
+        "authoritative": bool(int.from_bytes(event.reply[2:4]) & AA),
+        "extended_error": _find_extended_error(event.reply),
         "answers": event.reply[6] << 8 | event.reply[7],
         "truncated": bool(event.reply[2] & 2),
         "query_octets": len(event.query),

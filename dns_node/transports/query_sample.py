@@ -1,21 +1,28 @@
 """A sample of the queries that are answered at the moment."""
 
 import json
+import re
 from collections.abc import Callable
+from itertools import islice
 from typing import Any, Final
+
+import dns.rcode
+import msgspec
 
 from dns_node.transports.answering import Answering
 from dns_node.transports.events import Event
-from dns_node.transports.query_log import line_of
+from dns_node.transports.query_filter import BLOCKED, LoggedQuery, QueryFilter
+from dns_node.transports.query_log import line_of, may_be_rewritten
 
 QUERIES_MAX: Final = 100
+PARSED_MAX: Final = 500
+"""Queries that one sample parses to see whether they match: this delays the answers to others."""
 SECONDS_MAX: Final = 5.0
 
 
 class QuerySample:
-    """Keeps the first queries that *answering* answers within *seconds*, and then gives them to
-    *on_end* as the query log would have them.  Only then do they cost anything.  With a
-    *view_name*, it keeps only those of that view."""
+    """Keeps the first *wanted* queries that *answering* answers within *seconds*, and then gives
+    them to *on_end* as the query log would have them.  Only then do they cost anything."""
 
     def __init__(
         self,
@@ -23,19 +30,38 @@ class QuerySample:
         answering: Answering,
         seconds: float,
         on_end: Callable[[list[Any]], None],
-        view_name: str | None = None,
+        wanted: QueryFilter,
     ):
-        self._answering, self._on_end, self._view_name = answering, on_end, view_name
+        self._answering, self._on_end, self._wanted = answering, on_end, wanted
+        name = wanted.name or ""
+        # Without escapes, these parts of a name are the same octets on the wire.
+        self._labels = [] if "\\" in name else re.findall(rb"[a-z_-][a-z0-9_-]*", name.encode())
+        is_rcode = wanted.result not in (None, BLOCKED)
+        self._rcode = dns.rcode.from_text(str(wanted.result)) if is_rcode else None
         self._events: list[Event] = []
+        self._events_max = PARSED_MAX if name or wanted.result else QUERIES_MAX
         answering.sinks = [*answering.sinks, self]
         clock.callLater(min(seconds, SECONDS_MAX), self._end)
 
     def put(self, event: Event) -> bool:
         """Keep the query, if there is room; return True: none is lost by that."""
-        if len(self._events) < QUERIES_MAX and self._view_name in (None, event.view_name):
+        if len(self._events) < self._events_max and self._may_match(event):
             self._events.append(event)
         return True
 
+    def _may_match(self, event: Event) -> bool:
+        """Rule out most unwanted queries without parsing them."""
+        wanted, has_opt = self._wanted, event.query[11:12] > b"\0"
+        return (
+            wanted.view in (None, event.view_name)
+            and self._rcode in (None, event.reply[3] & 15)
+            and (wanted.result != BLOCKED or may_be_rewritten(event.reply, has_opt))
+            and all(label in event.query.lower() for label in self._labels)
+            and wanted.has_client(event.client.address)
+        )
+
     def _end(self) -> None:
         self._answering.sinks = [sink for sink in self._answering.sinks if sink is not self]
-        self._on_end([json.loads(line_of(event, "", 0)) for event in self._events])
+        rows = (json.loads(line_of(event, "", 0)) for event in self._events)
+        found = (row for row in rows if self._wanted.matches(msgspec.convert(row, LoggedQuery)))
+        self._on_end(list(islice(found, QUERIES_MAX)))

@@ -3,6 +3,7 @@ trust anchors are for all nodes."""
 
 import time
 from collections.abc import Mapping
+from pathlib import Path
 from typing import Annotated, Any, Literal
 
 from msgspec import Meta, Struct, field
@@ -22,6 +23,7 @@ from dns_node.doors.console.resolver_verbs import (
 from dns_node.doors.http.endpoint import Call, Endpoint
 from dns_node.doors.http.problems import HttpError
 from dns_node.resolver.service.policy_settings import list_name
+from dns_node.resolver.service.policy_tables import policy_directory, read_state
 
 RIGHT = Need("resolver")
 
@@ -113,7 +115,8 @@ class PolicyZone(Struct):
     """A policy zone: its serial (null: it was never loaded), its number of rules, and how often
     they were followed, by action.  *url*: it was made from this list of names.  Of the rules that
     were *left_out*, there is one *example* with the reason.  It holds for the clients of these
-    *views*, and if it *is_default*, for clients in no view."""
+    *views*, and if it *is_default*, for clients in no view.  This node last *loaded* it at this
+    Unix time; *problem* is why it is not updated now."""
 
     name: str
     serial: int | None
@@ -124,6 +127,8 @@ class PolicyZone(Struct):
     example: str | None = None
     views: list[str] = []
     is_default: bool = True
+    loaded: float | None = None
+    problem: str | None = None
 
 
 class Policy(Struct):
@@ -219,6 +224,7 @@ async def show_policy(call: Call) -> Policy:
     replies = await _ask(call, {"verb": "policy"})
     settings = call.api.settings
     lists = {list_name(url): url for url in all_block_lists(settings.recursion, settings.views)}
+    directory = policy_directory(Path(call.api.launch.node.data_dir))
     return Policy([
         PolicyZone(
             row["name"],
@@ -230,6 +236,7 @@ async def show_policy(call: Call) -> Policy:
             row.get("example") or None,
             row.get("views", []),
             row.get("is_default", True),
+            *read_state(directory, parse_name(row["name"])),
         )
         for row in merge_policy_zones(replies)
     ])  # fmt: skip

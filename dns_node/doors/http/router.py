@@ -40,6 +40,7 @@ from dns_node.doors.http import (
     secondaries,
     sessions,
     signing,
+    upstream_trials,
     views,
     zone_history,
     zones,
@@ -77,7 +78,7 @@ ENDPOINTS = (
     *events.ENDPOINTS, *sessions.ENDPOINTS, *monitoring.ENDPOINTS, *backups.ENDPOINTS,
     *backends.ENDPOINTS, *copied_zones.ENDPOINTS, *block_lists.ENDPOINTS, *jobs.ENDPOINTS,
     *debug.ENDPOINTS, *queries.ENDPOINTS, *signing.ENDPOINTS, *page.ENDPOINTS,
-    *secondaries.ENDPOINTS, *pools.ENDPOINTS, *views.ENDPOINTS,
+    *secondaries.ENDPOINTS, *pools.ENDPOINTS, *views.ENDPOINTS, *upstream_trials.ENDPOINTS,
     Endpoint("GET", "/v1/openapi.json", document, Text, is_open=True, content=JSON),
 )  # fmt: skip
 

@@ -318,7 +318,7 @@ class Worker:
             case {"do": "settings", "settings": dict() as settings}:
                 self.apply(msgspec.convert(settings, WorkerSettings))
             case {"do": "recursion", "verb": "sample", "token": int() as token}:
-                self._sample(float(message.get("seconds", 1)), message.get("view"), token)
+                self._sample(message, token)
             case {"do": "recursion", "token": int() as token}:
                 self._run_verb(message, token)
             case {"do": "ping"}:
@@ -328,13 +328,15 @@ class Worker:
             case {"event": "node", "state": "started"}:
                 self.say_ready()
 
-    def _sample(self, seconds: float, view_name: str | None, token: int) -> None:
+    def _sample(self, message: dict[str, Any], token: int) -> None:
+        from dns_node.transports.query_filter import QueryFilter
         from dns_node.transports.query_sample import QuerySample
 
         def answer(found: list[Any]) -> None:
             self._control.send({"token": token, "reply": {"queries": found}})
 
-        QuerySample(reactor, self._answering, seconds, answer, view_name)
+        seconds, wanted = float(message.get("seconds", 1)), msgspec.convert(message, QueryFilter)
+        QuerySample(reactor, self._answering, seconds, answer, wanted)
 
     def _run_verb(self, message: dict[str, Any], token: int) -> None:
         from dns_node.resolver.service.control_requests import Verbs

@@ -4,6 +4,7 @@ Tables are memory-mapped, not read: a table of a million rules loads as fast as 
 workers share its pages.
 """
 
+import contextlib
 import hashlib
 import logging
 import mmap
@@ -38,6 +39,18 @@ def table_path(directory: Path, apex: WireName) -> Path:
     part is followed by a digest of the whole name."""
     readable = re.sub(r"[^a-z0-9.-]", "_", name_text(apex)[:-1])[:100]
     return directory / f"{readable}-{hashlib.sha256(apex).hexdigest()[:16]}.rules"
+
+
+def read_state(directory: Path, apex: WireName) -> tuple[float | None, str | None]:
+    """Return when the table of a zone was written (Unix time), and why it is not refreshed; None
+    for never, and for no problem."""
+    written_s = problem = None
+    with contextlib.suppress(OSError):
+        written_s = table_path(directory, apex).stat().st_mtime
+    with contextlib.suppress(OSError):
+        text = problem_path(directory, apex).read_text(errors="replace")
+        problem = text.split(" is not updated: ", 1)[-1]
+    return written_s, problem or None
 
 
 def forget_others(directory: Path, kept: Collection[Path] = ()) -> None:

@@ -1,5 +1,10 @@
 """The resolver by HTTP: what all workers say together."""
 
+from pathlib import Path
+
+from dns_node.dns.wire.names import parse_name
+from dns_node.doors.http.upstream_trials import SERVERS_MAX
+from dns_node.resolver.service.policy_tables import policy_directory, problem_path
 from tests.doors.http.conftest import Client
 
 SERVER = {"address": "192.0.2.1", "port": 53, "asked": 2, "answered": 1, "rtt_ms": 9.5,
@@ -29,3 +34,27 @@ def test_without_a_resolver_or_the_right_there_is_a_reason(client):
     assert client.ask("GET", "/v1/resolver/cache")[0] == 503
     viewer = Client(client.node, "allow read", name="viewer")
     assert viewer.ask("GET", "/v1/resolver/cache")[0] == 403
+
+
+def test_a_list_that_is_not_updated_says_why(client):
+    row = {"name": "ads.rpz.", "serial": None, "rules": {}, "hits": {}, "is_applied": True}
+    client.node.workers.replies = {0: {"zones": [row]}}
+    directory = policy_directory(Path(client.node.launch.node.data_dir))
+    directory.mkdir(parents=True)
+    problem_path(directory, parse_name("ads.rpz")).write_text("x is not updated: 404")
+    (zone,) = client.ask("GET", "/v1/resolver/policy")[1]["zones"]
+    assert (zone["problem"], zone["loaded"]) == ("404", None)
+
+
+def test_trying_servers_takes_the_right_to_set_them_and_values_that_could_be_set(client):
+    def status(asker, *upstreams):
+        return asker.ask("POST", "/v1/resolver/trials", {"upstreams": upstreams})[0]
+
+    assert status(Client(client.node, "allow read resolver", name="viewer")) == 403
+    assert status(client, "no address") == 422
+    assert status(client, *["127.0.0.1:10053"] * (SERVERS_MAX + 1)) == 422
+
+
+def test_the_node_itself_is_no_upstream(client):
+    _, found = client.ask("POST", "/v1/resolver/trials", {"upstreams": ["127.0.0.1:10053"]})
+    assert [(each["works"], each["time_ms"]) for each in found["servers"]] == [(False, 0)]

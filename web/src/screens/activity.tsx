@@ -4,7 +4,7 @@ import { ask, get, may, readsAll, type Problem, type Query } from "../api";
 import { Explanation } from "../parts/explanation";
 import { Problems, problemsOf, useAction } from "../parts/loading";
 import { Changes } from "../parts/revision";
-import { link, route } from "../route";
+import { link, parameters, route } from "../route";
 import { t } from "../texts";
 
 const TABS = ["changes", "queries"] as const;
@@ -24,7 +24,7 @@ export function Activity() {
           ))}
         </nav>
       </header>
-      {tab === "queries" ? <Queries /> : <Changes />}
+      {tab === "queries" ? <Queries key={location.hash} /> : <Changes />}
     </section>
   );
 }
@@ -39,7 +39,7 @@ function Queries() {
     const watch = async () => {
       while (isCurrent) {
         try {
-          const found = await get<{ queries: Query[] }>("/v1/queries");
+          const found = await get<{ queries: Query[] }>("/v1/queries", parameters.value);
           if (isCurrent) setQueries((before) => [...found.queries, ...(before ?? [])].slice(0, KEPT));
           setProblems([]);
         } catch (error) {

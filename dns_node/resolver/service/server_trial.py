@@ -1,0 +1,108 @@
+"""Tries servers before they become upstreams: one query to each, sent as the resolver sends its
+own."""
+
+import secrets
+from collections.abc import Sequence
+from typing import Any, Final
+
+import dns.rcode
+import msgspec
+from twisted.internet.defer import Deferred
+
+from dns_node.diagnostics.errors import WireError
+from dns_node.dns.wire.codes import AA, NOERROR, NXDOMAIN, RA, TC
+from dns_node.dns.wire.names import ROOT, name_text
+from dns_node.dns.wire.rrtypes import NS, RRSIG, SOA
+from dns_node.dns.wire.transport import TLS, UDP
+from dns_node.resolver.message import compose_query, parse_response
+from dns_node.resolver.question import Ask, Event, Failed, Question, Server
+from dns_node.resolver.service.datagrams import Datagrams
+from dns_node.resolver.service.outgoing_queries import Asks
+from dns_node.resolver.service.random_numbers import Chance
+from dns_node.resolver.service.streams import Streams
+
+TIMEOUT_S: Final = 3.0
+PAYLOAD_OCTETS: Final = 1232
+
+
+class Candidate(msgspec.Struct, frozen=True):
+    """A *server* for the names at and below *suffix*: a resolver, or with *is_stub* an
+    authoritative server.  With *needs_signatures*, its answers will be validated."""
+
+    server: Server
+    is_tls: bool
+    suffix: bytes = ROOT
+    is_stub: bool = False
+    needs_signatures: bool = False
+
+
+class Verdict(msgspec.Struct, frozen=True):
+    """Whether a candidate *works*, what happened in a sentence, and how long that took."""
+
+    works: bool
+    text: str
+    time_ms: float = 0.0
+
+
+async def try_servers(reactor: Any, candidates: Sequence[Candidate]) -> list[Verdict]:
+    """Ask all *candidates* at once for the SOA record of their suffix; return a verdict for each,
+    within `TIMEOUT_S`."""
+    datagrams, streams = Datagrams(Chance()), Streams(reactor)
+    asks, began_s = Asks(datagrams, streams, reactor), reactor.seconds()
+
+    def begin(candidate: Candidate) -> Deferred[tuple[Event, float]]:
+        query = compose_query(
+            Question(candidate.suffix, SOA), secrets.randbits(16), is_rd=not candidate.is_stub,
+            is_do=True, payload=PAYLOAD_OCTETS,
+        )  # fmt: skip
+        ask = Ask(0, candidate.server, TLS if candidate.is_tls else UDP, query, TIMEOUT_S)
+        ended: Deferred[tuple[Event, float]] = Deferred()
+        asks.put(ask, lambda event: ended.callback((event, reactor.seconds() - began_s)))
+        return ended
+
+    datagrams.start(reactor)
+    try:
+        events = [await ended for ended in list(map(begin, candidates))]
+    finally:
+        # Later: this may run within the callback of one of their sockets.
+        reactor.callLater(0, _close, reactor, datagrams, streams)
+    return [
+        Verdict(*judge(candidate, event), round(time_s * 1000, 1))
+        for candidate, (event, time_s) in zip(candidates, events, strict=True)
+    ]
+
+
+def _close(reactor: Any, datagrams: Datagrams, streams: Streams) -> None:
+    reactor.removeReader(datagrams)
+    datagrams.close()
+    streams.close()
+
+
+def judge(candidate: Candidate, event: Event) -> tuple[bool, str]:
+    """Return whether *event* shows that the candidate can do its job, and a sentence about it."""
+    if isinstance(event, Failed):
+        if event.is_timeout:
+            return False, f"No reply within {TIMEOUT_S:.0f} seconds."
+        if "certificate" in event.reason or "hostname" in event.reason:
+            return False, f"Its certificate is not valid for {candidate.server.tls_name}."
+        return False, f"No reply: {event.reason}."
+    try:
+        reply = parse_response(event.octets)
+    except WireError:
+        return False, "Its reply is malformed."
+    name = "the root zone" if candidate.suffix == ROOT else name_text(candidate.suffix)[:-1]
+    if reply.rcode not in (NOERROR, NXDOMAIN):
+        rcode = dns.rcode.to_text(dns.rcode.Rcode.make(reply.rcode))
+        return False, f"It answers {rcode} when asked for {name}."
+    if candidate.is_stub:
+        is_referral = any(
+            record.rrtype == NS and record.owner == candidate.suffix for record in reply.authority
+        )
+        if not reply.flags & AA and not is_referral:
+            return False, f"It answers, but is not authoritative for {name}."
+    elif not reply.flags & (RA if candidate.suffix == ROOT else RA | AA):
+        return False, "It answers, but does not resolve names for this node."
+    is_signed = any(record.rrtype == RRSIG for record in reply.answer)
+    if candidate.needs_signatures and not is_signed and not reply.flags & TC:
+        return False, "It answers without DNSSEC signatures, which recursion.validation needs."
+    return True, f"It answers that {name} does not exist." if reply.rcode else "It answers."

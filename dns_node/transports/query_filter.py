@@ -1,0 +1,61 @@
+"""Which lines of the query log somebody wants to see."""
+
+import ipaddress
+from functools import lru_cache
+from typing import Final
+
+from msgspec import Struct
+
+BLOCKED: Final = "blocked"
+"""The result of a query whose answer a policy zone has replaced, whatever its rcode."""
+
+
+class LoggedQuery(Struct, gc=False):
+    """What readers use of a line of the query log.  Lines of older releases lack some fields."""
+
+    time: str
+    client: str
+    transport: str
+    name: str | None
+    type: str | None
+    rcode: str
+    answers: int
+    node: str = ""
+    view: str | None = None
+    blocked_by: str | None = None
+    authoritative: bool | None = None
+    extended_error: str | None = None
+
+
+class QueryFilter(Struct, frozen=True):
+    """*client* is a network, *name* a part of the name in lower case, and *result* is `BLOCKED` or
+    an rcode in upper case.  None stands for any."""
+
+    client: str | None = None
+    name: str | None = None
+    result: str | None = None
+    view: str | None = None
+
+    def has_client(self, address: str) -> bool:
+        """Return whether queries from this address are wanted."""
+        return self.client is None or _is_within(address, self.client)
+
+    def matches(self, query: LoggedQuery) -> bool:
+        """Return whether *query* is wanted."""
+        return (
+            self.view in (None, query.view)
+            and self.result in (None, BLOCKED if query.blocked_by else query.rcode)
+            and (self.name is None or self.name in (query.name or "").lower())
+            and self.has_client(query.client)
+        )
+
+
+@lru_cache(maxsize=4096)
+def _is_within(address: str, network: str) -> bool:
+    try:
+        return ipaddress.ip_address(address) in _parse_network(network)
+    except ValueError:
+        return False
+
+
+_parse_network = lru_cache(maxsize=16)(ipaddress.ip_network)

@@ -1,0 +1,154 @@
+"""Searches the files of the query log from the newest line to the oldest, a bounded part at a
+time."""
+
+import contextlib
+import os
+import stat
+import zlib
+from collections.abc import Iterator
+from datetime import UTC, datetime, timedelta
+from typing import Final
+
+import msgspec
+
+from dns_node.transports.query_filter import LoggedQuery, QueryFilter
+from dns_node.transports.query_log import OLD_FILES
+
+QUERIES_MAX: Final = 200
+READ_OCTETS_MAX: Final = 16 << 20
+"""One search reads this much, about 50,000 lines."""
+BLOCK_OCTETS: Final = 64 << 10
+LINE_OCTETS_MAX: Final = 4096
+DISORDER: Final = timedelta(seconds=10)
+"""Workers write in batches, so the lines are only roughly in the order of their times."""
+
+_decode = msgspec.json.Decoder(LoggedQuery).decode
+
+
+class NoFile(Exception):
+    """The log goes to something that can't be read back, such as a pipe."""
+
+
+class Search(msgspec.Struct, frozen=True):
+    """The *wanted* queries of *node* from *since* to *until*; *after* is `Found.next` of the search
+    that this one continues."""
+
+    node: str
+    wanted: QueryFilter
+    since: datetime | None = None
+    until: datetime | None = None
+    after: str | None = None
+
+
+class Found(msgspec.Struct):
+    """The *queries*, the newest first, and the time of the *oldest* line in the files.  If lines
+    are left, the search has *reached* this time, and goes on at *next*."""
+
+    queries: list[LoggedQuery]
+    oldest: str | None
+    reached: str | None = None
+    next: str | None = None
+
+
+class _File:
+    """One file as it was when it was opened.  Its *mark* stays the same when it is renamed."""
+
+    def __init__(self, descriptor: int):
+        self._descriptor = descriptor
+        self.size_octets = os.fstat(descriptor).st_size
+        self.mark = str(zlib.crc32(os.pread(descriptor, LINE_OCTETS_MAX, 0).partition(b"\n")[0]))
+
+    def time_at(self, offset: int) -> str | None:
+        """Return the time of the first whole line from *offset* on; None if there is none near."""
+        lines = os.pread(self._descriptor, 2 * LINE_OCTETS_MAX, offset).split(b"\n")
+        return next((query.time for query in map(_parse, lines) if query), None)
+
+    def find_end(self, time: str) -> int:
+        """Return an offset after which all lines are later than *time*."""
+        if (self.time_at(0) or "") > time:
+            return 0
+        low, high = 0, self.size_octets
+        while high - low > LINE_OCTETS_MAX:
+            middle = (low + high) // 2
+            low, high = (low, middle) if (self.time_at(middle) or "") > time else (middle, high)
+        return min(self.size_octets, high + LINE_OCTETS_MAX)
+
+    def lines_before(self, end: int) -> Iterator[tuple[int, bytes]]:
+        """Yield the lines before the offset *end* with their offsets, the last one first."""
+        while end > 0:
+            start = max(0, end - BLOCK_OCTETS)
+            lines = os.pread(self._descriptor, end - start, start).splitlines(keepends=True)
+            if not lines:
+                return  # The file was truncated.
+            # The first line may have begun in the block before.
+            for line in reversed(lines[1:] if start and len(lines) > 1 else lines):
+                end -= len(line)
+                yield end, line
+
+
+def search_log(path: str, search: Search) -> Found:
+    """Return what *search* finds in the log at *path* and its predecessors; lines that are no
+    queries are skipped.  It blocks, and raises NoFile and OSError."""
+    with contextlib.ExitStack() as stack:
+        files = _open_all(path, stack)
+        found = Found([], next(filter(None, (file.time_at(0) for file in files[::-1])), None))
+        since, until = _text(search.since) or "", _text(search.until) or "~"
+        earliest = _text(search.since and search.since - DISORDER) or ""
+        read_octets = 0
+        for file, offset, line in _lines(files, search):
+            read_octets += len(line)
+            if query := _parse(line):
+                if query.time < earliest:
+                    break
+                found.reached = query.time
+                is_within = since <= query.time <= until and query.node == search.node
+                if is_within and search.wanted.matches(query):
+                    found.queries.append(query)
+            if len(found.queries) >= QUERIES_MAX or read_octets >= READ_OCTETS_MAX:
+                found.next = f"{file.mark}-{offset}"
+                break
+    if found.next is None:
+        found.reached = None
+    found.queries.sort(key=lambda query: query.time, reverse=True)
+    return found
+
+
+def _lines(files: list[_File], search: Search) -> Iterator[tuple[_File, int, bytes]]:
+    """Yield the lines from where *search* begins; none if that file has been rotated away."""
+    mark, _, offset = (search.after or "").partition("-")
+    latest = _text(search.until and search.until + DISORDER)
+    for file in files:
+        if mark and mark != file.mark:
+            continue
+        end = file.find_end(latest) if latest else file.size_octets
+        for start, line in file.lines_before(min(end, int(offset)) if mark else end):
+            yield file, start, line
+        mark = ""
+
+
+def _open_all(path: str, stack: contextlib.ExitStack) -> list[_File]:
+    """Return the files, the newest first."""
+    files: dict[str, _File] = {}
+    for name in (path, *(f"{path}.{number}" for number in range(1, OLD_FILES + 1))):
+        with contextlib.suppress(FileNotFoundError):
+            # Reading from a pipe would take the lines away from its reader.
+            if not stat.S_ISREG(os.lstat(name).st_mode):
+                raise NoFile(f"{name} is not a regular file")
+            descriptor = os.open(name, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
+            stack.callback(os.close, descriptor)
+            file = _File(descriptor)
+            if file.size_octets:
+                files.setdefault(file.mark, file)  # A rotation just now shows a file twice.
+    return list(files.values())
+
+
+def _parse(line: bytes) -> LoggedQuery | None:
+    try:
+        return _decode(line)
+    except (msgspec.DecodeError, UnicodeError):
+        return None
+
+
+def _text(time: datetime | None) -> str | None:
+    """Return *time* as the log writes it; such texts sort as their times do."""
+    return time.astimezone(UTC).isoformat(timespec="milliseconds") if time else None

@@ -1,0 +1,30 @@
+"""What a reply says about a server that is tried."""
+
+import dns.flags
+import dns.message
+import dns.rcode
+import pytest
+
+from dns_node.dns.wire.names import parse_name
+from dns_node.resolver.question import Replied, Server
+from dns_node.resolver.service.server_trial import Candidate, judge
+
+SERVER, CORP = Server("192.0.2.1"), parse_name("corp.example")
+
+
+@pytest.mark.parametrize(
+    ("candidate", "flags", "rcode", "works"),
+    [
+        (Candidate(SERVER, False), "RA", "NOERROR", True),
+        (Candidate(SERVER, False), "", "NOERROR", False),
+        (Candidate(SERVER, False), "RA", "REFUSED", False),
+        (Candidate(SERVER, False, needs_signatures=True), "RA", "NOERROR", False),
+        (Candidate(SERVER, False, CORP), "AA", "NXDOMAIN", True),
+        (Candidate(SERVER, False, CORP, is_stub=True), "AA", "NOERROR", True),
+        (Candidate(SERVER, False, CORP, is_stub=True), "RA", "NOERROR", False),
+    ],
+)
+def test_a_server_works_only_if_it_can_do_its_job(candidate, flags, rcode, works):
+    reply = dns.message.make_query("corp.example", "SOA", flags=dns.flags.from_text(f"QR {flags}"))
+    reply.set_rcode(dns.rcode.from_text(rcode))
+    assert judge(candidate, Replied(0, reply.to_wire(), 0.01))[0] == works
