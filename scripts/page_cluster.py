@@ -126,7 +126,8 @@ class Traffic(threading.Thread):
 
 
 class PageCluster:
-    """The nodes, their data and the traffic.  `link` logs in, as the administrator."""
+    """The nodes, their data and the traffic; with no *zones*, as they are after an installation.
+    `link` logs in, as the administrator."""
 
     def __init__(self, zones: int, records: int):
         subprocess.run([HOME / "scripts" / "build-page"], check=True)
@@ -153,6 +154,8 @@ class PageCluster:
             self.nodes.start(node)
         self.nodes.leader()
         self.console = self.nodes.control("0")
+        if not names:
+            return
         self._fill(names, records)
         self.run(
             'SETTINGS recursion.policy.allowed_names ["shop.example.com"]',
@@ -192,6 +195,15 @@ class PageCluster:
         until(lambda: self.run(f"LOAD {file}"), LOAD_S)
         print(f"the zones are there after {time.monotonic() - began_s:.1f} s", flush=True)
 
+    def add_views_and_pool(self) -> None:
+        """Add two views, and a pool without a check: its members don't exist."""
+        self.run(
+            'SETTINGS views [{"name": "lab", "networks": ["10.9.0.0/16"]},'
+            ' {"name": "office", "networks": ["10.0.0.0/8", "fd00::/8"]}]',
+            "ADD: mail.bakery-north.example A 10.0.0.7 view=office",
+            "POOL api.bakery-north.example 192.0.2.101 192.0.2.102",
+        )
+
     def run(self, *lines: str) -> None:
         """Run lines of the console; AssertionError unless each succeeds."""
         for line in lines:
@@ -225,6 +237,8 @@ def browser() -> Iterator[Any]:
     from playwright.sync_api import sync_playwright
 
     with sync_playwright() as running:
-        started = running.chromium.launch(executable_path=CHROMIUM, args=list(FLAGS))
+        started = running.chromium.launch(
+            executable_path=CHROMIUM, args=list(FLAGS), ignore_default_args=["--hide-scrollbars"]
+        )
         yield started
         started.close()

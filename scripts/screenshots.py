@@ -1,7 +1,8 @@
 """Pictures of the web page with real data; ``scripts/screenshots`` takes them.
 
-Each screen is taken light, dark, small for docs/pictures, and as on phones of two sizes.  With
-``--link`` they show a cluster that is running already.
+Each screen is taken at 1280 and 390 pixels, light and dark, on clusters with no, little and much
+data.  With ``--link`` they show a cluster that is running already.  Screens that are wider than
+the window and errors of the page are reported, and make the command fail.
 """
 
 import argparse
@@ -16,81 +17,127 @@ from page_cluster import PageCluster, browser  # noqa: E402
 
 ZONE = "zones/bakery-north.example."
 SCREENS = {
-    "home": "home", "zones": "zones", "zone": ZONE, "text": f"{ZONE}/text",
-    "history": f"{ZONE}/history", "past": f"{ZONE}/history/2", "activity": "activity",
-    "queries": "activity/queries", "resolver": "resolver", "cluster": "cluster", "access": "access",
-    "settings": "settings",
+    "home": "home", "zones": "zones", "new-zone": "zones", "search": "zones", "zone": ZONE,
+    "editor": ZONE, "text": f"{ZONE}/text", "history": f"{ZONE}/history",
+    "past": f"{ZONE}/history/2", "zone-settings": f"{ZONE}/settings", "views": "views",
+    "pools": "pools", "activity": "activity", "queries": "activity/queries",
+    "resolver": "resolver", "cluster": "cluster", "access": "access", "new-account": "access",
+    "settings": "settings", "login": "",
 }  # fmt: skip
 LOOKS: dict[str, dict[str, Any]] = {
-    "light": {"viewport": {"width": 1280, "height": 800}, "color_scheme": "light"},
-    "dark": {"viewport": {"width": 1280, "height": 800}, "color_scheme": "dark"},
-    "phone": {"viewport": {"width": 390, "height": 844}, "color_scheme": "light"},
-    "small-phone": {"viewport": {"width": 320, "height": 568}, "color_scheme": "dark"},
-    "docs": {"viewport": {"width": 900, "height": 520}, "color_scheme": "light"},
+    "1280": {"viewport": {"width": 1280, "height": 800}},
+    "390": {"viewport": {"width": 390, "height": 844}, "is_mobile": True},
+    "320": {"viewport": {"width": 320, "height": 568}, "is_mobile": True},
     "zoom": {"viewport": {"width": 640, "height": 400}, "device_scale_factor": 2},
+    "docs": {"viewport": {"width": 1000, "height": 520}},
 }
+DATA = {"none": (0, 0), "little": (2, 5), "much": (2000, 1000)}
+"""How many zones there are, and how many records the largest one has."""
 SETTLED = (
     "() => document.querySelector('main')?.innerText"
     " && !document.querySelector('main').innerText.includes('Loading')"
 )
-FIGURES_MS = 3000
-"""So long the charts of the first screen collect figures."""
+HIDDEN = """() => {
+    const boxes = [...document.querySelectorAll("html, main, .screen > .scroll, dialog")];
+    return [Math.max(...boxes.map((box) => box.scrollWidth - box.clientWidth)),
+            Math.max(...boxes.map((box) => box.scrollHeight - box.clientHeight))];
+}"""
+"""How many pixels are out of sight, to the right and below."""
+HEIGHT_MAX_PX = 2400
 
 
-def take(link: str, folder: Path, looks: list[str], screens: list[str]) -> None:
-    """Take the pictures into *folder*, each with its screen and look in its name."""
+def prepare(page: Any, screen: str) -> None:
+    """Open what *screen* shows in front of its address.  Nothing is published."""
+    match screen:
+        case "new-zone" | "new-account":
+            page.locator(".screen > header > .main").click()
+        case "search":
+            page.keyboard.press("/")
+            page.locator("dialog .big").fill("bakery-north")
+        case "editor":
+            page.locator(".record-row", has_text="192.0.2.45").click()
+            page.get_by_label("IPv4 address").fill("192.0.2.46")
+        case "login":
+            page.context.clear_cookies()
+            page.reload()
+            page.wait_for_selector(".login")
+
+
+def take(link: str, folder: Path, looks: list[str], screens: list[str]) -> list[str]:
+    """Take the pictures into *folder*, named by screen, look and colours; return the flaws."""
     folder.mkdir(parents=True, exist_ok=True)
+    flaws: list[str] = []
     with browser() as chromium:
-        context = chromium.new_context()
-        page = context.new_page()
+        page = chromium.new_page()
         page.on("dialog", lambda dialog: dialog.accept())  # It asks before it logs in.
         page.goto(link)
-        page.wait_for_selector(".bar")
-        state = context.storage_state()
-        base = link.partition("#")[0]
+        page.wait_for_selector(".bar nav")
+        state = page.context.storage_state()
+        page.close()
         for look in looks:
-            context = chromium.new_context(storage_state=state, **LOOKS[look])
-            page = context.new_page()
-            page.goto(base)
-            page.wait_for_selector(".bar")
-            page.wait_for_timeout(FIGURES_MS)
             for screen in screens:
-                page.goto(f"{base}#/{SCREENS[screen]}")
+                page = chromium.new_page(storage_state=state, **LOOKS[look])
+                page.on("pageerror", lambda error, at=screen: flaws.append(f"{at}: {error}"))
+                page.goto(f"{link.partition('#')[0]}#/{SCREENS[screen]}")
                 page.wait_for_function(SETTLED)
-                page.wait_for_timeout(300)
+                prepare(page, screen)
+                page.wait_for_timeout(600)
+                if beyond_px := page.evaluate(HIDDEN)[0]:
+                    flaws.append(f"{screen} at {look}: {beyond_px} pixels too wide")
                 if look == "docs":
                     save_small(page, folder / f"{screen}.webp")
                 else:
-                    page.screenshot(path=folder / f"{screen}-{look}.png")
-            context.close()
-            print(look, flush=True)
+                    save_whole(page, folder / f"{screen}-{look}")
+                page.close()
+    return flaws
+
+
+def save_whole(page: Any, stem: Path) -> None:
+    """Save a light and a dark picture, in a window that is high enough for the screen."""
+    size = page.viewport_size
+    height_px = min(HEIGHT_MAX_PX, size["height"] + page.evaluate(HIDDEN)[1])
+    page.set_viewport_size({**size, "height": height_px})
+    for colors in ("light", "dark"):
+        page.emulate_media(color_scheme=colors)
+        page.screenshot(path=f"{stem}-{colors}.png")
 
 
 def save_small(page: Any, path: Path) -> None:
     """Save a picture that takes little room in the repository."""
-    wanted = {"format": "webp", "quality": 70}
+    wanted = {"format": "webp", "quality": 80}
     found = page.context.new_cdp_session(page).send("Page.captureScreenshot", wanted)
     path.write_bytes(b64decode(found["data"]))
+
+
+def take_with(data: str, folder: Path, looks: list[str], screens: list[str]) -> list[str]:
+    """Take the pictures of a new cluster with so much *data*; return the flaws."""
+    zones, records = DATA[data]
+    there = [each for each in screens if zones or not SCREENS[each].startswith(ZONE)]
+    cluster = PageCluster(zones, records)
+    try:
+        if data == "much":
+            cluster.add_views_and_pool()
+        return [f"{data}/{flaw}" for flaw in take(cluster.link(), folder / data, looks, there)]
+    finally:
+        cluster.stop()
 
 
 def main() -> int:
     """Run the command line."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path, help="where to put the pictures")
-    parser.add_argument("--zones", type=int, default=10_000, help="how many the cluster has")
-    parser.add_argument("--link", help="a link from LOGIN, instead of a cluster of its own")
-    parser.add_argument("--looks", nargs="+", choices=LOOKS, default=list(LOOKS))
+    parser.add_argument("--link", help="a link from LOGIN, instead of clusters of its own")
+    parser.add_argument("--data", nargs="+", choices=DATA, default=list(DATA))
+    parser.add_argument("--looks", nargs="+", choices=LOOKS, default=["1280", "390"])
     parser.add_argument("--screens", nargs="+", choices=SCREENS, default=list(SCREENS))
     options = parser.parse_args()
+    wanted = options.folder, options.looks, options.screens
     if options.link:
-        take(options.link, options.folder, options.looks, options.screens)
-        return 0
-    cluster = PageCluster(options.zones, 1000)
-    try:
-        take(cluster.link(), options.folder, options.looks, options.screens)
-    finally:
-        cluster.stop()
-    return 0
+        flaws = take(options.link, *wanted)
+    else:
+        flaws = [flaw for data in options.data for flaw in take_with(data, *wanted)]
+    print("\n".join([*flaws, f"the pictures are in {options.folder}"]))
+    return 1 if flaws else 0
 
 
 if __name__ == "__main__":

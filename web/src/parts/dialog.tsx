@@ -5,7 +5,12 @@ import { t } from "../texts";
 /** A modal dialog, which Escape closes. */
 export function Dialog(props: { title: string; onClose: () => void; children: ComponentChildren; isWide?: boolean }) {
   const dialog = useRef<HTMLDialogElement>(null);
-  useEffect(() => dialog.current?.showModal(), []);
+  useEffect(() => {
+    const opener = document.activeElement as HTMLElement | null;
+    dialog.current?.showModal();
+    // Browsers give the focus back only if a dialog is closed, not if it is removed.
+    return () => void setTimeout(() => document.activeElement === document.body && opener?.focus({ preventScroll: true }));
+  }, []);
   return (
     <dialog ref={dialog} class={props.isWide ? "wide" : ""} aria-label={props.title} onClose={props.onClose}>
       <header>

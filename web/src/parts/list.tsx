@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Problem } from "../api";
 import { t } from "../texts";
-import { Problems, problemsOf, useReturn } from "./loading";
+import { Empty, Problems, problemsOf, useReturn } from "./loading";
 
 const ROW_PX = 36;
 const BEYOND = 12;
@@ -81,7 +81,7 @@ export function List<T>(props: {
   return (
     <div class="list" ref={box} onScroll={look} role="region" aria-label={props.label} tabIndex={0}>
       <Problems of={problems} />
-      {!rows.length && !problems.length && <p class="dim">{isReady ? props.empty : t.loading}</p>}
+      {!rows.length && !problems.length && (isReady ? <Empty>{props.empty}</Empty> : <p class="dim">{t.loading}</p>)}
       <div class="all-rows" style={{ height: `${rows.length * ROW_PX}px`, paddingTop: `${first * ROW_PX}px` }}>
         {shown}
       </div>

@@ -68,6 +68,16 @@ export function Problems(props: { of: Problem[] }) {
   );
 }
 
+/** Stands where a list would be. The first sentence says what is missing, the others what to do next. */
+export function Empty({ children }: { children: string }) {
+  const [missing, ...next] = children.split(/(?<=\.) /);
+  return (
+    <p class="empty">
+      <b>{missing}</b> {next.join(" ")}
+    </p>
+  );
+}
+
 export function Contents<T>(props: { of: Loaded<T>; children: (value: T) => ComponentChildren }) {
   const { value, problems } = props.of;
   return (

@@ -7,7 +7,7 @@ import { link } from "../route";
 import { t } from "../texts";
 import { tell } from "../tray";
 import { usePages } from "./list";
-import { Problems, problemsOf } from "./loading";
+import { Empty, Problems, problemsOf } from "./loading";
 import { isConfirmed } from "./question";
 import { RecordLines } from "./record_lines";
 
@@ -33,7 +33,7 @@ export function Changes({ zone }: { zone?: string }) {
   return (
     <div class="scroll">
       <Problems of={pages.problems} />
-      {!pages.rows.length && !pages.problems.length && <p class="dim">{pages.isReady ? t.activity.none : t.loading}</p>}
+      {!pages.rows.length && !pages.problems.length && (pages.isReady ? <Empty>{t.activity.none}</Empty> : <p class="dim">{t.loading}</p>)}
       {pages.rows.map((revision) => (
         <RevisionRow key={revision.revision} of={revision} zone={zone} />
       ))}

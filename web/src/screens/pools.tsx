@@ -2,7 +2,7 @@
 // #/pools/NAME/new makes it.
 import { useEffect, useState } from "preact/hooks";
 import { ask, may, type Changed, type PoolState } from "../api";
-import { Contents, Problems, useAction, useLoad } from "../parts/loading";
+import { Contents, Empty, Problems, useAction, useLoad } from "../parts/loading";
 import { NewPool, placeOf, PoolEditor } from "../parts/pool_editor";
 import { isConfirmed } from "../parts/question";
 import { time } from "../parts/revision";
@@ -31,7 +31,7 @@ export function Pools() {
       </header>
       <Contents of={found}>
         {(pools, shown = pools.filter(({ name }) => !only || name === only.toLowerCase())) =>
-          !isStale && (shown.length ? shown.map((each) => <PoolCard key={each.name} of={each} onEdit={() => setEdited(each)} onChanged={found.reload} />) : <p class="dim">{t.pools.none}</p>)
+          !isStale && (shown.length ? shown.map((each) => <PoolCard key={each.name} of={each} onEdit={() => setEdited(each)} onChanged={found.reload} />) : <Empty>{t.pools.none}</Empty>)
         }
       </Contents>
       {only && isNew && <NewPool name={only} onClose={() => location.replace(link("pools", only))} />}
