@@ -63,6 +63,20 @@ def test_own_records_of_a_view_take_the_place_of_their_type_only(node):
     assert records(node, "", WWW) == records(node, "lab", WWW) == ["192.0.2.1"]
 
 
+def test_own_records_get_the_ttl_of_those_that_they_replace(node):
+    node.make(add(f"{WWW} A 192.0.2.1", 300), office(add(f"{WWW} A 10.0.0.7")))
+    assert node.seen("office")[parse_name(WWW)][A].ttl_s == 300
+
+
+def test_the_first_ds_waits_for_the_longest_ttl_of_any_view(node):
+    node.make(office(add(f"{WWW} A 10.0.0.7", DAY_S)))
+    node.do(f"DNSSEC {ZONE} on")
+    node.wait(DAY_S // 2)
+    assert not node.rdatas(ZONE, "CDS")
+    node.wait(DAY_S)
+    assert node.rdatas(ZONE, "CDS")
+
+
 def test_a_change_of_the_base_zone_reaches_the_views_in_the_same_revision(node):
     node.make(office(add(f"{WWW} A 10.0.0.7")))
     node.make(replace(f"{WWW} TXT other"))

@@ -6,6 +6,7 @@ from ipaddress import ip_network
 import pytest
 
 from dns_node.control.pools.stored import PoolIndex, find_pool
+from dns_node.control.pools.votes import Verdict, key_of
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.zone.pool import PoolCheck, PoolMember
 from dns_node.doors.console.completion import complete
@@ -42,6 +43,21 @@ def test_what_a_line_does_not_mention_stays(pool):
     assert pool("").answered == (ONE, SIX)
 
 
+def test_giving_one_member_another_weight_keeps_the_others(pool):
+    assert [each.weight for each in pool(f"{TWO} weight=2").pool.members] == [3, 2]
+    assert [each.weight for each in pool(f"{ONE} weight=none").pool.members] == [0, 2]
+
+
+def test_the_last_member_that_is_up_is_paused_only_by_force(pool, console, node):
+    stored, name = pool(f"add {ONE}"), f"{WWW}."
+    ask(console, f"REMOVE {WWW} A {ONE}")
+    for address, is_up in ((ONE, False), (TWO, True)):
+        node.pools.verdicts[key_of(name, stored.pool, address)] = Verdict(is_up, "", 0)
+    assert ask(console, f"POOL {WWW} pause {TWO}").exit_status == 1
+    assert pool("").answered == (TWO,)
+    assert pool(f"pause {TWO} force").answered == (ONE,)
+
+
 def test_members_and_pools_are_paused_and_removed(pool):
     assert pool(f"pause {ONE}").answered == (TWO,)
     assert pool("pause").pool.paused and not pool("resume").pool.paused
@@ -56,6 +72,7 @@ def test_members_and_pools_are_paused_and_removed(pool):
         "add", "weight=1", f"{ONE} {ONE}", f"{ONE} weight=99999", "check=ping", "colour=red",
         "pause ttl=1", f"{ONE} pause", "host.example", 'text="open', "timeout=9", f"remove {SIX}",
         f"remove {ONE} {TWO}", f"{ONE} place=91,0", "check=none interval=1", "dry-run",
+        f"add {ONE} weight=0",
     ],
 )  # fmt: skip
 def test_a_bad_line_changes_nothing(pool, console, words):

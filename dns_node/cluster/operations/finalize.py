@@ -30,6 +30,7 @@ from dns_node.dns.wire.spelling import without_spelling
 from dns_node.dns.zone.check import ZoneFinding, check_node, node_octets
 from dns_node.dns.zone.copied import is_copied
 from dns_node.dns.zone.node_row import DIGEST_MODULUS, node_hash
+from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.view import AUTO, View, ZoneHeader
 from dns_node.dns.zone.zone_digest import parse_digests
@@ -201,7 +202,7 @@ def _check(
             is_old = not _has_grown(finding, zone.originals[owner] or {}, node)
             is_of_copy = finding.is_root_server and zone.is_copy and draft.meta.schema > 2
             if not (finding.is_warning or is_legacy or is_old or is_of_copy):
-                draft.refuse(finding.text, zone.touched_by[owner])
+                draft.refuse(finding.text + _cure(draft, zone, finding), zone.touched_by[owner])
     if zone.tally.dnames or any(DNAME in node for node in changed.values()):
         _check_dnames(draft, zone, changed)
     if zone.apex not in changed and not zone.is_new:
@@ -217,6 +218,14 @@ def _check(
             "(RFC 1035 section 5.2). Add another first.",
             number,
         )
+
+
+def _cure(draft: Draft, zone: DraftZone, finding: ZoneFinding) -> str:
+    """Return what to add to the text of *finding* if a pool stands in the way of a CNAME."""
+    pools = zone.layer(POOLS) if finding.is_cname_clash else None
+    if pools is None or not draft.view.node(pools.zone_id, finding.owner):
+        return ""
+    return f" The addresses are those of a pool: first write POOL {name_text(finding.owner)} remove"
 
 
 def _has_lost_ns(command: Command, zone: DraftZone, number: int) -> bool:

@@ -4,6 +4,8 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Final, Self
 
+from msgspec.structs import replace
+
 from dns_node.cluster.operations.draft import Draft, DraftZone
 from dns_node.cluster.operations.foreign_zones import may_exchange
 from dns_node.cluster.operations.needs import Grounds, Need, ZoneFound, plain
@@ -44,9 +46,10 @@ class _LayerOperation(LogOperation, frozen=True):
 class InView(_LayerOperation, frozen=True, tag="in view"):
     """Make *edit* in the view called *view_name*.
 
-    It changes the view's own records, each RRset of which stands in place of the base zone's.
-    Removing all of a type or a name also ends their hiding.  If it *is_as_seen*, it changes the
-    records that the view's clients get, and the differences follow from the result.
+    It changes the view's own records, each RRset of which stands in place of the base zone's, and
+    gets its TTL by default.  Removing all of a type or a name also ends their hiding.  If it
+    *is_as_seen*, it changes the records that the view's clients get, and the differences follow
+    from the result.
     """
 
     view_name: str
@@ -79,6 +82,8 @@ class InView(_LayerOperation, frozen=True, tag="in view"):
             fresh = differ(base, wanted, own)
         else:
             fresh = dict(own)
+            if not isinstance(edit, Remove) and edit.rrtype in base:
+                edit = replace(edit, default_ttl_s=base[edit.rrtype].ttl_s)
             edit_node(fresh, edit)
             if not isinstance(edit, Remove) or edit.rdatas is None:
                 fresh = with_hidden(fresh, hidden_types(fresh) - {edit.rrtype})
@@ -148,6 +153,10 @@ class Hide(_LayerOperation, frozen=True, tag="hide"):
             draft.refuse(_needs_servers(zone))
             return
         own = draft.edit_layer(zone, self.view_name, self.owner)
+        there = {*(draft.node(zone, self.owner) or ()), *own}
+        if not there or self.rrtype not in (ANY, *there):
+            what = rrset_name(self.owner, self.rrtype) if there else name_text(self.owner)
+            draft.note(f"not there: {what}; it will be hidden if the zone gets it")
         hidden = hidden_types(own) | {self.rrtype}
         edit_node(own, self._removal)
         own.update(with_hidden(own, hidden))

@@ -47,6 +47,14 @@ def choose_addresses(
     return tuple(each.address for each in candidates if each.priority == best)
 
 
+def find_dead_end(pool: Pool, health: Health, answered: Collection[str]) -> list[str]:
+    """Return the members that are down and would be answered in place of those that are now, if a
+    pool became *pool*."""
+    chosen = (each for t in (A, AAAA) for each in choose_addresses(pool, t, health, answered))
+    is_checked = pool.check is not None
+    return [e for e in chosen if is_checked and health.get(e) is False and e not in answered]
+
+
 def address_operations(
     apex: WireName, owner: WireName, ttl_s: int, addresses: Collection[str], node: Node
 ) -> Iterator[Replace]:

@@ -10,7 +10,7 @@ from dns_node.cluster.operations.command import Operation, parse_outcome
 from dns_node.cluster.operations.conditions import LayerHas
 from dns_node.cluster.operations.needs import CHECKS, Need, plain
 from dns_node.control.answer import Answer, Done, Refused, answer_to
-from dns_node.control.pools.addresses import addresses_at, pool_operations, put_pool
+from dns_node.control.pools.addresses import addresses_at, find_dead_end, pool_operations, put_pool
 from dns_node.control.pools.own_ports import describe_owned
 from dns_node.control.pools.stored import StoredPool, find_obstacle, find_pool
 from dns_node.control.pools.votes import health_of, target_of, verdicts_on
@@ -128,7 +128,12 @@ async def _try_change(
         health = health_of(verdicts_on(name_text(owner), pool, api.pools.verdicts))
         answered = stored.answered if stored else ()
         operations = pool_operations(apex, owner, pool, node, health, answered)
-        notes = [] if stored else list(_tell_of_start(pool, node))
+        if before and not options.is_forced and (dead := find_dead_end(pool, health, answered)):
+            what = f"only members that are down would be left, and answered: {', '.join(dead)}."
+            return Refused(
+                (Problem("", what, "Add force if that is meant."),), needs_force=True
+            ), None
+        notes = list(_tell_of_change(before, pool) if before else _tell_of_start(pool, node))
     condition = LayerHas(apex, POOLS, owner, POOL, stored.rrset if stored else None)
     answer = await api.store.change(actor, Edits(operations, (condition,)), options)
     if isinstance(answer, Done):
@@ -167,6 +172,13 @@ async def _check_targets(api: "NodeApi", pool: Pool) -> None:
 def _tell_of_start(pool: Pool, node: Node) -> Iterator[str]:
     if gone := [each for each in addresses_at(node) if pool.member(each) is None]:
         yield f"the pool takes the place of the addresses here; these go: {', '.join(gone)}"
+
+
+def _tell_of_change(before: Pool, pool: Pool) -> Iterator[str]:
+    if gone := [each.address for each in before.members if pool.member(each.address) is None]:
+        yield f"these are no longer members: {', '.join(gone)}"
+    if pool == before and (paused := [each.address for each in pool.members if each.paused]):
+        yield f"these members stay paused until they are resumed by address: {', '.join(paused)}"
 
 
 def _tell_of_end(stored: StoredPool | None) -> Iterator[str]:

@@ -340,7 +340,9 @@ def plan_ordered_step(
 
 
 def _longest_ttl_s(view: LmdbReader, header: ZoneHeader) -> int:
-    return max(each.ttl_s for _, node in view.walk(header.zone_id) for each in node.values())
+    zone_ids = (header.zone_id, *(layer.published_id for layer in header.layers))
+    nodes = (node for zone_id in zone_ids for _, node in view.walk(zone_id))
+    return max(each.ttl_s for node in nodes for each in node.values())
 
 
 def _check_signable(

@@ -108,6 +108,11 @@ def _read_number(key: str, value: str) -> int:
 
 
 def _read_member_field(key: str, value: str) -> dict[str, Any]:
+    if (key, value) == ("weight", "none"):
+        return {key: 0}
+    if key == "weight" and not _read_number(key, value):
+        cure = "To give a member no traffic, pause it; weight=none removes its weight."
+        raise bad_line("a weight is 1 or more.", cure)
     if key != "place":
         return {key: _read_number(key, value)}
     nowhere: dict[str, Any] = {"view": "", "location": None, "locate": False}
@@ -157,7 +162,8 @@ def edit_pool(line: PoolLine, before: Pool | None) -> Pool:
         address: replace(pool.member(address) or PoolMember(address), **fields)
         for address, fields in line.members.items()
     }
-    if line.order == "add" or not named:
+    is_edit = all(fields and pool.member(address) for address, fields in line.members.items())
+    if line.order == "add" or is_edit:
         named = {each.address: each for each in pool.members} | named
     check = pool.check
     if line.check is None:
