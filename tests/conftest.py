@@ -65,7 +65,7 @@ def pytest_runtest_makereport(
     if report.skipped and os.environ.get("CI") == "true" and not hasattr(report, "wasxfail"):
         may_lack = {"coredns", "go", "helm", "ipv6", "kube-apiserver", "loop", "npm"}
         may_lack |= {"acme.sh", "docker-compose", "external-dns", "kubectl", "kustomize"}
-        may_lack |= {"terraform", "venv"}
+        may_lack |= {"keycloak", "terraform", "venv"}
         may_lack |= set() if shutil.which("cargo") else {"native"}
         if not set(_missing(report)) <= may_lack:
             report.outcome = "failed"

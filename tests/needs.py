@@ -138,6 +138,7 @@ CONDITIONS = {
         "install Docker Compose 2 as docker-compose",
         lambda: _works("sh", "-c", "docker-compose --help | grep -q dry-run"),
     ),
+    "keycloak": _program("kc.sh", "put the bin folder of Keycloak on the PATH"),
     "kubectl": _program("kubectl", "install kubectl"),
     "kustomize": _program("kustomize", "install Kustomize"),
     "venv": Condition(

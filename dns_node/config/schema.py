@@ -18,6 +18,7 @@ from dns_node.config.limits_section import ResourceLimits
 from dns_node.config.members_section import MembersSection
 from dns_node.config.new_zone_names import mailbox, name_server
 from dns_node.config.nodes import NodeEntry, NodeSettings, ZoneFile, zone_file
+from dns_node.config.openid_section import OpenIdSection
 from dns_node.config.protection import Cookies, RateLimit
 from dns_node.config.recursion import RecursionSection
 from dns_node.config.section import section_shape
@@ -210,6 +211,9 @@ class General:
         section_shape(MembersSection), "Who leads, and who stays a member.", {}
     )
     http: Http = setting(section_shape(Http), "HTTPS, and proxies before the node.", {})
+    openid: OpenIdSection = setting(
+        section_shape(OpenIdSection), "Logins through an identity provider.", {}
+    )
     encrypted_dns: EncryptedDns = setting(
         section_shape(EncryptedDns), "DNS over TLS and HTTPS.", {}
     )

@@ -63,13 +63,14 @@ def join_path(path: str, name: str) -> str:
 
 def leaves(section: Any, path: str = "") -> Iterator[tuple[str, Any, bool]]:
     """Yield (JSON path, value, whether a reload changes it live) for every key of a filled section.
-    Nested sections are walked; dictionaries and tuples are values."""
+    Nested sections are walked; dictionaries, tuples and optional objects are values."""
     for field in dataclasses.fields(section):
         if not field.metadata:
             continue
         value = getattr(section, field.name)
         here = join_path(path, field.name)
-        if dataclasses.is_dataclass(value) and dataclasses.fields(value)[0].metadata:
+        is_section = dataclasses.is_dataclass(value) and dataclasses.fields(value)[0].metadata
+        if is_section and field.metadata["default"] is not None:
             yield from leaves(value, here)
         else:
             yield here, value, field.metadata["is_live"]

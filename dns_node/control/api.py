@@ -19,6 +19,7 @@ from dns_node.config.cluster_settings import QUIET
 from dns_node.config.launch import Launch
 from dns_node.config.schema import Settings
 from dns_node.control.access.logins import Logins
+from dns_node.control.access.openid.flow import ProviderLogins
 from dns_node.control.access.refusals import Refusals
 from dns_node.control.alarms import Alarms
 from dns_node.control.answer import TOLD_ONCE, Answer, Done, JoinToken, Refused, Unknown, answer_to
@@ -81,6 +82,9 @@ class NodeApi:
         self.logins = Logins(self.store)
         self.cookie_keeper: CookieSecretKeeper | None = None
         self.alarms, self.jobs, self.refusals = Alarms(), Jobs(), Refusals()
+        self.openid = ProviderLogins(
+            self.store, self.logins, self.alarms, lambda: self.settings.openid
+        )
         self.statistics = OwnStatistics(workers)
         self.pools = PoolBoard()
         self.ask_for_readings: Callable[[Iterable[str]], Awaitable[Mapping[str, MemberAnswer]]] = (

@@ -19,6 +19,7 @@ from dns_node.cluster.operations.secrets import PutSecret
 from dns_node.cluster.operations.settings import PutSetting, changed_settings
 from dns_node.config.backends_section import BackendSection, port_of
 from dns_node.config.directadmin_section import DirectAdminServer
+from dns_node.config.openid_section import Provider
 from dns_node.control.request import Edits
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.store.rows import StateView
@@ -44,6 +45,10 @@ def _of_backend(server: Mapping[str, Any]) -> str:
     return _secret("backend", f"{username}@{host}:{port}{checks}")
 
 
+def _of_provider(server: Mapping[str, Any]) -> str:
+    return _secret("openid", f"{server['client_id']} at {server['issuer']}")
+
+
 def _secret(kind: str, place: str) -> str:
     if len(place.encode()) > PLACE_OCTETS_MAX:
         place = sha256(place.encode()).hexdigest()
@@ -53,38 +58,45 @@ def _secret(kind: str, place: str) -> str:
 _SECRET_OF: Final[dict[str, Callable[[Mapping[str, Any]], str]]] = {
     "directadmin.servers": _of_panel,
     "backends.servers": _of_backend,
+    "openid.provider": _of_provider,
 }
-"""The settings that are lists of servers with passwords, and how to name the secret of each."""
+"""The settings that hold servers with passwords, and how to name the secret of each."""
 _NAMES: Final = {"directadmin.servers": "hostname", "backends.servers": "name"}
-"""The keys that tell these servers apart."""
+"""The keys that tell the servers of a list apart."""
+
+
+def _servers(value: Any) -> list[dict[str, Any]]:
+    """Return the servers in the value of a setting: a list of them, one, or None."""
+    return [value] if isinstance(value, dict) else value or []
 
 
 def take_passwords(setting: str, text: str) -> tuple[str, dict[str, str]]:
     """Return the value *text* of *setting* without its passwords, and these by the names of their
     secrets.  Pure."""
-    servers: list[dict[str, Any]] = json.loads(text)
+    value = json.loads(text)
     passwords = {}
-    for server in servers:
+    for server in _servers(value):
         if (password := server.pop("password", None)) is not None:
             passwords[_SECRET_OF[setting](server)] = password
-    return json.dumps(servers, separators=(",", ":")), passwords
+    return json.dumps(value, separators=(",", ":")), passwords
 
 
 def _check_given(view: StateView, setting: str, text: str, given: Mapping[str, str]) -> None:
     """Return if the servers in the value *text* that had a password still have it, or are *given*
     one; otherwise raise InputError."""
-    secret_of, key = _SECRET_OF[setting], _NAMES[setting]
-    before = json.loads(view.setting(setting) or "[]")
-    had = {server[key] for server in before if view.secret(secret_of(server)) is not None}
-    for number, server in enumerate(json.loads(text)):
+    secret_of, key = _SECRET_OF[setting], _NAMES.get(setting, "")
+    before = _servers(json.loads(view.setting(setting) or "[]"))
+    had = {server.get(key) for server in before if view.secret(secret_of(server)) is not None}
+    for number, server in enumerate(_servers(json.loads(text))):
         secret = secret_of(server)
-        if server[key] in had and secret not in given and view.secret(secret) is None:
+        if server.get(key) in had and secret not in given and view.secret(secret) is None:
             what = (
-                f"is needed again: {server[key]} has another address or user, or another way to "
-                "check who answers."
+                f"is needed again: {server.get(key, 'the server')} has another address or user, or "
+                "another way to check who answers."
             )
+            where = f"{setting}.{number}" if key else setting
             cure = 'If it needs none, write "".'
-            raise InputError([Problem(f"{setting}.{number}.password", what, cure)])
+            raise InputError([Problem(f"{where}.password", what, cure)])
 
 
 def has_passwords(operations: Iterable[Operation]) -> bool:
@@ -129,13 +141,17 @@ def seal_for_voters(
 
 
 def find_password(
-    view: StateView, server: BackendSection | DirectAdminServer, keys: Mapping[str, bytes]
+    view: StateView,
+    server: BackendSection | DirectAdminServer | Provider,
+    keys: Mapping[str, bytes],
 ) -> str | None:
     """Return the password for *server*, '' if none was set, and None if this node can't read it."""
     if server.password is not None:
         return server.password
     if isinstance(server, DirectAdminServer):
         name = _of_panel(asdict(server))
+    elif isinstance(server, Provider):
+        name = _of_provider(asdict(server))
     else:
         name = _of_backend(asdict(server))
     sealed = view.secret(name)

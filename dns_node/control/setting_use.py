@@ -13,6 +13,7 @@ from dns_node.cluster.operations.settings import changed_settings
 from dns_node.config.cluster_settings import parse_setting
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import LIVE, in_force
+from dns_node.control.access.openid.people import find_bad_roles
 from dns_node.control.access.rules import find_bad_rules
 from dns_node.control.zone_templates import find_bad_templates
 from dns_node.diagnostics.errors import InputError, Problem
@@ -21,8 +22,11 @@ from dns_node.store.rows import StateView
 
 def find_misuse(settings: Settings) -> list[Problem]:
     """Return which of *settings* can't be used, and why, although their shapes are right."""
-    rules = settings.transfers.rules
-    return [*find_bad_templates(settings), *find_bad_rules(rules, "transfers.rules")]
+    return [
+        *find_bad_templates(settings),
+        *find_bad_rules(settings.transfers.rules, "transfers.rules"),
+        *find_bad_roles(settings.openid.groups),
+    ]
 
 
 def check_settings(operations: Sequence[Operation], settings: Settings) -> None:

@@ -17,7 +17,12 @@ from msgspec.structs import replace
 
 from dns_node.cluster.operations.sealing import unseal
 from dns_node.cluster.operations.secrets import TSIG_SECRETS, PutSecret
-from dns_node.control.access.accounts import IDENTITY_OCTETS, change_account, check_account
+from dns_node.control.access.accounts import (
+    IDENTITY_OCTETS,
+    change_account,
+    check_account,
+    require_local,
+)
 from dns_node.control.answer import Answer
 from dns_node.control.replicated_store import ReplicatedStore
 from dns_node.control.request import Actor
@@ -98,6 +103,7 @@ async def make_tsig_key(
     await store.begin()
     with store.view() as view:
         before = view.account(name)
+        require_local(name, before)
         check_account(name, rules or (() if before is None else before.rules))
         identity = before.identity if before else os.urandom(IDENTITY_OCTETS).hex()
         plain = json.dumps([identity, shared.algorithm, shared.text]).encode()

@@ -152,10 +152,15 @@ function fits(name: string, pattern: string): boolean {
   return new RegExp(`^${parts.join(".*")}$`).test(plain(name));
 }
 
+/** What a rule for some zones, names or types never allows. */
+const OF_CLUSTER = ["settings", "members", "accounts", "all"];
+
 /** Whether the account may do something in *zone*, or without it at least somewhere; the node decides
  * in each case. */
 export function may(verb: string, zone?: string): boolean {
-  return (me.value?.rules ?? []).map(partsOf).some(({ allow = [], on }) => {
+  return (me.value?.rules ?? []).map(partsOf).some(({ allow = [], on, names, types, through, until }) => {
+    if (OF_CLUSTER.includes(verb) && (on || names || types)) return false;
+    if ((through && !through.includes("http")) || Date.parse(`${until?.[0]}T23:59:59Z`) < Date.now()) return false;
     const isAllowed = allow.includes(verb) || allow.includes("all");
     return isAllowed && (!zone || !on || on.some((pattern) => fits(zone, pattern)));
   });

@@ -54,6 +54,8 @@ export const t = {
   login: {
     title: "Log in", name: "Name", password: "Password", code: "One-time password", codeHint: "only if your account has one",
     submit: "Log in", help: "No password yet? Run this where a node runs, and open the link:",
+    with: (label: string) => `Log in with ${label}`, local: "Or with an account of this cluster:",
+    refused: (why: string) => `The identity provider did not log you in: ${why}`,
     account: "YOUR-ACCOUNT", logOut: "Log out",
     follow: (then: string, now?: string) =>
       now ? `You are logged in as ${now}. Log in as ${then} instead?` : `You are about to log in as ${then}.`,
@@ -213,7 +215,7 @@ export const t = {
   },
   access: {
     title: "Access", name: "Name", rules: "Rules", rulesHint: "one per line", new: "New account", role: "Role", logsInWith: "Logs in with",
-    roles: { certificates: "Certificates of one zone", zone: "Records of one zone", server: "Another nameserver (transfers of a zone)", viewer: "Viewer", operator: "Operator", administrator: "Administrator", custom: "Rules of your own" },
+    roles: { certificates: "Certificates of one zone", zone: "Records of one zone", zoneViewer: "Read one zone", server: "Another nameserver (transfers of a zone)", viewer: "Viewer", operator: "Operator", administrator: "Administrator", custom: "Rules of your own" },
     newToken: "New token", forProgram: "Create with a token", forPerson: "Create with a login link", forServer: "Create with a TSIG key", link: "Login link",
     linkHelp: (name: string, minutes: number) => `This link lets ${name} in, once, within ${minutes} minutes. A password can be set after that.`,
     token: "Token", tokenHelp: "Copy the token now: it is shown only once. Programs send it in the header “Authorization: Bearer TOKEN”.",
@@ -223,7 +225,19 @@ export const t = {
     editExisting: (name: string) => `Edit ${name}`,
     newTokenSure: (name: string) => `Give ${name} a new token?`, newTokenMeans: "The present token stops working at once.",
     newKeySure: (name: string) => `Give ${name} a new TSIG key?`, newKeyMeans: "The present key stops working at once.",
-    zone: "Zone", changed: "Changed.",
+    zone: "Zone", changed: "Changed.", hasProvider: "identity provider", noGroup: "in no group with rights",
+    byProvider: "You log in through the identity provider: change your password there. Your groups give you these rights:",
+    deletePerson: "Their logins end at once. To keep them out, also remove them from the groups at the identity provider.",
+    provider: {
+      title: "Identity provider", setUp: "Set up a provider", edit: "Edit the provider", remove: "Remove the provider",
+      none: "Let people log in with OpenID Connect, for example through Keycloak. Their groups decide what they may do.",
+      at: (issuer: string) => `People in these groups log in through ${issuer}.`, fixed: "This node’s configuration file sets the provider or its groups.",
+      test: "Test", answers: "The provider answers. To test the secret and the groups, log in from a private window.",
+      register: "At the provider, create a client with this redirect URI:", unchanged: "unchanged",
+      fields: { issuer: "Issuer URL", client_id: "Client ID", password: "Client secret", label: "Name on the login page", scopes: "Scopes", name_claim: "Claim with the name", groups_claim: "Claim with the groups" },
+      groups: "Groups", group: "Group", addGroup: "Add a group",
+      removeSure: "Remove the identity provider?", removeMeans: "Nobody can log in through it any more. Open logins last until they end, or until you remove their accounts.",
+    },
     totpBegin: "Turn on one-time passwords", totpHelp: "Enter this secret into your authenticator app, then type the code that it shows:", totpEnd: "Turn off one-time passwords",
   },
   settings: { title: "Settings", forceSure: "Make this change?", force: "Change it anyway", filter: "Filter settings", default: "default", reset: "Restore the default", overridden: "set by the configuration file of this node", changedOnly: "Only changed ones",

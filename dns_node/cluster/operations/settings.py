@@ -88,6 +88,8 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
 
     def needs(self, grounds: Grounds) -> Iterator[Need]:
         yield Need("resolver" if self.name.startswith(ORDERS) else "settings")
+        if self.name.startswith("openid."):
+            yield Need("accounts")  # These settings grant rights.
 
 
 def changed_settings(operations: Iterable[LogOperation]) -> dict[str, str | None]:

@@ -18,6 +18,7 @@ from msgspec.structs import replace
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import AccountIs
 from dns_node.cluster.operations.secrets import ACCOUNT_OCTETS_MAX, PutAccount
+from dns_node.control.access.openid.people import OF_PROVIDER
 from dns_node.control.access.rules import parse_rule
 from dns_node.control.answer import TOLD_ONCE, Answer, Done, Refused
 from dns_node.control.replicated_store import ReplicatedStore
@@ -31,6 +32,9 @@ RULES_OCTETS_MAX = 4000
 SECRET_OCTETS = 24
 IDENTITY_OCTETS = 8
 TRIES_MAX = 5
+
+ADMINISTRATOR = "admin"
+"""The account that LOGIN makes when it is needed first."""
 
 _FIRST_NAMES = re.compile(r"[a-z0-9](?:[a-z0-9.-]{0,61}[a-z0-9])?", re.ASCII)
 """The names that release 0.1.0 allowed; those like ``a..b`` are no domain names."""
@@ -65,6 +69,19 @@ def check_account(name: str, rules: Sequence[str]) -> None:
         raise InputError(problems)
 
 
+def is_of_provider(row: AccountRow) -> bool:
+    """Return whether the owner of the account logs in through the identity provider."""
+    return row.identity.startswith(OF_PROVIDER)
+
+
+def require_local(name: str, row: AccountRow | None) -> None:
+    """Raise InputError if the account is one of the identity provider.  A password, a token or a
+    link would still let its owner in after the provider has stopped doing so."""
+    if row is not None and is_of_provider(row):
+        what = f"{name} logs in through the identity provider, whose groups decide the rights."
+        raise InputError([Problem("", what, "Change openid.groups, or use another account.")])
+
+
 def _is_name(name: str) -> bool:
     if _FIRST_NAMES.fullmatch(name):
         return True
@@ -97,6 +114,7 @@ async def make_account(
     identity = secrets.token_hex(IDENTITY_OCTETS)
 
     def edit(row: AccountRow | None) -> AccountRow:
+        require_local(name, row)
         row = row or AccountRow("", (), str(actor), identity=identity)
         row = replace(
             row,

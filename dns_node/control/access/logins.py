@@ -28,6 +28,7 @@ from dns_node.control.access.accounts import (
     compose_token,
     find_account,
     hash_of,
+    require_local,
 )
 from dns_node.control.access.login_limits import LoginLimits, network_of
 from dns_node.control.access.login_queue import LoginQueue
@@ -155,6 +156,12 @@ class Logins:
             return self._refuse(name)
         self._limits.note_success(address, name)
         return session
+
+    async def admit(self, name: str, identity: str) -> OpenSession | NoLogin:
+        """Begin a session for somebody whom the identity provider has vouched for."""
+        with suppress(_StaleError):
+            return await self._begin(name, (identity, ""))
+        return NoLogin(f"The account {name} was changed a moment ago. Log in again.", name=name)
 
     async def _check(
         self, name: str, row: AccountRow | None, password: str, address: str
@@ -312,7 +319,9 @@ class Logins:
         code, now_s = compose_token(name, os.urandom(SECRET_OCTETS)), time.monotonic()
         known = [(key, link) for key, link in self._links.items() if link[1] > now_s]
         self._links = dict(known[-LINKS_MAX + 1 :])
-        version = _version(_existing(name, self._find(name)))
+        row = self._find(name)
+        require_local(name, row)
+        version = _version(_existing(name, row))
         self._links[hash_of(code)] = name, now_s + LINK_S, version
         return code
 
@@ -339,6 +348,7 @@ class Logins:
         not needed if it has none yet, because it was let in by a link."""
         check_new_password(new)
         row = self._find(name)
+        require_local(name, row)
         if row is None or row.password:
             refusal = await self._check(name, row, current, address)
             if refusal is not None:
@@ -353,6 +363,7 @@ class Logins:
     async def begin_totp(self, name: str, secret: bytes, code: str) -> Answer:
         """From now on ask *name* for one-time passwords made with *secret*; *code* is the first.
         InputError when that is wrong, or the account has some already."""
+        require_local(name, self._find(name))
         if _existing(name, self._find(name)).has_totp:
             what = "the account has one-time passwords already."
             raise InputError([Problem("", what, "End these first.")])

@@ -201,8 +201,22 @@ TEMPLATES: dict[str, tuple[str, ...]] = {
     "operator": ("allow read, update, apex, create, drop, keys, resolver",),
     "viewer": ("allow read",),
     "zone": ("allow read, update on {zone}",),
+    "zone-viewer": ("allow read on {zone}",),
     # Elsewhere nothing keeps a server from the zones of others.
     "directadmin": ("allow create, update, apex, drop through directadmin",),
     "certificates": ("allow update on {zone} names _acme-challenge.* types TXT",),
 }
 """Rules for the usual cases, by name; some are for one zone."""
+
+
+def expand_role(text: str) -> tuple[str, ...]:
+    """Return the rules for which *text* stands: one of `TEMPLATES`, with its zone, or else rules
+    with semicolons between them.  InputError if a zone is missing or too much."""
+    word, _, zone = text.strip().partition(" ")
+    rules = TEMPLATES.get(word.lower())
+    if rules is None:
+        return tuple(rule.strip() for rule in text.split(";") if rule.strip())
+    if ("{zone}" in rules[0]) != bool(zone.strip()):
+        what = f"the role {word} takes {'no' if zone.strip() else 'a'} zone."
+        raise InputError([Problem("", what, "For example: viewer, or: zone example.com")])
+    return tuple(rule.format(zone=zone.strip()) for rule in rules)

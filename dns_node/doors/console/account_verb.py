@@ -4,10 +4,10 @@ import secrets
 
 from dns_node.config.address import Address
 from dns_node.control.access import accounts
-from dns_node.control.access.accounts import NewAccount
+from dns_node.control.access.accounts import ADMINISTRATOR, NewAccount
 from dns_node.control.access.logins import LINK_S
 from dns_node.control.access.passwords import SALT_OCTETS, hash_password
-from dns_node.control.access.rules import TEMPLATES
+from dns_node.control.access.rules import TEMPLATES, expand_role
 from dns_node.control.answer import Done
 from dns_node.control.tsig_keys import make_tsig_key, new_secret, parse_secret
 from dns_node.diagnostics.errors import InputError
@@ -29,14 +29,12 @@ DETAILS = (
     "The rules are separated by semicolons, or one of these words stands for them:\n"
     f"  {', '.join(name for name, rules in TEMPLATES.items() if '{' not in rules[0])}\n"
     "  zone ZONE            read and change the records of one zone\n"
+    "  zone-viewer ZONE     only read one zone\n"
     "  certificates ZONE    only the TXT records at _acme-challenge\n"
     "A rule: allow VERBS [on ZONES] [names NAMES] [types TYPES] [from NETWORKS] [until DATE]\n"
     "  [through INTERFACES]\n"
     "  allow update on example.com names www.* types A, AAAA from 192.0.2.0/24"
 )
-
-ADMINISTRATOR = "admin"
-"""The account that LOGIN makes when it is needed first."""
 
 
 def read_account(text: str, default_ttl_s: int) -> AccountRequest:
@@ -49,16 +47,12 @@ def read_account(text: str, default_ttl_s: int) -> AccountRequest:
         tsig, rest = (secret, others) if ":" in secret else ("", rest)
     # A shell passes each rule in quotes.
     rest = rest.replace('"', ";").strip("; ")
-    word, _, zone = rest.partition(" ")
     if rest.lower() == "token":
         return AccountRequest(name, (), True, has_new_token=True)
-    rules = TEMPLATES.get(word.lower())
-    if rules is None:
-        rules = tuple(rule.strip() for rule in rest.split(";") if rule.strip())
-    elif ("{zone}" in rules[0]) != bool(zone.strip()):
-        raise bad_line(f"usage: {USAGE}.", "HELP ACCOUNT shows examples.")
-    else:
-        rules = tuple(rule.format(zone=zone.strip()) for rule in rules)
+    try:
+        rules = expand_role(rest)
+    except InputError:
+        raise bad_line(f"usage: {USAGE}.", "HELP ACCOUNT shows examples.") from None
     is_end = rest.lower() == "delete" and tsig is None
     is_change = bool(rest) or tsig is not None
     return AccountRequest(name, () if is_end else rules, is_change, tsig=tsig)

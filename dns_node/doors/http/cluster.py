@@ -192,6 +192,7 @@ async def list_accounts(call: Call) -> messages.Accounts:
                 bool(row.password),
                 row.has_totp,
                 view.secret(f"{TSIG_SECRETS}{name}") is not None,
+                accounts.is_of_provider(row),
             )
             for name, row in view.accounts()
         ])  # fmt: skip

@@ -386,6 +386,7 @@ class Account(Struct):
     has_password: bool = False
     has_totp: bool = False
     has_tsig: bool = False
+    has_provider: bool = False
 
 
 class Accounts(Struct):

@@ -30,6 +30,7 @@ from dns_node.doors.http import (
     health,
     jobs,
     monitoring,
+    openid,
     page,
     pools,
     problems,
@@ -79,6 +80,7 @@ ENDPOINTS = (
     *backends.ENDPOINTS, *copied_zones.ENDPOINTS, *block_lists.ENDPOINTS, *jobs.ENDPOINTS,
     *debug.ENDPOINTS, *queries.ENDPOINTS, *signing.ENDPOINTS, *page.ENDPOINTS,
     *secondaries.ENDPOINTS, *pools.ENDPOINTS, *views.ENDPOINTS, *upstream_trials.ENDPOINTS,
+    *openid.ENDPOINTS,
     Endpoint("GET", "/v1/openapi.json", document, Text, is_open=True, content=JSON),
 )  # fmt: skip
 

@@ -8,6 +8,7 @@ from typing import Annotated
 
 from msgspec import Meta, Struct
 
+from dns_node.control.access.accounts import is_of_provider
 from dns_node.control.access.logins import LINK_S, NoLogin, OpenSession
 from dns_node.control.access.passwords import LENGTH_MAX, LENGTH_MIN, TOTP_SECRET_OCTETS, totp_uri
 from dns_node.control.access.rules import Need
@@ -52,7 +53,8 @@ class LoginLink(Struct):
 class Me(Struct):
     """The account that asks, and its rules.  *reads_all*: it may read everything, not only some
     zones.  At the beginning of a session, *key* is to be sent in
-    the header `X-Session-Key` with each request, beside the cookie."""
+    the header `X-Session-Key` with each request, beside the cookie.  *has_provider*: it logs in
+    through the identity provider."""
 
     name: str
     rules: list[str]
@@ -60,6 +62,7 @@ class Me(Struct):
     has_totp: bool
     key: str | None = None
     reads_all: bool = False
+    has_provider: bool = False
 
 
 class ChangePassword(Struct, forbid_unknown_fields=True):
@@ -95,12 +98,12 @@ async def log_in(call: Call) -> WithHeaders:
     asked: Login = call.body
     name = asked.name.lower()
     found = await call.api.logins.log_in(name, asked.password, asked.code, call.origin())
-    return _begun(call, found)
+    return reply_with_session(call, found)
 
 
 async def follow_link(call: Call) -> WithHeaders:
     """Begin a session with a link that LOGIN has printed; it works once."""
-    return _begun(call, await call.api.logins.use_link(call.body.link))
+    return reply_with_session(call, await call.api.logins.use_link(call.body.link))
 
 
 async def make_link(call: Call) -> LoginLink:
@@ -113,7 +116,8 @@ async def make_link(call: Call) -> LoginLink:
     return LoginLink(call.api.logins.make_link(name), LINK_S)
 
 
-def _begun(call: Call, found: OpenSession | NoLogin) -> WithHeaders:
+def reply_with_session(call: Call, found: OpenSession | NoLogin) -> WithHeaders:
+    """Return the reply that hands a new session to the browser; HttpError for a refusal."""
     if isinstance(found, NoLogin):
         raise _refusal(found)
     with call.api.store.view() as view:
@@ -137,7 +141,10 @@ def _me(call: Call, name: str) -> Me:
         raise HttpError.of(401, f"There is no account {name} any more.")
     actor = actor_of(name, row, "http", call.actor.address)
     reads_all = actor.may(Need("read"), call.api.store.now_ms())
-    return Me(name, list(row.rules), bool(row.password), row.has_totp, reads_all=reads_all)
+    return Me(
+        name, list(row.rules), bool(row.password), row.has_totp,
+        reads_all=reads_all, has_provider=is_of_provider(row),
+    )  # fmt: skip
 
 
 async def show_me(call: Call) -> Me:
@@ -167,7 +174,7 @@ async def change_password(call: Call) -> WithHeaders:
     asked: ChangePassword = call.body
     name, address = call.actor.name, call.origin()
     found = await call.api.logins.change_password(name, asked.current, asked.new, address)
-    return _begun(call, found)
+    return reply_with_session(call, found)
 
 
 async def offer_totp(call: Call) -> TotpSecret:

@@ -46,6 +46,7 @@ PLANS = {
             "certbot certonly": "test_certificates.py has it",
         },
     ),
+    "openid.md": Plan(left_out={"id=$(kcadm.sh": "test_keycloak.py has it"}),
     "http.md": Plan(
         left_out={
             "openssl x509": "the node of the test has no HTTPS for other machines",

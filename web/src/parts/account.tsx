@@ -10,6 +10,7 @@ const { roles } = t.access;
 const RULES: Record<string, string> = {
   [roles.certificates]: "allow update on ZONE names _acme-challenge.* types TXT",
   [roles.zone]: "allow read, update on ZONE",
+  [roles.zoneViewer]: "allow read on ZONE",
   [roles.server]: "allow transfer on ZONE",
   [roles.viewer]: "allow read",
   [roles.operator]: "allow read, update, apex, create, drop, keys, resolver",

@@ -1,13 +1,15 @@
 import { useState } from "preact/hooks";
-import { begin, linkProblems, type Problem } from "../api";
+import { begin, get, linkProblems, type Problem } from "../api";
 import { follow } from "../live";
+import { PROVIDER, visitProvider } from "../provider";
 import { t } from "../texts";
-import { Problems, problemsOf } from "./loading";
+import { Problems, problemsOf, useLoad } from "./loading";
 
 /** Asks who is there. Pending changes stay where they are. */
 export function Login() {
   const [problems, setProblems] = useState<Problem[]>(linkProblems.value);
   const [isBusy, setBusy] = useState(false);
+  const label = useLoad(() => get<{ label: string | null }>(PROVIDER), []).value?.label;
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
     setBusy(true);
@@ -23,6 +25,14 @@ export function Login() {
     <main class="login">
       <form onSubmit={submit}>
         <h1>dns-node</h1>
+        {label && (
+          <>
+            <button type="button" class="main" onClick={() => visitProvider().catch((error) => setProblems(problemsOf(error)))}>
+              {t.login.with(label)}
+            </button>
+            <p class="dim">{t.login.local}</p>
+          </>
+        )}
         <label>
           {t.login.name}
           <input name="name" autocomplete="username" autocapitalize="none" required autofocus />
@@ -36,7 +46,7 @@ export function Login() {
           <input name="code" inputMode="numeric" autocomplete="one-time-code" />
         </label>
         <Problems of={problems} />
-        <button class="main" disabled={isBusy}>
+        <button class={label ? "" : "main"} disabled={isBusy}>
           {t.login.submit}
         </button>
         <p class="dim">{t.login.help}</p>

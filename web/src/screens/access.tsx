@@ -1,15 +1,18 @@
 import { useState } from "preact/hooks";
-import { ask, begin, findMe, get, may, me, type Account, type Problem } from "../api";
+import { ask, begin, findMe, get, may, me, readsAll, type Account, type Problem } from "../api";
 import { AccountDialog } from "../parts/account";
 import { Contents, Problems, problemsOf, useAction, useLoad } from "../parts/loading";
+import { IdentityProvider } from "../parts/provider";
 import { isConfirmed } from "../parts/question";
 import { t } from "../texts";
 
 export function Access() {
   return (
     <section class="screen scroll">
-      {may("accounts") ? <Accounts /> : <header><h1>{t.access.title}</h1></header>}
-      <MyAccount />
+      {may("accounts") ? <Accounts /> : <header><h1>{t.access.mine}</h1></header>}
+      {may("accounts") && readsAll() && <IdentityProvider />}
+      {may("accounts") && <h2>{t.access.mine}</h2>}
+      {me.value?.has_provider ? <MyRights /> : <MyAccount />}
     </section>
   );
 }
@@ -18,9 +21,9 @@ function Accounts() {
   const found = useLoad(() => get<{ accounts: Account[] }>("/v1/accounts"), []);
   const [opened, setOpened] = useState<Account | "new">();
   const { problems, run } = useAction();
-  const remove = (name: string) =>
+  const remove = ({ name, has_provider }: Account) =>
     run(async () => {
-      if (!(await isConfirmed({ title: t.access.deleteSure(name), lines: [t.access.deleteMeans], yes: t.remove }))) return;
+      if (!(await isConfirmed({ title: t.access.deleteSure(name), lines: [has_provider ? t.access.deletePerson : t.access.deleteMeans], yes: t.remove }))) return;
       await ask("DELETE", `/v1/accounts/${encodeURIComponent(name)}`);
       found.reload();
     });
@@ -56,18 +59,22 @@ function Accounts() {
                     {account.rules.map((rule) => (
                       <code key={rule}>{rule}</code>
                     ))}
+                    {!account.rules.length && <span class="dim">{t.access.noGroup}</span>}
                   </td>
                   <td>
+                    {account.has_provider && <span class="badge">{t.access.hasProvider}</span>}
                     {account.has_password && <span class="badge">{t.access.hasPassword}</span>}{" "}
                     {account.has_totp && <span class="badge">{t.access.hasTotp}</span>}{" "}
                     {account.has_token && <span class="badge">{t.access.hasToken}</span>}{" "}
                     {account.has_tsig && <span class="badge">{t.access.hasTsig}</span>}
                   </td>
                   <td class="number">
-                    <button class="quiet" aria-label={`${t.edit} ${account.name}`} onClick={() => setOpened(account)}>
-                      {t.edit}
-                    </button>
-                    <button class="quiet" aria-label={`${t.remove} ${account.name}`} onClick={() => remove(account.name)}>
+                    {!account.has_provider && (
+                      <button class="quiet" aria-label={`${t.edit} ${account.name}`} onClick={() => setOpened(account)}>
+                        {t.edit}
+                      </button>
+                    )}
+                    <button class="quiet" aria-label={`${t.remove} ${account.name}`} onClick={() => remove(account)}>
                       {t.remove}
                     </button>
                   </td>
@@ -80,6 +87,15 @@ function Accounts() {
       {opened && (
         <AccountDialog key={opened === "new" ? "" : opened.name} {...(opened === "new" ? {} : { of: opened })} onClose={close} onEdit={setOpened} />
       )}
+    </>
+  );
+}
+
+function MyRights() {
+  return (
+    <>
+      <p class="dim">{t.access.byProvider}</p>
+      <pre>{me.value?.rules.join("\n")}</pre>
     </>
   );
 }
@@ -108,7 +124,6 @@ function MyAccount() {
   };
   return (
     <>
-      <h2>{t.access.mine}</h2>
       <Problems of={problems} />
       {told && <p role="status">{told}</p>}
       <form class="row-form" onSubmit={(event) => change(event, "/v1/session/password")}>

@@ -1,0 +1,1 @@
+"""Logins through an identity provider, with OpenID Connect."""

@@ -1,0 +1,224 @@
+"""A login through the provider, from the click to the session.
+
+No node remembers a login that is under way.  The browser keeps it as a *ticket*, sealed with the
+cluster key, so it may come back to any voter.  The ticket holds the state, the nonce and the PKCE
+verifier: a code is worth nothing without the ticket of the browser that asked for it.
+"""
+
+import hmac
+import logging
+import os
+import secrets
+import time
+from collections.abc import Callable
+from typing import Any, Final
+
+import msgspec
+from msgspec.structs import replace
+from twisted.internet import reactor
+from twisted.internet.defer import ensureDeferred
+
+from dns_node.cluster.operations.sealing import NONCE_SIZE_OCTETS, key_id, seal, unseal
+from dns_node.config.openid_section import OpenIdSection, Provider
+from dns_node.control.access.accounts import ADMINISTRATOR, change_account, check_account
+from dns_node.control.access.login_limits import network_of
+from dns_node.control.access.login_queue import LoginQueue
+from dns_node.control.access.logins import Logins, NoLogin, OpenSession
+from dns_node.control.access.openid.people import Person, rules_of
+from dns_node.control.access.openid.provider import (
+    Attempt,
+    ProviderError,
+    StaleCodeError,
+    compose_login_url,
+    discover,
+    find_person,
+)
+from dns_node.control.alarms import Alarms
+from dns_node.control.answer import Done, Refused
+from dns_node.control.replicated_store import ReplicatedStore
+from dns_node.control.request import Actor
+from dns_node.control.sealed_settings import find_password
+from dns_node.diagnostics.errors import InputError, StoreError
+from dns_node.diagnostics.logs import LineLimit
+from dns_node.store.rows import AccountRow
+
+ATTEMPT_S: Final = 900
+LOOK_AGAIN_S: Final = 30.0
+ALARM: Final = "openid"
+
+_AGAIN: Final = "This login is too old, or began in another browser tab. Log in again."
+
+_log = logging.getLogger("dns_node.logins")
+
+
+class _TakenError(Exception):
+    """The name is that of somebody else's account."""
+
+
+class ProviderLogins:
+    """Those of one node.  Use it on the reactor's thread only.
+
+    Its methods raise StoreError with the reason when no login is possible at the moment.
+    """
+
+    def __init__(
+        self,
+        store: ReplicatedStore,
+        logins: Logins,
+        alarms: Alarms,
+        section: Callable[[], OpenIdSection],
+    ):
+        self._store, self._logins, self._alarms, self._section = store, logins, alarms, section
+        self.clock: Any = reactor
+        self._turns, self._lines = LoginQueue(), LineLimit()
+        self._is_watching = False
+
+    async def begin(self, provider: Provider, redirect_uri: str, address: str) -> tuple[str, str]:
+        """Return the URL at which a person logs in, and the ticket for `finish`."""
+        key = await self._find_key()
+        metadata = await self._ask(provider, address, discover)
+        state, nonce, verifier = (secrets.token_urlsafe(32) for _ in range(3))
+        until_ms = self._store.now_ms() + ATTEMPT_S * 1000
+        attempt = Attempt(redirect_uri, state, nonce, verifier, until_ms)
+        plain, chance = msgspec.json.encode(attempt), os.urandom(NONCE_SIZE_OCTETS)
+        ticket = seal(plain, _ticket_name(provider), key, chance)
+        return compose_login_url(provider, metadata, attempt), ticket
+
+    async def finish(
+        self, provider: Provider, ticket: str, state: str, code: str, address: str
+    ) -> OpenSession | NoLogin:
+        """Begin the session of the person who has come back with *state* and *code*."""
+        key, now_ms = await self._find_key(), self._store.now_ms()
+        plain = unseal(ticket, _ticket_name(provider), {key_id(key): key})
+        attempt = None if plain is None else msgspec.json.decode(plain, type=Attempt)
+        if attempt is None or attempt.until_ms <= now_ms:
+            return NoLogin(_AGAIN)
+        if not hmac.compare_digest(attempt.state.encode(), state.encode(errors="replace")):
+            return NoLogin(_AGAIN)
+        with self._store.view() as view:
+            secret = find_password(view, provider, self._logins.keys())
+        if secret is None:
+            raise StoreError("This node can't read the client secret; try again in a moment.")
+        try:
+            person = await self._ask(
+                provider, address, find_person, secret, attempt, code, now_ms // 1000
+            )
+        except StaleCodeError as error:
+            return NoLogin(f"The identity provider refuses this login: {error}. Log in again.")
+        return await self._let_in(provider, person)
+
+    async def _find_key(self) -> bytes:
+        """Return the key for tickets.  It is derived from the voters' key, because strangers can
+        ask for any number of tickets, and AES-GCM allows only so many for one key."""
+        await self._store.begin()
+        with self._store.view() as view:
+            keyring = view.keyring()
+        key = None if keyring is None else self._logins.keys().get(keyring.voters)
+        if key is None:
+            raise StoreError("Only voters log people in through the provider; ask another node.")
+        return hmac.digest(key, b"openid tickets", "sha256")
+
+    # The provider
+
+    async def _ask(
+        self, provider: Provider, address: str, function: Callable[..., Any], *arguments: Any
+    ) -> Any:
+        """Return what *function* learns from the provider.  One runs at a time, so a provider that
+        hangs takes one thread, and passwords are still checked."""
+        if not await self._turns.enter(network_of(address), is_known=False):
+            raise StoreError("Too many people log in at the moment; try again.")
+        try:
+            return await self._logins.in_thread(function, provider, *arguments)
+        except StaleCodeError:
+            raise
+        except ProviderError as error:
+            text = _failure(provider, error)
+            for line in self._lines.lines(text, text, time.monotonic()):
+                _log.warning("%s", line)
+            if not self._is_watching:
+                self._is_watching = True
+                self._look_later()
+            raise StoreError(text) from None
+        finally:
+            self._turns.leave()
+
+    def _look_later(self) -> None:
+        self.clock.callLater(LOOK_AGAIN_S, lambda: ensureDeferred(self._look()))
+
+    async def _look(self) -> None:
+        """Keep an alarm on for as long as the provider stays away after a login has failed."""
+        provider, text = self._section().provider, ""
+        try:
+            if provider is not None:
+                await self._logins.in_thread(discover, provider)
+        except ProviderError as error:
+            assert provider is not None
+            text = _failure(provider, error)
+            self._look_later()
+        finally:
+            self._is_watching = bool(text)
+        self._alarms.note(ALARM, text, "the identity provider is no longer missed")
+
+    # The account
+
+    async def _let_in(self, provider: Provider, person: Person) -> OpenSession | NoLogin:
+        """Give the account of *person* the rules of today's groups, and begin a session."""
+        with self._store.view() as view:
+            own = (each for each in view.accounts() if each[1].identity == person.identity)
+            name, row = next(own, (person.name, None))
+        if not name:
+            why = f"The identity provider tells no usable name in the claim {provider.name_claim}."
+            return NoLogin(f"{why} Ask an administrator to check openid.provider.")
+        rules = rules_of(person.groups or (), self._section().groups)
+        refusal = _find_refusal(provider, person, name, rules)
+        rules = () if refusal else rules
+        if rules != (() if row is None else row.rules):
+            try:
+                await self._put(provider, person, name, rules)
+            except _TakenError:
+                why = f"The name {name} belongs to another account here."
+                cure = "Ask an administrator to delete that account, or to rename you."
+                return NoLogin(f"{why} {cure}", name=name)
+        if refusal:
+            return NoLogin(refusal, name=name)
+        return await self._logins.admit(name, person.identity)
+
+    async def _put(
+        self, provider: Provider, person: Person, name: str, rules: tuple[str, ...]
+    ) -> None:
+        """Make the account, or give it *rules*; without any, its sessions end.  _TakenError."""
+
+        def edit(row: AccountRow | None) -> AccountRow:
+            row = row or AccountRow("", (), provider.issuer[:200], identity=person.identity)
+            # LOGIN must always be able to make its account.
+            if row.identity != person.identity or name == ADMINISTRATOR:
+                raise _TakenError
+            return replace(row, rules=rules, sessions=row.sessions if rules else ())
+
+        answer = await change_account(self._store, Actor("openid", name), name, edit)
+        if not isinstance(answer, Done):
+            why = " ".join(answer.reasons) if isinstance(answer, Refused) else answer.why
+            raise StoreError(f"The rights of {name} can't be stored at the moment: {why}")
+
+
+def _find_refusal(provider: Provider, person: Person, name: str, rules: tuple[str, ...]) -> str:
+    """Return why *person* gets no session with *rules*; '' if they do."""
+    if not rules:
+        told = ascii(", ".join(person.groups or ())[:120])
+        if not person.groups:
+            told = f"none in the claim {provider.groups_claim}"
+        return f"{name} is in no group that has rights here (groups: {told}). Ask an administrator."
+    try:
+        check_account(name, rules)
+    except InputError as error:
+        return f"The groups of {name} can't be used: {error}"
+    return ""
+
+
+def _ticket_name(provider: Provider) -> str:
+    """A ticket is for one provider: a code must never be sent to another."""
+    return f"login of {provider}"
+
+
+def _failure(provider: Provider, error: ProviderError) -> str:
+    return f"Logins through {provider.issuer} fail: {error}. Passwords and links still work."
