@@ -8,6 +8,7 @@ import { OpenQuestion } from "./parts/question";
 import { Search, isSearching } from "./parts/search";
 import { Tray } from "./parts/tray";
 import { knownPools } from "./pools";
+import { returnFromProvider } from "./provider";
 import { link, route } from "./route";
 import { Access } from "./screens/access";
 import { Activity } from "./screens/activity";
@@ -28,9 +29,10 @@ type Name = keyof typeof SCREENS;
 
 function Screen() {
   const [name = "home", zone] = route.value;
-  if (name === "zones" && zone) return <ZoneScreen key={zone} name={zone} />;
-  const Found = SCREENS[name as Name] ?? Home;
-  return Found === Home && !readsAll() ? <OwnZones /> : <Found />;
+  if (name === "zones" && zone && may("read")) return <ZoneScreen key={zone} name={zone} />;
+  const shown = shownScreen();
+  const Found = shown === "zones" && name !== shown ? OwnZones : SCREENS[shown];
+  return <Found />;
 }
 
 /** Show the name of the screen where the row of names is too long. */
@@ -38,20 +40,29 @@ effect(() => {
   if (route.value) setTimeout(() => document.querySelector(".bar [aria-current]")?.scrollIntoView({ block: "nearest", inline: "nearest" }));
 });
 
-/** What the others show is for accounts that may read everything. */
-const FOR_ALL: Name[] = ["zones", "activity", "access"];
+function mayOpen(name: Name): boolean {
+  if (name === "access") return true;
+  if (name === "resolver") return may("resolver");
+  return ["zones", "pools", "activity"].includes(name) ? may("read") : readsAll();
+}
+
+/** Return the screen that the address names, or else the first one that this account can use. */
+function shownScreen(): Name {
+  return ([route.value[0], "home", "zones", "resolver"] as Name[]).find((name) => name in SCREENS && mayOpen(name)) ?? "access";
+}
 
 function isUseful(name: Name): boolean {
-  if (name === "views") return readsAll() && (knownViews.value.length > 0 || route.value[0] === name);
+  if (!mayOpen(name)) return false;
+  if (name === "views") return knownViews.value.length > 0 || route.value[0] === name;
   if (name === "pools") return knownPools.value.length > 0 || route.value[0] === name;
-  return name === "resolver" ? may("resolver") : readsAll() || FOR_ALL.includes(name);
+  return name !== "access" || may("accounts");
 }
 
 function App() {
   // What index.html shows already.
   if (me.value === undefined) return <header class="bar"><a href="#/" class="brand">dns-node</a></header>;
   if (me.value === null) return <Login />;
-  const [current = "home"] = route.value;
+  const current = shownScreen();
   return (
     <>
       <header class="bar">
@@ -85,11 +96,15 @@ function App() {
               <option value="dark">{t.theme.dark}</option>
             </select>
           </label>
+          <a href={link("access", "mine")} onClick={() => document.getElementById("me")?.hidePopover()}>
+            {t.access.mine}
+          </a>
           <button
             onClick={async () => {
               await ask("DELETE", "/v1/session").catch(() => undefined);
               stop();
               me.value = null;
+              location.hash = ""; // The next person has another first screen.
             }}
           >
             {t.login.logOut}
@@ -136,6 +151,7 @@ async function followLink(): Promise<boolean> {
 }
 
 async function start(): Promise<void> {
+  await returnFromProvider().catch((error) => (linkProblems.value = problemsOf(error)));
   await followLink();
   if (!me.value) await findMe();
   if (me.value) void follow();

@@ -14,6 +14,7 @@ from dns_node.config.shared_settings import in_force
 from dns_node.control.access.accounts import check_account
 from dns_node.control.access.openid.flow import ALARM, ATTEMPT_S, LOOK_AGAIN_S
 from dns_node.control.access.openid.people import account_name
+from dns_node.control.access.openid.provider import ProviderError
 from tests.cluster.operations.keyrings import first_keyring
 from tests.doors.fake_node import NOW_MS, ask, session_at
 from tests.doors.http.conftest import Client
@@ -212,10 +213,12 @@ def test_a_provider_that_stays_away_is_an_alarm_until_it_is_back(client, provide
 def test_a_provider_that_hangs_takes_one_thread(client):
     threads = []
     client.node.logins.in_thread = lambda *_: threads.append(Deferred()) or threads[-1]
-    for _ in range(50):
-        request = client.request("POST", PATH, b'{"origin": "https://dns.test"}')
-        ensureDeferred(client.router.answer(request))
-    assert len(threads) == 1
+    request = client.request("POST", PATH, b'{"origin": "https://dns.test"}')
+    replies = [ensureDeferred(client.router.answer(request)) for _ in range(50)]
+    while threads:
+        assert len(threads) == 1
+        threads.pop().errback(ProviderError("it does not answer"))
+    assert {reply.result.status for reply in replies} == {503}
 
 
 def test_without_a_majority_only_those_get_in_whose_rights_are_stored(client, provider):

@@ -4,14 +4,16 @@ import { AccountDialog } from "../parts/account";
 import { Contents, Problems, problemsOf, useAction, useLoad } from "../parts/loading";
 import { IdentityProvider } from "../parts/provider";
 import { isConfirmed } from "../parts/question";
+import { route } from "../route";
 import { t } from "../texts";
 
 export function Access() {
+  const isForAll = may("accounts") && route.value[1] !== "mine";
   return (
     <section class="screen scroll">
-      {may("accounts") ? <Accounts /> : <header><h1>{t.access.mine}</h1></header>}
-      {may("accounts") && readsAll() && <IdentityProvider />}
-      {may("accounts") && <h2>{t.access.mine}</h2>}
+      {isForAll ? <Accounts /> : <header><h1>{t.access.mine}</h1></header>}
+      {isForAll && readsAll() && <IdentityProvider />}
+      {isForAll && <h2>{t.access.mine}</h2>}
       {me.value?.has_provider ? <MyRights /> : <MyAccount />}
     </section>
   );
