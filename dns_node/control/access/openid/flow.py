@@ -52,7 +52,7 @@ _log = logging.getLogger("dns_node.logins")
 
 
 class _TakenError(Exception):
-    """The name is that of somebody else's account."""
+    """Another account has the name."""
 
 
 class ProviderLogins:

@@ -57,8 +57,8 @@ def account_name(text: str) -> str:
 
 
 def rules_of(groups: Iterable[str], roles: Mapping[str, Sequence[str]]) -> tuple[str, ...]:
-    """Return the rules of all *groups*, each once; *roles* is the setting `openid.groups`.  What
-    `find_bad_roles` reports allows nothing."""
+    """Return the rules of all *groups*, each once; *roles* is the setting `openid.groups`.  Entries
+    that `find_bad_roles` reports allow nothing."""
     own = set(groups)
     texts = [text for group in roles if group in own for text in roles[group]]
     good = (text for text in texts if not _find_problems(text, ""))

@@ -38,11 +38,11 @@ class ProviderError(Exception):
 
 
 class StaleCodeError(ProviderError):
-    """The provider does not accept the code: it was used, is too old, or is somebody else's."""
+    """The provider does not accept the code: it is used up, too old, or for another login."""
 
 
 class Metadata(msgspec.Struct, frozen=True):
-    """What a provider says about itself (OpenID Connect Discovery section 3)."""
+    """A provider's description of itself (OpenID Connect Discovery section 3)."""
 
     issuer: str
     authorization_endpoint: str
