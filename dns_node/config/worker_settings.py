@@ -13,6 +13,7 @@ from dns_node.config.protection import Cookies, RateLimit
 from dns_node.config.recursion import RecursionSection
 from dns_node.config.typed_values import (
     Networks,
+    boolean,
     choice,
     file_path,
     list_of,
@@ -85,6 +86,13 @@ class Logging:
         "Disk space for the query log and its predecessors, FILE.1 to FILE.4. The log rotates when"
         " it reaches a fifth of this. 0: no rotation, for use with logrotate.",
         1024,
+        is_live=True,
+    )
+    top_lists: bool = setting(
+        boolean(),
+        "Keep the most frequent clients and names for 30 days. false: the statistics keep no "
+        "clients or names, and each node deletes those that it has.",
+        True,
         is_live=True,
     )
     dnstap: str | None = setting(

@@ -36,6 +36,8 @@ from dns_node.control.resolver_orders import ResolverOrders
 from dns_node.control.shared_work import SharedWork
 from dns_node.control.statistics import OwnStatistics, Readings
 from dns_node.control.status import MemberStatus, NodeStatus, describe_store, find_members
+from dns_node.control.traffic.history import Report
+from dns_node.control.traffic.messages import Question
 from dns_node.control.workers import Workers
 from dns_node.control.zone_times import ZoneTimes
 from dns_node.diagnostics.errors import StoreError
@@ -91,6 +93,10 @@ class NodeApi:
             _ask_nobody
         )
         """Asks other members; returns what each answers."""
+        self.ask_for_traffic: Callable[
+            [Iterable[str], Question], Awaitable[Mapping[str, Report | str]]
+        ] = _recall_nothing
+        """Asks members, this one too, for their history; returns it, or why there is none."""
         self.move_leader: Callable[[str], Awaitable[str]] = _lead_nobody
         """Lets a voter lead ('': any other than now); returns why it does not, '' if it does."""
         self.zone_metrics: dict[str, SharedWork[bytes]] = defaultdict(SharedWork)
@@ -262,6 +268,10 @@ class NodeApi:
         """Return how many zones are served."""
         with self.store.view() as view:
             return count_zones(view).zones
+
+
+async def _recall_nothing(nodes: Iterable[str], question: Question) -> dict[str, Report | str]:
+    return {}
 
 
 async def _lead_nobody(node: str) -> str:

@@ -1,12 +1,12 @@
 """Asks the other members for their statistics: a few at once, and waits for none of them long."""
 
 from collections.abc import Awaitable, Callable, Iterable
-from typing import Any, Final
+from typing import Any, Final, Generic, TypeVar
 
 from twisted.internet.defer import Deferred, DeferredList, DeferredSemaphore, ensureDeferred
 
 from dns_node.cluster.members.side_channel import ChannelClosedError
-from dns_node.control.statistics import Readings, parse_readings
+from dns_node.control.statistics import Readings
 from dns_node.diagnostics.errors import WireError
 
 WAIT_S: Final = 2.0
@@ -19,17 +19,22 @@ MemberAnswer = Readings | str
 
 NO_ANSWER: Final = "it has not answered in time"
 
+_Found = TypeVar("_Found")
 
-class MemberStatistics:
-    """*ask(node)* returns the octets that a member sends, or raises ChannelClosedError."""
 
-    def __init__(self, reactor: Any, ask: Callable[[str], Awaitable[bytes]]):
-        self._reactor, self._ask = reactor, ask
+class MemberStatistics(Generic[_Found]):
+    """*ask(node)* returns the octets that a member sends, or raises ChannelClosedError; *parse*
+    reads them, or raises WireError."""
+
+    def __init__(
+        self, reactor: Any, ask: Callable[[str], Awaitable[bytes]], parse: Callable[[bytes], _Found]
+    ):
+        self._reactor, self._ask, self._parse = reactor, ask, parse
         self._places = DeferredSemaphore(ASKED_AT_ONCE)
-        self._answers: dict[str, tuple[float, MemberAnswer]] = {}
+        self._answers: dict[str, tuple[float, _Found | str]] = {}
         self._asked: dict[str, Deferred[None]] = {}
 
-    async def gather(self, nodes: Iterable[str]) -> dict[str, MemberAnswer]:
+    async def gather(self, nodes: Iterable[str]) -> dict[str, _Found | str]:
         """Return the answers of *nodes* after `WAIT_S` at the latest.  Never raises."""
         nodes = tuple(nodes)
         since_s = self._reactor.seconds() - 2 * WAIT_S  # Somebody else may wait for these.
@@ -68,9 +73,9 @@ class MemberStatistics:
         return ensureDeferred(self._take(node))
 
     async def _take(self, node: str) -> None:
-        answer: MemberAnswer = NO_ANSWER
+        answer: _Found | str = NO_ANSWER
         try:
-            answer = parse_readings(await self._ask(node))
+            answer = self._parse(await self._ask(node))
         except (ChannelClosedError, WireError) as error:
             answer = str(error)
         finally:

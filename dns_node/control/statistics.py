@@ -14,9 +14,10 @@ import msgspec
 from msgspec import Meta, Struct
 
 from dns_node.control.backend_state import BackendState
+from dns_node.control.traffic.history import LATENCIES
 from dns_node.control.workers import Workers
 from dns_node.diagnostics.errors import WireError
-from dns_node.diagnostics.metrics import LATENCY_BOUNDS_US, latency_quantile_us
+from dns_node.diagnostics.metrics import latency_quantile_us
 from dns_node.transfers.secondary_state import SERVERS_SHOWN, SecondaryState
 
 RECENT_S: Final = 10
@@ -30,7 +31,6 @@ COUNTED: Final = (
 """The counters that people look at first."""
 
 _RATED: Final = tuple(name for name in COUNTED if name != "recursion_in_flight")
-_LATENCIES: Final = (*(f"latency_{bound_us}us" for bound_us in LATENCY_BOUNDS_US), "latency_over")
 
 _Name = Annotated[str, Meta(max_length=64)]
 _ZoneName = Annotated[str, Meta(max_length=1100)]
@@ -48,9 +48,7 @@ class Readings(Struct, frozen=True):
 
     counters: Annotated[dict[_Name, _Number], Meta(max_length=64)]
     rates: Annotated[dict[_Name, _Amount], Meta(max_length=64)]
-    latencies: Annotated[
-        list[_Number], Meta(min_length=len(_LATENCIES), max_length=len(_LATENCIES))
-    ]
+    latencies: Annotated[list[_Number], Meta(min_length=len(LATENCIES), max_length=len(LATENCIES))]
     memory_octets: _Number = 0
     cpu_percent: _Amount = 0.0
     backends: Annotated[list[BackendState], Meta(max_length=64)] = []
@@ -65,7 +63,7 @@ class Readings(Struct, frozen=True):
     def latency_us(self, quantile: float) -> int | None:
         """Return the latency that the share *quantile* of the recent replies did not exceed; None
         without replies."""
-        return latency_quantile_us(dict(zip(_LATENCIES, self.latencies, strict=True)), quantile)
+        return latency_quantile_us(dict(zip(LATENCIES, self.latencies, strict=True)), quantile)
 
 
 _decoder = msgspec.json.Decoder(Readings)
@@ -95,7 +93,7 @@ def add_readings(every: Iterable[Readings]) -> Readings:
         {name: sum(each.counters.get(name, 0) for each in every) for name in COUNTED},
         {name: round(sum(each.rates.get(name, 0.0) for each in every), 1) for name in _RATED},
         [sum(numbers) for numbers in zip(*(each.latencies for each in every), strict=True)]
-        or [0] * len(_LATENCIES),
+        or [0] * len(LATENCIES),
         sum(each.memory_octets for each in every),
         round(sum(each.cpu_percent for each in every), 1),
         [backend for each in every for backend in each.backends],
@@ -153,7 +151,7 @@ class OwnStatistics:
         totals = self._workers.totals()
         pids = [os.getpid(), *(worker.pid for worker in self._workers.status() if worker.pid)]
         usage = {pid: found for pid in pids if (found := self._find_usage(pid)) is not None}
-        counters = {name: totals[name] for name in (*COUNTED, *_LATENCIES)}
+        counters = {name: totals[name] for name in (*COUNTED, *LATENCIES)}
         return _Sample(self._seconds(), counters, usage)
 
     def memory_octets(self) -> int:
@@ -176,7 +174,7 @@ class OwnStatistics:
         return Readings(
             {name: now.counters[name] for name in COUNTED},
             {name: round(risen[name] / elapsed_s, 1) for name in _RATED},
-            [risen[name] for name in _LATENCIES],
+            [risen[name] for name in LATENCIES],
             sum(used.memory_octets for used in now.usage.values()),
             round(100 * cpu_s / elapsed_s, 1),
         )

@@ -174,6 +174,8 @@ COUNTERS: Final = {counter.name: counter for counter in (
             "recursion_bogus_total", "recursion: bogus"),
     Counter(94, "recursion_policy", "questions that a policy rule decided",
             "recursion_policy_total", "recursion: by policy"),
+    Counter(273, "recursion_blocked", "queries whose answer a policy replaced, cached ones too",
+            "recursion_blocked_total", is_native=True),
     Counter(95, "recursion_prefetches", "cached replies that were refreshed before they expired",
             "recursion_prefetches_total", "recursion: refreshed"),
     Counter(96, "recursion_faults", "questions that ended in an internal fault and got SERVFAIL",

@@ -39,6 +39,7 @@ from dns_node.transports.events import Event, Sink
 from dns_node.transports.native import NativeFaultError, configure_core, configure_exchange
 from dns_node.transports.relaying import SIZE_OCTETS, Relaying
 from dns_node.transports.reply_counts import count_reply
+from dns_node.transports.top_sample import Sampler, find_top
 
 if TYPE_CHECKING:
     from dns_node._native import AnsweredQuery, Core, Punt
@@ -64,6 +65,7 @@ _DROPPED: Final = INDEX["dropped"]
 _QUERIES_IPV6: Final = INDEX["queries_ipv6"]
 _FAULTS: Final = INDEX["answer_faults"]
 _LOG_DROPPED: Final = INDEX["log_dropped"]
+_BLOCKED: Final = INDEX["recursion_blocked"]
 _RECEIVED: Final = INDEX["received_octets"]
 _RATE_DROPPED: Final = INDEX["rate_dropped"]
 _RATE_SLIPPED: Final = INDEX["rate_slipped"]
@@ -129,6 +131,7 @@ class Answering:
         """The readers of UDP sockets by descriptor: the core answers some queries later."""
         self.report = report
         self._pending: list[tuple[Later, bytes, Local, Send]] = []
+        self._asked, self._blocked = Sampler(), Sampler()
         self._view: View | None = None
         self._has_store_fault = False
         self._now_s = 0.0
@@ -261,6 +264,8 @@ class Answering:
         self.settings = msgspec.structs.replace(settings, views=views)
         self._views_seen = None
         self.limiter.use(settings.config.rate_limit)
+        for sampler in (self._asked, self._blocked):
+            sampler.switch(is_on=settings.config.logging.top_lists)
         self._secrets_version = -1
         if self.native is not None:
             try:
@@ -291,7 +296,21 @@ class Answering:
         self.counters.add(_RECEIVED, len(octets))
         if ":" in client.address:
             self.counters.add(_QUERIES_IPV6)
+        self._asked.note(octets, client.address)
         return self._decide(octets, client, local)
+
+    def count_blocked(self, octets: bytes, client: Client) -> None:
+        """Count a query whose answer a policy has replaced or dropped."""
+        self.counters.add(_BLOCKED)
+        self._blocked.note(octets, client.address)
+
+    def take_top(self) -> dict[str, dict[str, int]]:
+        """Return the top lists of the queries since the last call (`top_sample.find_top`)."""
+        asked, blocked = [self._asked.take()], [self._blocked.take()]
+        if self.native is not None:
+            asked.append(self.native.take_sample(of_blocked=False))
+            blocked.append(self.native.take_sample(of_blocked=True))
+        return find_top(asked, blocked)
 
     def _decide(self, octets: bytes, client: Client, local: Local) -> bytes | Later | None:
         counters = self.counters

@@ -64,7 +64,7 @@ def test_members_that_do_not_answer_are_waited_for_once_and_not_long():
             raise ChannelClosedError("it has left")
         return compose_readings(NOTHING) if node == "here" else await never
 
-    members = MemberStatistics(clock, ask)
+    members = MemberStatistics(clock, ask, parse_readings)
     for _ in range(2):
         found = Deferred.fromCoroutine(members.gather(["here", "gone", "silent"]))
         assert not found.called

@@ -24,7 +24,7 @@ from dns_node.cluster.members.member_changes import MemberChanges
 from dns_node.cluster.members.membership_driver import KIND, MembershipDriver
 from dns_node.cluster.members.node_key import open_key
 from dns_node.cluster.members.peer_links import PeerLinks
-from dns_node.cluster.members.pool_exchange import PoolExchange
+from dns_node.cluster.members.question_exchange import QuestionExchange
 from dns_node.cluster.members.side_channel import ChannelClosedError, SideChannel
 from dns_node.cluster.members.snapshot import SnapshotReceiver, SnapshotSender
 from dns_node.cluster.members.snapshot_messages import SnapshotManifest
@@ -124,8 +124,12 @@ class LocalMember:
             lambda other: self._open_channel("statistics", other),
             lambda channel: self.role_of(channel) is not None,
         )
-        self.pools = PoolExchange(
+        self.pools = QuestionExchange(
             lambda other: self._open_channel("pools", other),
+            lambda channel: self.role_of(channel) is not None,
+        )
+        self.traffic = QuestionExchange(
+            lambda other: self._open_channel("traffic", other),
             lambda channel: self.role_of(channel) is not None,
         )
         self.leading = self._leader_exchange()
@@ -262,6 +266,8 @@ class LocalMember:
             await self.statistics.serve(channel)
         elif kind == "pools":
             await self.pools.serve(channel)
+        elif kind == "traffic":
+            await self.traffic.serve(channel)
         elif kind == "lead":
             await self.leading.serve(channel)
         else:

@@ -7,7 +7,11 @@ from msgspec import Struct
 from dns_node.control.access.rules import Need
 from dns_node.control.cluster_statistics import NO_ANSWER
 from dns_node.control.statistics import Readings, add_readings
+from dns_node.control.traffic.history import SpanName
+from dns_node.control.traffic.messages import Question
+from dns_node.control.traffic.summary import History, summarize
 from dns_node.doors.http.endpoint import Call, Endpoint
+from dns_node.doors.http.problems import HttpError
 
 NOT_CONNECTED = "the node that was asked is not connected to it"
 
@@ -37,6 +41,19 @@ class Statistics(Struct):
 
     members: list[MemberFigures]
     total: Figures
+
+
+class Traffic(Statistics):
+    """The present figures of all nodes, and the *history* that was asked for."""
+
+    history: History
+
+
+class TrafficQuery(Struct, forbid_unknown_fields=True):
+    """The history of this *span* up to now: of one *node*, or of all."""
+
+    span: SpanName = "1h"
+    node: str | None = None
 
 
 class Alarm(Struct):
@@ -71,6 +88,26 @@ async def show_statistics(call: Call) -> Statistics:
     )
 
 
+async def show_traffic(call: Call) -> Traffic:
+    """Return the traffic of up to 30 days, and its top clients, names and upstream servers.
+    Like the query log's files, the top lists also need the right `resolver`."""
+    call.require(Need("read"))
+    api, wanted = call.api, call.query.node
+    members = {member.node: member.is_connected for member in api.members()} | {api.node_id: True}
+    if wanted is not None:
+        if wanted not in members:
+            raise HttpError.of(404, f"There is no node {wanted[:64]!r} in this cluster.")
+        members = {wanted: members[wanted]}
+    present = await show_statistics(call)
+    question = Question(call.query.span, api.store.now_ms() // 1000)
+    found = await api.ask_for_traffic(filter(members.get, members), question)
+    answers = {node: found.get(node, NOT_CONNECTED) for node in members}
+    history = summarize(question.span, question.now_s, answers)
+    if not call.may(Need("resolver")):
+        history.top = None
+    return Traffic(present.members, present.total, history)
+
+
 def _member(node: str, answer: Readings | str) -> MemberFigures:
     if isinstance(answer, str):
         return MemberFigures(node, None, answer)
@@ -94,5 +131,6 @@ async def list_alarms(call: Call) -> AlarmList:
 
 ENDPOINTS = (
     Endpoint("GET", "/v1/stats", show_statistics, Statistics, is_survey=True),
+    Endpoint("GET", "/v1/statistics", show_traffic, Traffic, TrafficQuery, is_survey=True),
     Endpoint("GET", "/v1/alarms", list_alarms, AlarmList),
 )

@@ -16,7 +16,7 @@ from dns_node.control.api import NO_CLUSTER_YET, NodeApi
 from dns_node.control.cluster_statistics import MemberStatistics
 from dns_node.control.history_trimming import StageWatch, find_trim, limit_key_history
 from dns_node.control.request import Actor, Edits
-from dns_node.control.statistics import compose_readings
+from dns_node.control.statistics import compose_readings, parse_readings
 from dns_node.control.workers import Workers
 from dns_node.diagnostics import sd_notify
 from dns_node.diagnostics.errors import StoreError
@@ -40,6 +40,7 @@ from dns_node.processes.node.resolver_watch import ResolverWatch
 from dns_node.processes.node.shared_alarms import SharedAlarms, find_shared
 from dns_node.processes.node.signature_watch import SignatureWatch
 from dns_node.processes.node.signing_duty import SigningDuty
+from dns_node.processes.node.traffic_duty import TrafficDuty
 from dns_node.processes.node.view_serials_duty import ViewSerialsDuty
 from dns_node.processes.node.watch import LOOK_S, Watch
 
@@ -119,12 +120,15 @@ class Upkeep:
             self._intervals_s.append(ZONES_S)
         self._add("looking for lost changes", LostChanges(reactor, api, member).look, LOOK_S)
         self._add("watching the cluster", watch.look, LOOK_S)
-        self._add("taking statistics", api.statistics.sample, STATISTICS_S)
+        self._traffic = TrafficDuty(reactor, api, member, workers)
+        self._add("taking statistics", self._take_statistics, STATISTICS_S)
         member.statistics.compose = lambda: compose_readings(
             msgspec.structs.replace(api.readings(), alarms=find_shared(api.alarms.by_subject()))
         )
         api.move_leader = member.leading.move
-        api.ask_for_readings = MemberStatistics(reactor, member.statistics.ask).gather
+        api.ask_for_readings = MemberStatistics(
+            reactor, member.statistics.ask, parse_readings
+        ).gather
         self._add("looking for the last backup", BackupSchedule(reactor, api).look, BACKUPS_S)
         self._backends = BackendDuty(reactor, api, member)
         self._add("feeding backends", self._backends.look, BACKENDS_S)
@@ -164,6 +168,10 @@ class Upkeep:
         self._loops.append(LoopingCall(self._safely, duty, step))
         self._intervals_s.append(interval_s)
 
+    def _take_statistics(self) -> None:
+        self._api.statistics.sample()
+        self._traffic.look()
+
     def _follow_addresses(self) -> None:
         # In one loop, so that an idle node does not wake up more often.
         self._safely("following ALIAS records", self._aliases.look)
@@ -190,6 +198,8 @@ class Upkeep:
         self._exchange.stop()
         self._copying.stop()
         self._pools.stop()
+        if self._loops[0].running:
+            self._traffic.stop()
         self._api.store.large_signing.stop()
         for loop in self._loops:
             if loop.running:

@@ -319,6 +319,8 @@ class Worker:
                 self.apply(msgspec.convert(settings, WorkerSettings))
             case {"do": "recursion", "verb": "sample", "token": int() as token}:
                 self._sample(message, token)
+            case {"do": "recursion", "verb": "top", "token": int() as token}:
+                self._control.send({"token": token, "reply": self._answering.take_top()})
             case {"do": "recursion", "token": int() as token}:
                 self._run_verb(message, token)
             case {"do": "ping"}:

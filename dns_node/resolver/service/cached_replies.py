@@ -65,18 +65,18 @@ class PythonMessages(MessageCache):
 
 def find_cached_reply(
     messages: Messages, recurse: Recurse, settings: AnswerSettings, now_s: float, scope: int = 0
-) -> Reply | None:
+) -> tuple[Reply | None, int | None]:
     """Return the reply to *recurse* from a message cache of Python's, None when there is none
-    under *scope*."""
+    under *scope*; and the code of its extended error."""
     if not isinstance(messages, PythonMessages):
-        return None
+        return None, None
     query, client = recurse.query, recurse.client
     edns = query.edns
     is_do = edns is not None and edns.is_do
     key = MessageKey(query.qname, query.qtype, query.qclass, is_do, bool(query.flags & CD), scope)
     found = messages.find(key, now_s)
     if found is None:
-        return None
+        return None, None
     if found.is_due:
         messages.due.append(key)
     opt = b""
@@ -91,7 +91,8 @@ def find_cached_reply(
             error=found.entry.error,
         )
     octets = found.compose(query, opt, client.find_room(edns))
-    return Reply(octets, has_cookie=bool(recurse.cookie), has_good_cookie=recurse.has_good_cookie)
+    reply = Reply(octets, has_cookie=bool(recurse.cookie), has_good_cookie=recurse.has_good_cookie)
+    return reply, found.entry.error
 
 
 def query_of(key: MessageKey) -> Query:

@@ -13,7 +13,7 @@ from dns_node.dns.answer.pool_answer import ANYBODY, Asker
 from dns_node.dns.answer.respond import Client, Recurse, Reply, respond_limited, respond_servfail
 from dns_node.dns.answer.sections import Sections
 from dns_node.dns.wire.codes import CD, SERVFAIL, TC
-from dns_node.dns.wire.edns_codes import OTHER_ERROR
+from dns_node.dns.wire.edns_codes import BLOCKING_CODES, OTHER_ERROR
 from dns_node.resolver.budget import CHECKS_BEFORE, Budget
 from dns_node.resolver.client_reply import compose_reply
 from dns_node.resolver.message_cache import MessageKey
@@ -166,9 +166,11 @@ class Pipeline:
             return False
         now_s = self._clock.seconds()
         settings = self._answering.settings
-        reply = find_cached_reply(self.messages, recurse, settings, now_s, self.scope)
+        reply, error = find_cached_reply(self.messages, recurse, settings, now_s, self.scope)
         self._lookup.done(time.perf_counter() - pending.began_s)
         self._counters.add(_MISSES if reply is None else _HITS)
+        if error in BLOCKING_CODES:
+            self._answering.count_blocked(pending.octets, client)
         if reply is not None:
             pending.send(self._answering.finish_reply(pending.octets, client, pending.local, reply))
         return reply is not None
@@ -320,6 +322,7 @@ class Pipeline:
         else:
             assert isinstance(verdict, Dropped)
             self._counters.add(_POLICY)
+            self._answering.count_blocked(pending.octets, client)
         discard_ms = self.admission.limits.discard_ms
         if isinstance(verdict, Answered) and verdict.outcome.is_stale:
             discard_ms += STALE_GRACE_MS
@@ -350,6 +353,8 @@ class Pipeline:
             self._counters.add(_SECURE)
         if verdict.rule:
             self._counters.add(_POLICY)
+        if outcome.errors and outcome.errors[0].code in BLOCKING_CODES:
+            self._answering.count_blocked(pending.octets, pending.recurse.client)
         if outcome.rcode == SERVFAIL:
             self._resolving.fail()
 

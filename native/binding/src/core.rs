@@ -193,6 +193,19 @@ impl Core {
         }
     }
 
+    /// The sample of all queries, or of the blocked ones: (weight, [(address, question)]).
+    fn take_sample<'py>(
+        &mut self,
+        python: Python<'py>,
+        of_blocked: bool,
+    ) -> (u64, Vec<(String, Bound<'py, PyBytes>)>) {
+        let samples = &mut self.server.samples;
+        let sampler = if of_blocked { &mut samples.blocked } else { &mut samples.asked };
+        let (weight, kept) = sampler.take();
+        let told = kept.map(|one| (one.address.to_string(), PyBytes::new(python, one.question())));
+        (weight, told.collect())
+    }
+
     fn take_fault(&self) -> Option<String> {
         crate::take_fault()
     }

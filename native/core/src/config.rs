@@ -416,6 +416,9 @@ pub struct Logging {
     /// Disk space for the query log and its predecessors, FILE.1 to FILE.4. The log rotates when it
     /// reaches a fifth of this. 0: no rotation, for use with logrotate.
     pub query_log_mib: u32,
+    /// Keep the most frequent clients and names for 30 days. false: the statistics keep no clients
+    /// or names, and each node deletes those that it has.
+    pub top_lists: bool,
     /// The UNIX socket of a dnstap collector (Frame Streams); null: none.
     pub dnstap: Option<String>,
 }
@@ -427,6 +430,7 @@ impl Default for Logging {
             format: "text".to_owned(),
             query_log: None,
             query_log_mib: 1024,
+            top_lists: true,
             dnstap: None,
         }
     }

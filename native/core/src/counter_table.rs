@@ -183,11 +183,13 @@ pub enum Counter {
     StageSender10000000Us,
     /// Stage sender: that took longer.
     StageSenderOver,
+    /// Queries whose answer a policy replaced, cached ones too.
+    RecursionBlocked,
 }
 
 /// Their names in Python.
 #[rustfmt::skip]
-pub const NAMES: [&str; 90] = [
+pub const NAMES: [&str; 91] = [
     "queries_udp", "queries_tcp", "queries_ipv6", "replies_udp", "replies_tcp", "dropped",
     "noerror", "formerr", "servfail", "nxdomain", "notimp", "refused", "other_rcodes", "truncated",
     "nodata", "edns_queries", "send_failures", "batches", "received_octets", "sent_octets",
@@ -209,7 +211,7 @@ pub const NAMES: [&str; 90] = [
     "stage_resolver_1000000us", "stage_resolver_10000000us", "stage_resolver_over",
     "stage_sender_in_flight", "stage_sender_done", "stage_sender_sum_us", "stage_sender_10us",
     "stage_sender_100us", "stage_sender_1000us", "stage_sender_10000us", "stage_sender_100000us",
-    "stage_sender_1000000us", "stage_sender_10000000us", "stage_sender_over",
+    "stage_sender_1000000us", "stage_sender_10000000us", "stage_sender_over", "recursion_blocked",
 ];
 
 /// The upper bounds of the latency histogram's buckets.

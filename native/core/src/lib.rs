@@ -47,6 +47,7 @@ pub mod respond;
 pub mod return_address;
 pub mod rows;
 pub mod rrtypes;
+pub mod sampler;
 pub mod scratch;
 pub mod sections;
 pub mod serve;

@@ -17,6 +17,7 @@ use crate::message_cache::MessageCache;
 use crate::outbox::Outbox;
 use crate::recursion::Misses;
 use crate::respond::respond;
+use crate::sampler::Samples;
 use crate::scratch::Scratch;
 use crate::settings::Settings;
 use crate::shared_block::SharedBlock;
@@ -84,6 +85,8 @@ pub struct Server {
     pub replies: Replies,
     /// The questions to servers; None: everything is handed up.
     pub misses: Option<Box<Misses>>,
+    /// Some of the queries, for the top lists.
+    pub samples: Samples,
     store: Option<Store>,
     stored_views: StoredViews,
     datagrams: Datagrams,
@@ -113,6 +116,7 @@ impl Server {
             store: None,
             stored_views: StoredViews::default(),
             misses: None,
+            samples: Samples::default(),
             datagrams: Datagrams::new(),
             outbox: Outbox::default(),
             stream: vec![0; STREAM_ROOM_OCTETS].into_boxed_slice(),
@@ -314,6 +318,8 @@ impl Server {
     /// Do as *config* says from here on.
     pub fn configure(&mut self, config: WorkerSettings) {
         self.limiter.limits = config.rate_limit.clone();
+        self.samples.asked.switch(config.logging.top_lists);
+        self.samples.blocked.switch(config.logging.top_lists);
         if let Some(misses) = &mut self.misses {
             misses.configure(config.recursion.clone());
         }
@@ -367,6 +373,7 @@ impl Server {
             replies: &mut self.replies,
             limiter: &self.limiter,
             tally: &mut self.tally,
+            samples: &mut self.samples,
             now,
             misses: self.misses.as_deref_mut().filter(|_| may_wait),
             waiter: 0,

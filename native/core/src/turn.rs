@@ -21,12 +21,16 @@ use crate::recursion::asks::Waiter;
 use crate::recursion::{Begun, Misses};
 use crate::respond::respond_limited;
 use crate::return_address::ReturnAddress;
+use crate::sampler::Samples;
 use crate::scratch::Scratch;
 use crate::settings::Settings;
 use crate::shared_block::SharedBlock;
 use crate::snapshot::Snapshot;
 
 const CD: u16 = 0x0010;
+
+/// The extended errors of replies that a policy has replaced: Forged Answer, Blocked (RFC 8914).
+const BLOCKING_CODES: [u16; 2] = [4, 15];
 
 /// Answers a query: `respond`, or a stand-in in tests.
 pub type Responder =
@@ -60,6 +64,7 @@ pub struct Turn<'a> {
     pub(crate) replies: &'a mut Replies,
     pub(crate) limiter: &'a Limiter,
     pub(crate) tally: &'a mut Tally,
+    pub(crate) samples: &'a mut Samples,
     pub(crate) now: Now,
     /// Asks servers; None for queries that can't be answered later.
     pub(crate) misses: Option<&'a mut Misses>,
@@ -154,6 +159,7 @@ impl<'a> Turn<'a> {
     pub(crate) fn count_query(&mut self, query: &[u8], client: &Client) {
         self.tally.add(Counter::ReceivedOctets, query.len());
         self.tally.add(Counter::QueriesIpv6, usize::from(client.address.is_ipv6()));
+        self.samples.asked.note(query, &client.address);
     }
 
     /// What is sent over UDP where the first *size* octets of *room* answer *query*; None when
@@ -230,7 +236,7 @@ impl<'a> Turn<'a> {
         let Some((parsed, key)) = read_key(query, client, self.scratch.scope, &mut lower) else {
             return Decision::Punt;
         };
-        if let Some(size) = self.compose_cached(&parsed, &key, client, room) {
+        if let Some(size) = self.compose_cached(query, &parsed, &key, client, room) {
             self.tally.add(Counter::MessageCacheHits, 1);
             return Decision::Reply(size);
         }
@@ -285,7 +291,7 @@ impl<'a> Turn<'a> {
     ) -> Option<Decision> {
         let mut lower = [0; 255];
         let (parsed, key) = read_key(query, client, 0, &mut lower)?;
-        let size = self.compose_cached(&parsed, &key, client, room)?;
+        let size = self.compose_cached(query, &parsed, &key, client, room)?;
         if facts.has_good_cookie {
             return Some(Decision::Reply(size));
         }
@@ -294,6 +300,7 @@ impl<'a> Turn<'a> {
 
     fn compose_cached(
         &mut self,
+        query: &[u8],
         parsed: &Query<'_>,
         key: &Key<'_>,
         client: &Client,
@@ -302,6 +309,10 @@ impl<'a> Turn<'a> {
         let found = self.replies.cache.find(key, self.now.s)?;
         if found.is_due {
             self.replies.due.push(compose_due(key));
+        }
+        if found.error().is_some_and(|code| BLOCKING_CODES.contains(&code)) {
+            self.tally.add(Counter::RecursionBlocked, 1);
+            self.samples.blocked.note(query, &client.address);
         }
         let opt = compose_opt(parsed, client, self.now.s, self.settings, found.error());
         let client_query = ClientQuery {

@@ -1,4 +1,4 @@
-"""Side connections of kind ``pools``: one question about the members of pools, and its answer."""
+"""Side connections of the kinds ``pools`` and ``traffic``: one question, and its answer."""
 
 from collections.abc import Awaitable, Callable
 
@@ -9,7 +9,7 @@ ANSWER_S = 2.0
 MESSAGE_OCTETS_MAX = 1024 * 1024
 
 
-class PoolExchange:
+class QuestionExchange:
     """*open_channel(node)* opens a side connection; *is_member(channel)* returns whether its peer
     is in this node's member table."""
 
@@ -46,5 +46,5 @@ class PoolExchange:
 async def _receive(channel: SideChannel) -> bytes:
     octets = await channel.receive(ANSWER_S)
     if len(octets) > MESSAGE_OCTETS_MAX:
-        raise WireError(f"{len(octets)} octets about pools")
+        raise WireError(f"{len(octets)} octets in one message")
     return octets

@@ -1,0 +1,193 @@
+"""What one node has counted in the last 30 days, in steps that grow with the span.
+
+Steps are dropped when there are too many, never by their age: a clock that is wrong for a while
+costs only as many steps as it fills.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping
+from typing import Annotated, Final, Literal, NamedTuple, TypeVar
+
+from msgspec import Meta, Struct
+
+from dns_node.diagnostics.metrics import LATENCY_BOUNDS_US
+
+SpanName = Literal["1h", "24h", "7d", "30d"]
+
+
+class Span(NamedTuple):
+    """Counters are kept in steps of *step_s*, top lists in steps of *top_step_s*."""
+
+    length_s: int
+    step_s: int
+    top_step_s: int
+
+
+SPANS: Final[dict[SpanName, Span]] = {
+    "1h": Span(3600, 60, 300),
+    "24h": Span(86_400, 900, 3600),
+    "7d": Span(7 * 86_400, 3600, 6 * 3600),
+    "30d": Span(30 * 86_400, 6 * 3600, 86_400),
+}
+
+LATENCIES: Final = (*(f"latency_{bound_us}us" for bound_us in LATENCY_BOUNDS_US), "latency_over")
+KEPT: Final = (
+    "queries_udp", "queries_tcp", "noerror", "nxdomain", "servfail", "refused", "formerr", "notimp",
+    "badcookie", "other_rcodes", "message_cache_hits", "message_cache_misses", "recursion_blocked",
+    *LATENCIES,
+)  # fmt: skip
+"""The counters that have a history."""
+
+GROWING_ENTRIES: Final = 300
+"""Entries of a top list while its step lasts."""
+ENTRIES: Final = 40
+"""Entries of a top list afterwards, and in a report."""
+KEY_SIZE_MAX: Final = 255
+"""Names with so many escapes that their text is longer are left out."""
+
+_Number = Annotated[int, Meta(ge=0, le=2**53)]
+_Numbers = Annotated[
+    dict[Annotated[str, Meta(max_length=KEY_SIZE_MAX)], _Number], Meta(max_length=GROWING_ENTRIES)
+]
+_Value = TypeVar("_Value")
+
+
+class Step(Struct):
+    """The *counts* of a step, of which the node has seen so many *seconds*."""
+
+    seconds: Annotated[float, Meta(ge=0, le=86_400)] = 0.0
+    counts: _Numbers = {}
+
+
+class Top(Struct):
+    """Queries by client, name and blocked name.  By upstream server: the queries that it was
+    *asked*, those that it *answered*, and the microseconds that these took together."""
+
+    clients: _Numbers = {}
+    names: _Numbers = {}
+    blocked: _Numbers = {}
+    asked: _Numbers = {}
+    answered: _Numbers = {}
+    took_us: _Numbers = {}
+
+    def without_names(self) -> "Top":
+        """Return only the figures of upstream servers."""
+        return Top(asked=self.asked, answered=self.answered, took_us=self.took_us)
+
+
+def add_tops(tops: Iterable[Top], entries: int) -> Top:
+    """Return the sum of *tops*, with the most frequent *entries* of each list."""
+    sums: list[Counter[str]] = [Counter() for _ in Top.__struct_fields__]
+    for top in tops:
+        for numbers, name in zip(sums, Top.__struct_fields__, strict=True):
+            numbers.update(getattr(top, name))
+    clients, names, blocked, asked = (
+        {key: number for key, number in numbers.most_common(entries) if len(key) <= KEY_SIZE_MAX}
+        for numbers in sums[:4]
+    )
+    answered, took_us = ({server: numbers[server] for server in asked} for numbers in sums[4:])
+    return Top(clients, names, blocked, asked, answered, took_us)
+
+
+class Counted(Struct):
+    """The *steps* of each span by their start (Unix time), counted since *since_s*."""
+
+    since_s: _Number | None = None
+    steps: dict[SpanName, dict[int, Step]] = {}
+
+    def add(self, now_s: float, elapsed_s: float, counts: Mapping[str, int]) -> None:
+        """Spread *counts* evenly over the *elapsed_s* (more than 0) before *now_s*."""
+        began_s = now_s - elapsed_s
+        if self.since_s is None or began_s < self.since_s:
+            self.since_s = max(0, int(began_s))
+        for name, span in SPANS.items():
+            steps = self.steps.setdefault(name, {})
+            first_s = _start(max(began_s, now_s - span.length_s), span.step_s)
+            for start_s in range(first_s, int(now_s) + 1, span.step_s):
+                before_s, after_s = (
+                    elapsed_s if at_s >= now_s else min(elapsed_s, max(0.0, at_s - began_s))
+                    for at_s in (start_s, start_s + span.step_s)
+                )
+                if after_s == before_s:
+                    continue
+                step = steps.setdefault(start_s, Step())
+                step.seconds = min(span.step_s, step.seconds + after_s - before_s)
+                for counter, number in counts.items():
+                    share = round(number * after_s / elapsed_s)
+                    if share := share - round(number * before_s / elapsed_s):
+                        step.counts[counter] = step.counts.get(counter, 0) + share
+            _bound(steps, span.length_s // span.step_s, now_s)
+
+
+class Ranked(Struct):
+    """The top lists of each span by the start of their step (Unix time)."""
+
+    tops: dict[SpanName, dict[int, Top]] = {}
+
+    def add(self, now_s: float, top: Top) -> bool:
+        """Add *top* at *now_s*; return whether any entry came or went.  Call it without traffic
+        too, so that old names go."""
+        has_changed = top != Top()
+        for name, span in SPANS.items():
+            tops, start_s = self.tops.setdefault(name, {}), _start(now_s, span.top_step_s)
+            if start_s not in tops:
+                _change(tops, _shorten)
+                tops[start_s] = Top()
+                dropped = _bound(tops, span.length_s // span.top_step_s, now_s)
+                has_changed |= any(each != Top() for each in dropped)
+            if top != Top():
+                tops[start_s] = add_tops((tops[start_s], top), GROWING_ENTRIES)
+        return has_changed
+
+    def forget_names(self) -> None:
+        """Drop all clients and names."""
+        for tops in self.tops.values():
+            _change(tops, Top.without_names)
+
+
+class Report(Struct):
+    """What a node tells of one span; *has_names* unless it keeps or shows none."""
+
+    since_s: _Number | None
+    steps: Annotated[dict[int, Step], Meta(max_length=256)]
+    top: Top
+    has_names: bool
+
+
+def find_starts(name: SpanName, now_s: float) -> range:
+    """Return the starts of the steps of a span that ends at *now_s*."""
+    span = SPANS[name]
+    end_s = _start(now_s, span.step_s) + span.step_s
+    return range(end_s - span.length_s, end_s, span.step_s)
+
+
+def make_report(
+    counted: Counted, ranked: Ranked, name: SpanName, now_s: float, *, has_names: bool
+) -> Report:
+    """Return the report about the span *name* that ends at *now_s*."""
+    starts, top_step_s = find_starts(name, now_s), SPANS[name].top_step_s
+    steps = {at_s: step for at_s, step in counted.steps.get(name, {}).items() if at_s in starts}
+    tops = ranked.tops.get(name, {})
+    top = add_tops((tops[at_s] for at_s in tops if starts[0] - top_step_s < at_s <= now_s), ENTRIES)
+    return Report(counted.since_s, steps, top if has_names else top.without_names(), has_names)
+
+
+def _start(at_s: float, step_s: int) -> int:
+    return int(at_s // step_s * step_s)
+
+
+def _shorten(top: Top) -> Top:
+    is_long = max(map(len, (top.clients, top.names, top.blocked, top.asked))) > ENTRIES
+    return add_tops((top,), ENTRIES) if is_long else top
+
+
+def _change(tops: dict[int, Top], change: Callable[[Top], Top]) -> None:
+    tops.update({at_s: change(top) for at_s, top in tops.items()})
+
+
+def _bound(steps: dict[int, _Value], whole_steps: int, now_s: float) -> list[_Value]:
+    """Keep the nearest *whole_steps* and the one in progress; return the others."""
+    if len(steps) <= whole_steps + 1:
+        return []
+    by_distance = sorted(steps, key=lambda at_s: abs(at_s - now_s))
+    return [steps.pop(at_s) for at_s in by_distance[whole_steps + 1 :]]

@@ -1,0 +1,88 @@
+"""A bounded, even sample of queries for the top lists; `native/core/src/sampler.rs` takes one of
+the queries that the core answers."""
+
+import random
+from collections import Counter
+from collections.abc import Iterable
+from typing import Final
+
+from dns_node.dns.wire.names import name_text
+
+SAMPLE_SIZE: Final = 512
+REPORTED: Final = 100
+"""Entries of each list that a worker reports."""
+
+_HEADER_OCTETS: Final = 12
+_NAME_OCTETS_MAX: Final = 255
+_LABEL_OCTETS_MAX: Final = 63
+
+Sample = tuple[int, list[tuple[str, bytes]]]
+"""How many queries each one stands for; then the client of each, and what follows its header."""
+
+
+class Sampler:
+    """Keeps every query until it is full; then it drops half, and keeps half as many from there
+    on."""
+
+    def __init__(self) -> None:
+        self._countdown = self._weight = 1
+        self._kept: list[tuple[str, bytes]] = []
+        self._chance = random.Random(0)
+
+    def switch(self, *, is_on: bool) -> None:
+        """Keep queries from now on, or forget them and keep none."""
+        if is_on != bool(self._weight):
+            self._kept = []
+            self._countdown = self._weight = int(is_on)
+
+    def note(self, query: bytes, address: str) -> None:
+        """Perhaps keep *query*."""
+        self._countdown -= 1
+        if self._countdown:
+            return
+        kept, below = self._kept, self._chance.randrange
+        kept.append((address, query[_HEADER_OCTETS : _HEADER_OCTETS + _NAME_OCTETS_MAX]))
+        if len(kept) == SAMPLE_SIZE:
+            self._kept = [kept[at + below(2)] for at in range(0, SAMPLE_SIZE, 2)]
+            self._weight *= 2
+        # At a fixed distance, a client that asks in turn with another might never be seen.
+        self._countdown = 1 + below(2 * self._weight - 1)
+
+    def take(self) -> Sample:
+        """Return the sample, and begin a new one."""
+        found, self._kept = (self._weight, self._kept), []
+        self._countdown = self._weight = min(self._weight, 1)
+        return found
+
+
+def find_top(asked: list[Sample], blocked: list[Sample]) -> dict[str, dict[str, int]]:
+    """Return the most frequent ``clients``, ``names`` and ``blocked`` names of the samples, each
+    with its estimated number of queries."""
+    clients: Counter[str] = Counter()
+    for weight, queries in asked:
+        for address, _ in queries:
+            clients[address] += weight
+    return {
+        "clients": dict(clients.most_common(REPORTED)),
+        "names": _top_names(asked),
+        "blocked": _top_names(blocked),
+    }
+
+
+def _top_names(samples: Iterable[Sample]) -> dict[str, int]:
+    names: Counter[bytes] = Counter()
+    for weight, queries in samples:
+        for _, question in queries:
+            if name := _first_name(question):
+                names[name.lower()] += weight
+    return {name_text(name): number for name, number in names.most_common(REPORTED)}
+
+
+def _first_name(question: bytes) -> bytes:
+    """Return the name at the start of *question*; empty if it is malformed."""
+    at = 0
+    while at < len(question) and (size := question[at]) <= _LABEL_OCTETS_MAX:
+        at += size + 1
+        if not size:
+            return question[:at]
+    return b""

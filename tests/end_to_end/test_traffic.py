@@ -1,0 +1,85 @@
+"""The statistics of three real nodes that have a week behind them."""
+
+import json
+import urllib.request
+import zlib
+
+import dns.message
+import dns.query
+import pytest
+
+from dns_node.control.traffic.files import TOP_FILE
+from scripts.simulated_week import write_week
+from tests.end_to_end.cluster import Cluster
+from tests.end_to_end.ports import free_ports
+from tests.end_to_end.waiting import eventually
+
+RESOLVER = {"mode": "forwarding", "upstreams": ["127.0.0.1:9"], "fallback": False}
+
+
+@pytest.mark.long
+def test_a_cluster_remembers_its_traffic_and_forgets_names_when_told(tmp_path):
+    (port,) = free_ports(1)
+    cluster = Cluster(
+        tmp_path,
+        settings={"recursion": RESOLVER, "access": {"recursion": ["127.0.0.1"]}},
+        node_settings={0: {"http_loc": f"127.0.0.1:{port}"}},
+    )
+    write_week([cluster.data_dir(n) for n in range(3)])
+    try:
+        cluster.start_all(zones=False)
+        token = cluster.done(0, "ACCOUNT", "reader", "administrator").lines[0]
+
+        def history(query):
+            url = f"http://127.0.0.1:{port}/v1/statistics?{query}"
+            request = urllib.request.Request(url, headers={"Authorization": f"Bearer {token}"})  # noqa: S310
+            with urllib.request.urlopen(request, timeout=30) as reply:  # noqa: S310
+                return json.load(reply)["history"]
+
+        def whole(query):
+            def attempt():
+                found = history(query)
+                return not any(node["problem"] for node in found["nodes"]) and found
+
+            return eventually(attempt, 30, "the reports of the nodes")
+
+        week = whole("span=7d")["points"][:-2]
+        assert 24 <= sum(point["missing"] == ["2"] for point in week) <= 25
+        week = whole("span=7d&node=2")["points"][:-2]
+        assert sum(not point["counts"] for point in week) in (23, 24)
+
+        cluster.done(0, "ADD", "ads.example.net.blocked.rpz", "CNAME", ".")
+        cluster.done(0, "SETTINGS", "recursion.policy.block_lists", '["blocked.rpz"]')
+
+        def blocked():
+            found = whole("span=30d&node=1")
+            top = {entry["key"]: entry["queries"] for entry in found["top"]["blocked"]}
+            return found["sum"]["blocked"], top.get("ads.example.net.", 0)
+
+        before = blocked()[0]
+        eventually(lambda: "1 rules" in cluster.say(1, "POLICY").out, 60, "the block list")
+        for _ in range(3):  # The later replies come from the cache.
+            query = dns.message.make_query("ads.example.net", "A")
+            assert dns.query.udp(query, "127.0.0.1", 20, cluster.ports[1]).additional
+        eventually(lambda: blocked() == (before + 3, 3), 40, "the blocked queries")
+        cluster.restart(1)
+        assert blocked() == (before + 3, 3)
+
+        cluster.done(0, "SETTINGS", "logging.top_lists", "false")
+
+        def has_forgotten(n):
+            try:
+                octets = zlib.decompress((cluster.data_dir(n) / TOP_FILE).read_bytes())
+            except FileNotFoundError:
+                return False
+            return b"example" not in octets
+
+        eventually(lambda: all(map(has_forgotten, range(3))), 30, "the end of the names")
+        top = whole("span=7d")["top"]
+        assert top["upstreams"] and not top["clients"] + top["names"] + top["blocked"]
+
+        cluster.down(2)
+        found = history("span=1h")
+        assert found["nodes"][2]["problem"] and "2" in found["points"][0]["missing"]
+    finally:
+        cluster.stop()
