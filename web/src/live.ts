@@ -1,12 +1,7 @@
-// What happens on the node, as it happens: figures each second, changes, alarms.
+// What happens on the node, as it happens: changes, alarms.
 import { computed, effect, signal, type Signal } from "@preact/signals";
 import { findMe, me, send, type Revision } from "./api";
 
-export type Sample = { at: number; queries: number; errors: number; hits: number; misses: number; p99: number; memory: number };
-type Statistics = Record<string, number>;
-
-export const KEPT = 3600;
-export const samples = signal<Sample[]>([]);
 export const alarms = signal<string[]>([]);
 export const changes = signal<Revision[]>([]);
 export const isConnected = signal(false);
@@ -22,10 +17,8 @@ const isAway = () => Date.now() - hiddenAt > AWAY_MS;
 const FORBIDDEN_MS = 30_000;
 
 let run = 0;
-let before: Statistics | undefined;
 
 const HANDLERS: Record<string, (data: never) => void> = {
-  stats: note,
   alarms: (found: string[]) => (alarms.value = found),
   change: (change: Revision) => (changes.value = [change, ...changes.value].slice(0, 100)),
 };
@@ -34,7 +27,6 @@ const HANDLERS: Record<string, (data: never) => void> = {
 export async function follow(): Promise<void> {
   const own = ++run;
   while (own === run && me.value) {
-    before = undefined;
     let isForbidden = false;
     if (isAway()) {
       await new Promise((resolve) => setTimeout(resolve, 300));
@@ -92,22 +84,4 @@ export function followed<T>(pattern: RegExp, load: () => Promise<T[]>): Signal<T
 export function stop(): void {
   run++;
   isConnected.value = false;
-}
-
-function note(now: Statistics): void {
-  const since = (name: string) => Math.max(0, (now[name] ?? 0) - (before?.[name] ?? 0));
-  if (before) {
-    const queries = since("queries_udp") + since("queries_tcp");
-    const sample: Sample = {
-      at: Date.now() / 1000,
-      queries,
-      errors: since("servfail") + since("refused"),
-      hits: since("message_cache_hits"),
-      misses: since("message_cache_misses"),
-      p99: now["latency_p99_us"] ?? 0,
-      memory: now["memory_octets"] ?? 0,
-    };
-    samples.value = [...samples.value.slice(-KEPT + 1), sample];
-  }
-  before = now;
 }

@@ -1,85 +1,92 @@
-import { useEffect, useRef } from "preact/hooks";
-import uPlot from "uplot";
+// Bars over time. A step in which a node was away is hatched, and a step without figures has no bar.
+import { useState } from "preact/hooks";
+import type { Counts, Point } from "../api";
+import { t } from "../texts";
 
-/** With fewer values a sparkline is not as wide as its place. */
-const LEAST = 10;
+/** *kind* is the class of its colour; *read* returns null where there is nothing to measure. */
+export type Series = { label: string; kind: string; read: (counts: Counts, seconds: number) => number | null };
 
-const MOST = 60;
+const DAY_S = 86_400;
+const HEIGHT = 100;
 
-/** A small line without axes for the last values, the newest at the right. */
-export function Sparkline(props: { values: number[] }) {
-  const values = props.values.slice(-MOST);
-  const length = Math.max(LEAST, values.length);
-  const highest = Math.max(1, ...values);
-  const place = (n: number) => 100 - ((values.length - 1 - n) / (length - 1)) * 100;
-  const points = values.map((value, n) => `${place(n)},${28 - (value / highest) * 26}`).join(" ");
+/** Return the next round number above *value*, whose half is round too. */
+function roundUp(value: number): number {
+  const unit = 10 ** Math.floor(Math.log10(value || 1));
+  return unit * [1, 2, 3, 4, 6, 8, 10].find((times) => times * unit >= value)!;
+}
+
+const format = (at: number, how: Intl.DateTimeFormatOptions) => new Date(at * 1000).toLocaleString("en-GB", how);
+const CLOCK = { hour: "2-digit", minute: "2-digit" } as const;
+const DAY = { day: "numeric", month: "short" } as const;
+
+/** Return the ticks of the time axis at round local times, each with its place from 0 to 1. */
+function findTicks(first: number, length: number): [number, string][] {
+  const apart = length > 7 * DAY_S ? 7 * DAY_S : length > DAY_S ? 2 * DAY_S : length / 4;
+  const offset = new Date(first * 1000).getTimezoneOffset() * 60;
+  const found: [number, string][] = [];
+  for (let at = Math.ceil((first - offset) / apart) * apart + offset; at < first + length; at += apart) {
+    found.push([(at - first) / length, format(at, length > DAY_S ? DAY : CLOCK)]);
+  }
+  return found.filter(([place]) => place > 0.06 && place < 0.94);
+}
+
+/** The *series* are stacked, the first at the bottom. */
+export function Chart(props: { label: string; points: Point[]; step: number; series: Series[]; unit: (value: number) => string }) {
+  const { label, points, step, series, unit } = props;
+  const [chosen, choose] = useState(-1);
+  const values = points.map(({ counts, seconds }) => series.map(({ read }) => counts && read(counts, Math.max(1, seconds))));
+  const upTo = (row: (number | null)[], end?: number) => row.slice(0, end).reduce<number>((sum, value) => sum + (value ?? 0), 0);
+  const most = roundUp(Math.max(...values.map((row) => upTo(row))));
+  const bar = (n: number, from: number, size: number, gap = 0) => `M${n + gap} ${HEIGHT - from}v${-size}h${1 - 2 * gap}v${size}z`;
+  const point = points[chosen];
+  const pick = (event: PointerEvent) => {
+    const { left, width } = (event.currentTarget as Element).getBoundingClientRect();
+    choose(Math.floor(((event.clientX - left) / width) * points.length));
+  };
+  const move = ({ key }: KeyboardEvent) => {
+    const by = { ArrowLeft: -1, ArrowRight: 1 }[key];
+    if (by) choose((Math.max(0, chosen) + by + points.length) % points.length);
+  };
+  const share = (part: number) => `${(100 * part) / points.length}%`;
   return (
-    <svg class="sparkline" viewBox="0 0 100 30" preserveAspectRatio="none" aria-hidden="true">
-      <polyline points={points} vector-effect="non-scaling-stroke" />
-    </svg>
+    <section class="card graph">
+      <header>
+        <h2>{label}</h2>
+        {series.length > 1 && series.map(({ label, kind }) => <small key={kind} class={`key ${kind}`}>{label}</small>)}
+        {series.length > 1 && points.some(({ missing }) => missing.length) && <small class="key away">{t.home.away}</small>}
+      </header>
+      <div class="scale" aria-hidden="true">
+        {[most, most / 2, 0].map((value) => <small key={value}>{unit(value)}</small>)}
+      </div>
+      <div
+        class="plot" role="group" aria-label={label} tabIndex={0} onKeyDown={move} onBlur={() => choose(-1)}
+        onPointerDown={pick} onPointerMove={pick} onPointerLeave={({ pointerType }) => pointerType === "mouse" && choose(-1)}
+      >
+        {points.map(({ missing }, n) => {
+          if (!missing.length || points[n - 1]?.missing.length) return null;
+          const length = [...points.slice(n), undefined].findIndex((later) => !later?.missing.length);
+          return <i key={n} class="away" style={{ left: share(n), width: share(length) }} />;
+        })}
+        <svg viewBox={`0 0 ${points.length} ${HEIGHT}`} preserveAspectRatio="none" aria-hidden="true">
+          {series.map(({ kind }, k) => (
+            <path key={kind} class={kind} d={values.map((row, n) => (row[k] ? bar(n, (upTo(row, k) / most) * HEIGHT, (row[k] / most) * HEIGHT, 0.1) : "")).join("")} />
+          ))}
+          <path class="counted" d={points.map(({ counts }, n) => (counts ? bar(n, -1.5, 1.5) : "")).join("")} />
+          {point && <path class="chosen" d={bar(chosen, 0, HEIGHT)} />}
+        </svg>
+        {findTicks(points[0]!.at_s, points.length * step).map(([place, text]) => (
+          <small key={place} class="tick" style={{ left: `${100 * place}%` }}>{text}</small>
+        ))}
+        {point && (
+          <div class={chosen < points.length / 2 ? "readout right" : "readout"} role="status">
+            <b>{format(point.at_s, { ...DAY, ...CLOCK })}–{format(point.at_s + step, CLOCK)}</b>
+            {point.counts
+              ? series.map(({ label, kind }, k) => <p key={kind} class={`key ${kind}`}>{label} <b>{values[chosen]![k] === null ? "–" : unit(values[chosen]![k]!)}</b></p>)
+              : <p>{t.home.notCounted}</p>}
+            {point.missing.length > 0 && <p>{t.home.missing(point.missing)}</p>}
+          </div>
+        )}
+      </div>
+    </section>
   );
-}
-
-const SHOWN_S_MIN = 60;
-const HEIGHT = 150;
-const STEPS_S = [60, 300, 900, 3600];
-
-const clock = (at: number) => new Date(at * 1000).toLocaleTimeString("en-GB", { timeStyle: "short" });
-
-/** Return a colour of the style sheet as a canvas takes it. */
-function colorOf(element: HTMLElement, name: string): string {
-  element.style.color = `var(${name})`;
-  const found = getComputedStyle(element).color;
-  element.style.color = "";
-  return found;
-}
-
-export type Series = { label: string; color: string; values: number[]; isArea?: boolean };
-
-/** Lines over time; *times* are Unix seconds. */
-export function TimeChart(props: { times: number[]; series: Series[]; label: string; unit?: (value: number) => string }) {
-  const box = useRef<HTMLDivElement>(null);
-  const chart = useRef<uPlot | null>(null);
-  const data = [props.times, ...props.series.map((series) => series.values)] as uPlot.AlignedData;
-  useEffect(() => {
-    const element = box.current;
-    if (!element) return;
-    const read = (name: string) => colorOf(element, name);
-    const axis = { stroke: read("--dim"), grid: { stroke: read("--line"), width: 1 }, ticks: { show: false } };
-    const unit = props.unit ?? ((value: number) => value.toLocaleString("en"));
-    const made = new uPlot(
-      {
-        width: element.clientWidth,
-        height: HEIGHT,
-        legend: { show: props.series.length > 1 },
-        cursor: { points: { show: false } },
-        scales: {
-          x: { range: (_, first, last) => [Math.min(first, last - SHOWN_S_MIN), last] },
-          y: { range: (_, __, most) => [0, Math.max(1, most * 1.1)] },
-        },
-        axes: [{ ...axis, size: 28, incrs: STEPS_S, values: (_, times) => times.map(clock) }, { ...axis, size: 56, values: (_, values) => values.map(unit) }],
-        series: [
-          {},
-          ...props.series.map((series) => ({
-            label: series.label,
-            stroke: read(series.color),
-            width: 1.5,
-            points: { show: false },
-            ...(series.isArea ? { fill: read(series.color).replace("rgb(", "rgba(").replace(")", ", 0.15)") } : {}),
-          })),
-        ],
-      },
-      data,
-      element,
-    );
-    chart.current = made;
-    const watcher = new ResizeObserver(() => made.setSize({ width: element.clientWidth, height: HEIGHT }));
-    watcher.observe(element);
-    return () => {
-      watcher.disconnect();
-      made.destroy();
-    };
-  }, []);
-  useEffect(() => chart.current?.setData(data), [props.times.at(-1)]);
-  return <div class="chart" ref={box} role="img" aria-label={props.label} />;
 }
