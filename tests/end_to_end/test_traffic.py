@@ -1,6 +1,7 @@
 """The statistics of three real nodes that have a week behind them."""
 
 import json
+import signal
 import urllib.request
 import zlib
 
@@ -62,6 +63,7 @@ def test_a_cluster_remembers_its_traffic_and_forgets_names_when_told(tmp_path):
             query = dns.message.make_query("ads.example.net", "A")
             assert dns.query.udp(query, "127.0.0.1", 20, cluster.ports[1]).additional
         eventually(lambda: blocked() == (before + 3, 3), 40, "the blocked queries")
+        cluster.kill(1, signal.SIGTERM)
         cluster.restart(1)
         assert blocked() == (before + 3, 3)
 

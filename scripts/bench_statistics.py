@@ -1,0 +1,86 @@
+"""Instructions per answer of the native core, with and without top lists; callgrind counts them.
+
+Usage: scripts/bench-statistics [MODULE]
+
+MODULE is the `_native.abi3.so` of another build to measure as well.  The figures include Python's
+call for each batch, and leave out the kernel.
+"""
+
+import importlib.util
+import os
+import socket
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+HOME = Path(__file__).parent.parent
+sys.path.insert(0, str(HOME))
+
+from dns_node.transports.top_sample import find_top  # noqa: E402
+
+ANSWERS = 128_000
+"""They make one sample, as they would in a worker that answers 12,800 queries a second."""
+BATCH = 32
+NAMES = 1000
+
+
+def answer(module: str, store: str, mode: str) -> None:
+    """Send the queries, and answer them unless *mode* is ``idle``."""
+    spec = importlib.util.spec_from_file_location("_native", module)
+    assert spec and spec.loader
+    native = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(native)
+    core = native.Core()
+    core.open(store)
+    core.configure(b'{"logging":{"top_lists":%s}}' % (b"true" if mode == "on" else b"false"))
+    server, client = socket.socket(type=socket.SOCK_DGRAM), socket.socket(type=socket.SOCK_DGRAM)
+    server.bind(("127.0.0.1", 0))
+    server.setblocking(False)
+    client.connect(server.getsockname())
+    queries = [b"\0\1\0\0\0\1\0\0\0\0\0\0\4h%03d\7example\0\0\1\0\1" % n for n in range(NAMES)]
+    for first in range(0, ANSWERS, BATCH):
+        for number in range(first, first + BATCH):
+            client.send(queries[number % NAMES])
+        if mode != "idle":
+            assert core.serve(server.fileno(), False, 0.0, 0, False) == (BATCH, (None, None))
+    if mode != "idle":
+        assert client.recv(512)[6:8] == b"\0\1"
+    if mode == "on":
+        assert find_top([core.take_sample(False)], [])["names"]
+
+
+def count(folder: Path, module: str, store: Path, mode: str) -> int:
+    """Return the instructions of a process that runs `answer`."""
+    out = folder / "callgrind.out"
+    tool = ["valgrind", "-q", "--tool=callgrind", f"--callgrind-out-file={out}"]
+    command = [*tool, sys.executable, __file__, module, str(store), mode]
+    subprocess.run(command, check=True, env=os.environ | {"PYTHONHASHSEED": "0"})
+    return int(out.read_text().rpartition("totals:")[2])
+
+
+def main(others: list[str]) -> None:
+    """Print the figures."""
+    from dns_node.store.generation import current_generation, generation_path
+    from tests.dns.answer.dict_view import zone_from_text
+    from tests.transports.worker_process import fill
+
+    own = str(HOME / "dns_node" / "_native.abi3.so")
+    text = "@ 300 SOA ns hostmaster 1 3600 600 86400 300\n@ 300 NS ns\n"
+    text += "".join(f"h{n:03} 300 A 192.0.2.1\n" for n in range(NAMES))
+    with tempfile.TemporaryDirectory() as name:
+        folder = Path(name)
+        fill(folder, zone_from_text("example.", text, 1))
+        store = generation_path(folder, current_generation(folder) or 0)
+        idle = count(folder, own, store, "idle")
+        runs = [("with top lists", own, "on"), ("without top lists", own, "off")]
+        for label, module, mode in (*runs, *((other, other, "off") for other in others)):
+            each = (count(folder, module, store, mode) - idle) / ANSWERS
+            print(f"{each:8.1f} instructions per answer: {label}", flush=True)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) == 4:
+        answer(*sys.argv[1:])
+    else:
+        main(sys.argv[1:])
