@@ -1,4 +1,4 @@
-import { effect } from "@preact/signals";
+import { computed, effect } from "@preact/signals";
 import { render } from "preact";
 import { ask, begin, findMe, linkProblems, may, me, readsAll } from "./api";
 import { alarms, follow, isConnected, stop } from "./live";
@@ -37,8 +37,12 @@ function Screen() {
 
 /** Show the name of the screen where the row of names is too long. */
 effect(() => {
-  if (route.value) setTimeout(() => document.querySelector(".bar [aria-current]")?.scrollIntoView({ block: "nearest", inline: "nearest" }));
+  void [route.value, me.value, knownViews.value, knownPools.value];
+  setTimeout(() => document.querySelector(".bar [aria-current]")?.scrollIntoView({ block: "nearest", inline: "nearest" }));
 });
+
+// Another screen begins at its top.
+computed(() => route.value[0]).subscribe(() => document.querySelector("main")?.scrollTo(0, 0));
 
 function mayOpen(name: Name): boolean {
   if (name === "access") return true;

@@ -158,6 +158,7 @@ export const t = {
   },
   views: {
     help: "A view is a group of clients with its own records, zones or block lists. A client has the first view that fits.",
+    empty: "There are no views yet. All clients get the same answers until you add one.",
     new: "New view", edit: (name: string) => `Edit the view ${name}`, up: "Move up", before: (name: string) => `before ${name}`, last: "last", nothing: "none",
     fields: {
       name: ["Name", "office"], next: ["Position", ""], networks: ["Networks", "one per line, such as 10.0.0.0/8"], keys: ["TSIG keys", "one name per line"],

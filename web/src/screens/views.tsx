@@ -1,7 +1,7 @@
 // The views in their order, and which of them an address has.
 import { useState } from "preact/hooks";
 import { ask, get, may, type Changed, type Explained, type KnownView, type Setting } from "../api";
-import { Contents, Problems, useAction, useLoad } from "../parts/loading";
+import { Contents, Empty, Problems, useAction, useLoad } from "../parts/loading";
 import { isConfirmed } from "../parts/question";
 import { ViewEditor } from "../parts/view_editor";
 import { describe, preview } from "../preview";
@@ -56,6 +56,7 @@ export function Views() {
         {({ views, known, lists, isFixed }) => (
           <>
             {isFixed && <p class="badge">{t.settings.overridden}</p>}
+            {!views.length && !known.length && <Empty>{t.views.empty}</Empty>}
             {views.length > 0 && may("resolver") && <Lookup key={JSON.stringify(views)} />}
             {views.map((view, n) => (
               <article class="card" key={view.name}>
