@@ -26,6 +26,7 @@ sys.path.insert(0, str(Path(__file__).parent))
 
 from bench_api import Api  # noqa: E402
 from real_cluster import HOME, BenchCluster, until  # noqa: E402
+from simulated_week import write_week  # noqa: E402
 
 CHROMIUM = "/usr/bin/chromium"
 FLAGS = (
@@ -127,9 +128,9 @@ class Traffic(threading.Thread):
 
 class PageCluster:
     """The nodes, their data and the traffic; with no *zones*, as they are after an installation.
-    `link` logs in, as the administrator."""
+    With *has_past*, they remember a week of traffic.  `link` logs in, as the administrator."""
 
-    def __init__(self, zones: int, records: int):
+    def __init__(self, zones: int, records: int, *, has_past: bool = False):
         subprocess.run([HOME / "scripts" / "build-page"], check=True)
         self.folder = Path(tempfile.mkdtemp(prefix="dns-node-page-"))
         names = zone_names(zones)
@@ -144,6 +145,8 @@ class PageCluster:
         )  # fmt: skip
         self.traffic = Traffic(list(self.nodes.query_ports.values()), names[:400])
         try:
+            if has_past:
+                write_week([Path(self.nodes.data_dir(node)) for node in self.nodes.query_ports])
             self._start(names, records)
         except BaseException:
             self.stop()

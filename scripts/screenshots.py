@@ -113,7 +113,7 @@ def take_with(data: str, folder: Path, looks: list[str], screens: list[str]) -> 
     """Take the pictures of a new cluster with so much *data*; return the flaws."""
     zones, records = DATA[data]
     there = [each for each in screens if zones or not SCREENS[each].startswith(ZONE)]
-    cluster = PageCluster(zones, records)
+    cluster = PageCluster(zones, records, has_past=data == "much")
     try:
         if data == "much":
             cluster.add_views_and_pool()
