@@ -111,17 +111,33 @@ def choose_name_servers(
     """
     if not must_choose(view, settings):
         return settings.auto_zones
-    zones = islice(view.zones(), ZONES_READ_MAX)
-    in_use = [set(read_name_servers(view, *zone, settings)) for zone in zones]
-    real = [servers - STAND_INS for servers in in_use if servers - STAND_INS]
-    shared = sorted(set.intersection(*real)) if real else []
-    servers = given or shared or tuple(_find_own_names(settings, host))
+    in_use = _find_in_use(view, settings)
+    servers = given or _find_shared(in_use) or tuple(_find_own_names(settings, host))
     # Programs that made zones here before go on, and a container listens on all its addresses
     # whether anybody can reach it or not.
     is_first = not any(LOCALHOST in servers for servers in in_use)
     if not servers and may_ask and is_first and not host.is_container:
         raise InputError([_ask_for_servers(apex, settings)])
     return _with_servers(settings, servers)
+
+
+def _find_in_use(view: StateView, settings: Settings) -> list[set[WireName]]:
+    zones = islice(view.zones(), ZONES_READ_MAX)
+    return [set(read_name_servers(view, *zone, settings)) for zone in zones]
+
+
+def _find_shared(in_use: Sequence[set[WireName]]) -> list[WireName]:
+    real = [servers - STAND_INS for servers in in_use if servers - STAND_INS]
+    return sorted(set.intersection(*real)) if real else []
+
+
+def find_usual_servers(view: StateView, settings: Settings, host: Host) -> tuple[list[str], bool]:
+    """Return the name servers to suggest for a new zone, and whether somebody has chosen them: in
+    the settings, or in the zones that there are."""
+    if are_named(settings):
+        return list(settings.auto_zones.name_servers), True
+    shared = _find_shared(_find_in_use(view, settings))
+    return list(map(name_text, shared or _find_own_names(settings, host))), bool(shared)
 
 
 def choose_for_file(view: StateView, settings: Settings, host: Host) -> AutoZones:

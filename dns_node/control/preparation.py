@@ -9,6 +9,7 @@ from typing import Final
 import msgspec
 
 from dns_node.cluster.operations.command import Command, Operation
+from dns_node.cluster.operations.comments import COMMENTS_SINCE, PutComments
 from dns_node.cluster.operations.conditions import Precondition, RightsAre
 from dns_node.cluster.operations.cost import reading_octets
 from dns_node.cluster.operations.judge import judge
@@ -91,6 +92,12 @@ def prepare(
     edits = _find_edits(view, request)
     if view.meta().schema < ZONE_SINCE:
         edits = replace(edits, operations=tuple(_without_zones(view, edits.operations)))
+    if view.meta().schema < COMMENTS_SINCE and edits.operations:
+        # A zone file loads as it did before, when its comments were skipped.
+        kept = (o for o in edits.operations if not (isinstance(o, PutComments) and o.is_of_file))
+        edits = replace(edits, operations=tuple(kept))
+        if not edits.operations:
+            return Done(view.revision(), has_changed=False)
     if isinstance(request, BringBack) and not edits.operations:
         return Done(view.revision(), has_changed=False)
     rights = judge_rights(
@@ -185,9 +192,10 @@ def _unforced(problem: Problem) -> Refused:
 def _check_room(view: LmdbReader, operations: Sequence[Operation], size_max_mib: int) -> None:
     """Return if the keys that *operations* set have room; otherwise raise InputError."""
     values = {each.key: each.value for each in operations if isinstance(each, PutKey)}
-    if not values:
+    texts = [c[2] for each in operations if isinstance(each, PutComments) for c in each.comments]
+    if not values and not texts:
         return
-    growth = sum(len(value.encode()) for value in values.values())
+    growth = sum(len(value.encode()) for value in (*values.values(), *texts))
     if view.key_octets() + growth > size_max_mib << 20:
         growth -= sum(len((view.value(key) or "").encode()) for key in values)
     if growth > 0 and view.key_octets() + growth > size_max_mib << 20:

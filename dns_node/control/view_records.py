@@ -2,9 +2,11 @@
 
 import heapq
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from itertools import groupby
 from typing import Final, Literal, NamedTuple
 
+from dns_node.cluster.operations.comments import find_comment, has_notes
 from dns_node.config.views_section import ViewSection
 from dns_node.control.known_views import check_view, find_hidden, find_private, view_layers
 from dns_node.control.reading import find_holder, rrsets_of
@@ -53,6 +55,16 @@ class ZoneRecords:
 
     def _node(self, zone_id: int, owner: WireName) -> Node:
         return self._view.node(zone_id, owner) or {}
+
+    @cached_property
+    def _has_notes(self) -> bool:
+        return has_notes(self._view, self.apex)
+
+    def comment_on(self, owner: WireName, rrtype: int) -> str:
+        """Return the comment on records of the base zone; '' if there is none, and in a view."""
+        if self.view_name or not self._has_notes:
+            return ""
+        return find_comment(self._view, self.apex, owner, rrtype)
 
     def at(self, owner: WireName) -> list[Marked]:
         """Return the RRsets at *owner*, in the order of their types."""

@@ -8,7 +8,7 @@ account; `stages` size u8 + stage, for a slice followed by its number u32.
 """
 
 import struct
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from typing import Protocol
 
@@ -155,6 +155,10 @@ class StateView(View, Protocol):
 
     def node_row_octets(self, zone_id: int, owner: WireName) -> int:
         """Return the size of the row at *owner*, 0 when there is none."""
+        ...
+
+    def values(self, beginning: str = "") -> Iterator[tuple[str, str]]:
+        """Yield (key, value) of the key-value store, for the keys with this *beginning*."""
         ...
 
     def meta(self) -> Meta:

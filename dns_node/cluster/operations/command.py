@@ -18,6 +18,7 @@ from collections.abc import Sequence
 
 import msgspec
 
+from dns_node.cluster.operations.comments import PutComments
 from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.layers import Hide, InView, PutInLayer, PutPublished
@@ -62,7 +63,7 @@ _INDEX_OCTETS = 6
 
 Operation = (
     Add | Remove | Replace | DropZone | RestoreZone | Import | ForgetSource
-    | PutKey | DeleteKey
+    | PutKey | DeleteKey | PutComments
     | PutSetting
     | FormCluster | PutMember | DropMember | PutToken | DropTokens
     | PutSecret | PutKeyring | PutAccount | NoteExport

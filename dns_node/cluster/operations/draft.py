@@ -118,7 +118,10 @@ class Draft:
         candidates: Iterable[ZoneTemplate],
         is_forced: bool,
         has_several: bool,
+        actor: str,
+        proposed_at_ms: int,
     ):
+        self.actor, self.proposed_at_ms = actor, proposed_at_ms
         self.view = view
         self.door = door
         self.is_forced = is_forced

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 import msgspec
 
 from dns_node.cluster.operations.command import Applied, Command, Outcome, Rejected
+from dns_node.cluster.operations.comments import COMMENTS_SINCE, remove_orphans
 from dns_node.cluster.operations.draft import Draft, DraftZone
 from dns_node.cluster.operations.effects import Effects, RowsChange, ZoneChange
 from dns_node.cluster.operations.foreign_zones import check_new_zone
@@ -58,6 +59,8 @@ def finalize(draft: Draft, command: Command, store: View) -> tuple[Outcome, Effe
     for zone_id, zone in draft.staged.items():
         if zone.zone_id != zone_id:  # A later operation has replaced the rows again.
             draft.give_up_rows(zone_id)
+    if draft.meta.schema >= COMMENTS_SINCE:
+        remove_orphans(draft, diffs)
     keys, settings = _key_diffs(draft.keys), _key_diffs(draft.settings)
     effects = draft.effects
     effects.keys = {diff.key: diff.after for diff in keys}

@@ -123,6 +123,8 @@ def _judge(store: StateView, command: Command) -> tuple[Outcome, Effects]:
             candidates=command.candidates,
             is_forced=command.is_forced,
             has_several=len(command.operations) > 1,
+            actor=command.actor,
+            proposed_at_ms=command.proposed_at_ms,
         )
         for draft.number, operation in enumerate(command.operations, 1):
             operation.carry_out(draft)

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator
 
 from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.comments import bring_comments_back
 from dns_node.cluster.operations.conditions import (
     KeyIs,
     LayerHas,
@@ -13,6 +14,7 @@ from dns_node.cluster.operations.conditions import (
 )
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.layers import PutInLayer
+from dns_node.cluster.operations.note_keys import zone_key
 from dns_node.cluster.operations.records import Replace
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.wording import source_text
@@ -26,12 +28,12 @@ from dns_node.dns.wire.soa import with_serial
 from dns_node.dns.wire.spelling import spell_like
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
 from dns_node.dns.zone.signed import is_signed
-from dns_node.store.history import HistoryRow, LayerDiff, RRsetDiff, ZoneDiff
+from dns_node.store.history import HistoryRow, LayerDiff, RRsetDiff, ZoneDiff, parse_history
 from dns_node.store.lmdb_view import LmdbView
 from dns_node.store.past_view import compare_contents
 from dns_node.store.past_zone import PastZone, search_rows
 from dns_node.store.rewind import check_reach
-from dns_node.store.rows import StateView
+from dns_node.store.rows import StateView, compose_u64
 
 
 def undo_command_parts(
@@ -137,7 +139,14 @@ def bring_back_parts(
         preconditions.append(is_there)
     if in_layers and now is not None:
         preconditions.append(ZoneIs(apex, now.zone_id, now.serial))
-    return (*operations, *in_layers), tuple(preconditions)
+    return (*operations, *in_layers, *comments_as_at(view, apex, revision)), tuple(preconditions)
+
+
+def comments_as_at(view: LmdbView, apex: WireName, revision: int) -> Iterator[PutKey | DeleteKey]:
+    """Yield what gives the zone at *apex* the comments that it had at *revision*."""
+    mark = zone_key(apex).encode()
+    later = view.rows_of("history", compose_u64(revision + 1))
+    return bring_comments_back(view, apex, (parse_history(row) for _, row in later if mark in row))
 
 
 def _undo_layers(apex: WireName, layers: Iterable[LayerDiff]) -> Iterator[PutInLayer]:

@@ -52,6 +52,8 @@ class SigningState:
     is_ending: bool = False
     warning: str = ""
     is_awaited: bool = False
+    dnskey: str = ""
+    """The data of the key that *ds* is for."""
 
 
 def describe_signing(
@@ -81,6 +83,7 @@ def describe_signing(
         return SigningState(is_elsewhere=True)
     shown = SigningState(
         _ds_text(apex, _find_ds(apex, node)),
+        dnskey=_find_dnskey(apex, node),
         has_digest=ZONEMD in node,
         is_hashed=NSEC3PARAM in node,
         is_early=CDS not in node,
@@ -114,6 +117,13 @@ def _find_ds(apex: WireName, apex_node: Node) -> bytes:
         return apex_node[CDS].rdatas[0]
     dnskey = max(apex_node[DNSKEY].rdatas)  # The flags 257 sort last.
     return ds_rdata(apex, SigningKey(dnskey, b""))
+
+
+def _find_dnskey(apex: WireName, apex_node: Node) -> str:
+    """Return the data of the key that `_find_ds` is for; '' if the zone does not publish it yet."""
+    ds, keys = _find_ds(apex, apex_node), apex_node[DNSKEY].rdatas
+    found = (key for key in keys if ds_rdata(apex, SigningKey(key, b"")) == ds)
+    return next((rdata_text(DNSKEY, key) for key in found), "")
 
 
 def _describe_awaited(apex: WireName, zone_keys: ZoneKeys, step: str) -> SigningState:

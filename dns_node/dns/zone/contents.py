@@ -14,6 +14,7 @@ from dns_node.dns.wire.rrtypes import RRSIG, SOA
 from dns_node.dns.wire.spelling import spelled_rrset
 from dns_node.dns.zone.check import DEFAULT_LIMITS, ZoneFinding, ZoneLimits, check_zone
 from dns_node.dns.zone.chunks import decode, search
+from dns_node.dns.zone.comment_lines import Comments
 from dns_node.dns.zone.logical_lines import BadLine, LogicalLines
 from dns_node.dns.zone.nodes import PlainNodes, ZoneNodes
 from dns_node.dns.zone.reading_limits import Allowance
@@ -47,6 +48,8 @@ class ZoneContents:
     nodes: ZoneNodes
     warnings: list[str] = field(default_factory=list)
     has_serial: bool = False
+    comments: Comments = field(default_factory=dict)
+    """Those of a file that somebody has asked to load."""
     lua_records: tuple[LuaRecord, ...] = ()
 
 

@@ -7,6 +7,7 @@ reports all of them; dnspython still reads the data of each record.
 import difflib
 import os
 from collections.abc import Callable
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeVar
 
 from dns_node.diagnostics.errors import InputError, Problem
@@ -14,7 +15,7 @@ from dns_node.diagnostics.utf8 import escape_octets
 from dns_node.dns.wire.names import ROOT, BadText, name_text, parse_name, reverse_name, spell_name
 from dns_node.dns.wire.plain_record import plain_rdata, split_plain
 from dns_node.dns.wire.rrset import WireName
-from dns_node.dns.wire.rrtypes import NS, PTR, SOA
+from dns_node.dns.wire.rrtypes import NS, PTR, RRSIG, SOA
 from dns_node.dns.zone.check import DEFAULT_LIMITS, ZoneLimits
 from dns_node.dns.zone.chunks import clear_in_steps
 from dns_node.dns.zone.contents import (
@@ -95,6 +96,43 @@ def read_master_file(
         reader.read(path, text)
         contents = reader.finish(path, limits)
     return contents
+
+
+@dataclass(slots=True)
+class WrittenRRset:
+    """Records of one type as they are spelled; *ttl_s* is the first that was stated for them."""
+
+    owner: bytes
+    ttl_s: int | None = None
+    rdatas: dict[bytes, None] = field(default_factory=dict)
+
+
+class WrittenRecords(ZoneBuilder):
+    """Records that need not make a zone, by owner and type, without signatures."""
+
+    NO_TTL = -1
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.written: dict[tuple[WireName, int], WrittenRRset] = {}
+
+    def add(self, spelled: bytes, rrtype: int, ttl_s: int, rdata: bytes, place: int) -> None:
+        if rrtype != RRSIG:
+            rrset = self.written.setdefault((spelled.lower(), rrtype), WrittenRRset(spelled))
+            rrset.rdatas[rdata] = None
+            if rrset.ttl_s is None and ttl_s != self.NO_TTL:
+                rrset.ttl_s = ttl_s
+
+
+def read_records(path: str, text: str, origin: WireName, allowance: Allowance) -> WrittenRecords:
+    """Return the records in *text*, which is any part of a master file without ``$INCLUDE``.
+    Raises InputError as `read_master_file` does for bad lines."""
+    draft, names = WrittenRecords(), ZoneNaming(path, text, origin, lambda zone: False)
+    reader = _Reader(draft, (None, None), names, allowance, keeps_lua=False)
+    reader.state.default_ttl_s = draft.NO_TTL
+    reader.read(path, text)
+    reader.problems.raise_if_any()
+    return draft
 
 
 class _Reader:

@@ -1,7 +1,7 @@
 """Writes a zone as a master file: sorted, one record per line, the same text for the same zone."""
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from itertools import chain, islice
 from typing import Final
 
@@ -9,12 +9,17 @@ from dns_node.dns.wire.names import name_text, relative_text
 from dns_node.dns.wire.rdata import rdata_text, type_text
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import HTTPS, SVCB
+from dns_node.dns.zone.comment_lines import comment_lines
 
 _NEW_KEYS: Final = re.compile(r' (?:ohttp|docpath)(?![^ =])(?=(?:[^"]|"[^"]*")*$)')
 """Service parameters that other servers don't know by their names yet."""
 
 
-def zone_file_lines(apex: WireName, rrsets: Iterable[tuple[WireName, RRset]]) -> Iterator[str]:
+def zone_file_lines(
+    apex: WireName,
+    rrsets: Iterable[tuple[WireName, RRset]],
+    comment_on: Callable[[WireName, int], str] = lambda owner, rrtype: "",
+) -> Iterator[str]:
     """Yield the lines of a master file (RFC 1035 section 5) with *rrsets*, in their order.
 
     Owner names are relative to *apex*, names in the data absolute.  Each record states its TTL.
@@ -24,6 +29,7 @@ def zone_file_lines(apex: WireName, rrsets: Iterable[tuple[WireName, RRset]]) ->
     origin = next((rrset.spelled_owner for owner, rrset in first if owner == apex), b"") or apex
     yield f"$ORIGIN {name_text(origin)}"
     for owner, rrset in chain(first, rows):
+        yield from comment_lines(owner, rrset.rrtype, comment_on(owner, rrset.rrtype))
         # Columns of a fixed width: a new long name must not change the other lines.
         name = relative_text(rrset.spelled_owner or owner, origin)
         head = f"{name:<23} {rrset.ttl_s:<7} IN {type_text(rrset.rrtype):<7} "

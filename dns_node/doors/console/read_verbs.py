@@ -4,6 +4,10 @@ import time
 from collections.abc import Iterator, Sequence
 from itertools import chain
 
+from msgspec.structs import replace
+
+from dns_node.cluster.operations.comments import text_of, zone_of
+from dns_node.cluster.operations.note_keys import PREFIX, split_variant
 from dns_node.config.cluster_settings import PRIVATE
 from dns_node.config.consistency import advise_voters
 from dns_node.control.known_views import find_private, find_sections
@@ -12,6 +16,7 @@ from dns_node.control.reading import list_members, list_zones
 from dns_node.control.slices import Slices
 from dns_node.control.view_wording import describe_hiding, in_view
 from dns_node.dns.wire.names import name_text
+from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import with_serial
 from dns_node.dns.wire.spelling import written_otherwise
@@ -29,7 +34,7 @@ from dns_node.doors.console.requests import (
     ShowStatus,
 )
 from dns_node.doors.console.status_lines import describe_member, status_lines
-from dns_node.store.history import HistoryRow, LayerDiff, RRsetDiff, ZoneDiff
+from dns_node.store.history import HistoryRow, KeyDiff, LayerDiff, RRsetDiff, ZoneDiff
 
 DIFF_LINES_MAX = 20
 HISTORY_LINES_MAX = 5000
@@ -111,7 +116,7 @@ def _find_lines(rows: Iterator[HistoryRow], wanted: ShowHistory) -> Iterator[str
     """Yield the lines of the *wanted* rows, and '' for each other one that was looked at."""
     found = 0
     for row in rows:
-        shown = row if wanted.apex is None else row.about(wanted.apex)
+        shown = row if wanted.apex is None else _about(row, wanted.apex)
         if shown is None:
             yield ""
             continue
@@ -119,6 +124,22 @@ def _find_lines(rows: Iterator[HistoryRow], wanted: ShowHistory) -> Iterator[str
         found += 1
         if found == wanted.limit:
             return
+
+
+def _about(row: HistoryRow, apex: WireName) -> HistoryRow | None:
+    """Return what *row* says of the zone at *apex* and its comments, None if nothing."""
+    comments = tuple(key for key in row.keys if zone_of(key) == apex)
+    return row.about(apex) or (replace(row, zones=(), keys=comments) if comments else None)
+
+
+def _comment_lines(diff: KeyDiff) -> Iterator[str]:
+    zone, _, records = diff.key.removeprefix(PREFIX).partition(" ")
+    view_name = split_variant(zone)[1]
+    end = in_view(view_name) if view_name else ""
+    for sign, value in (("-", diff.before), ("+", diff.after)):
+        yield from (
+            f"    {sign} ; comment {records}: {line}{end}" for line in text_of(value).splitlines()
+        )
 
 
 def history_lines(row: HistoryRow) -> Iterator[str]:
@@ -132,6 +153,9 @@ def history_lines(row: HistoryRow) -> Iterator[str]:
     for zone in row.zones:
         yield from _zone_lines(zone)
     for key in row.keys:
+        if zone_of(key) is not None:
+            yield from _comment_lines(key)
+            continue
         before, after = _shorten(key.before or "absent"), _shorten(key.after or "absent")
         yield f"    key {_shorten(key.key)}: {before} -> {after}"
     for setting in row.settings:

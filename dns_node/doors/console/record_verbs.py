@@ -12,6 +12,7 @@ from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rdata import type_text
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import ANY, AXFR
+from dns_node.dns.zone.comment_lines import comment_lines
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.overlay import Overlay
 from dns_node.dns.zone.pool_choices import POOLS
@@ -75,6 +76,8 @@ async def show(talk: Conversation, request: Request) -> VerbReply:
 
 def _record_lines(zone: ZoneRecords, wanted: Show) -> Iterator[str]:
     for owner, marked in zone.select(wanted.owner, wanted.rrtype):
+        rrtype = marked.rrset.rrtype
+        yield from comment_lines(owner, rrtype, zone.comment_on(owner, rrtype))
         yield from _mark(owner, marked) if zone.view_name else rrset_lines(owner, marked.rrset)
 
 
@@ -132,7 +135,8 @@ async def export(talk: Conversation, request: Request) -> VerbReply:
             for rrset in rrsets_of(without_signing(node) if is_signed_here else node)
         )
         lines, slices = [], Slices()
-        for line in zone_file_lines(value.apex, rrsets):
+        zone = ZoneRecords(view, value.apex, header, value.view_name)
+        for line in zone_file_lines(value.apex, rrsets, zone.comment_on):
             await slices.rest()
             lines.append(line)
     return VerbReply((*lines, *(() if value.view_name else remark_on_zone(header))))

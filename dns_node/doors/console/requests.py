@@ -8,6 +8,7 @@ import msgspec
 
 from dns_node.backup.as_of import parse_moment
 from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.comments import PutComments
 from dns_node.cluster.operations.join_tokens import TokenLimits
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.layers import Hide, InView
@@ -33,6 +34,7 @@ HISTORY_ROWS = 20
 HISTORY_ROWS_MAX = 10_000
 REVISION_DIGITS_MAX = 18
 HIDE_USAGE = "HIDE name [type] view=NAME"
+COMMENT_USAGE = "COMMENT name type [text]"
 SHOW_USAGE = "SHOW name [type]"
 DIFFERENCES = "differences"
 UNDO_USAGE = "UNDO revision | zone time"
@@ -253,6 +255,19 @@ def read_hide(text: str, default_ttl_s: int) -> Change:
         raise bad_line("HIDE needs a view.", f"Usage: {HIDE_USAGE}.")
     owner = _name(name)
     return Change(Hide(view_name, owner, _type(kind[0]) if kind else ANY, zone), name_text(owner))
+
+
+def read_comment(text: str, default_ttl_s: int) -> Change:
+    """Read ``[zone=name] name type [text]`` of COMMENT; quotes around the text are left out."""
+    view_name, zone, text = _split_scope(text)
+    if view_name:
+        raise bad_line("only records of the base zone take comments.")
+    words = text.split(None, 2)
+    name, kind = _words(" ".join(words[:2]), 2, 2, COMMENT_USAGE)
+    owner, comment = _name(name), "".join(words[2:]).strip()
+    if re.fullmatch(r'"[^"]*"', comment):
+        comment = comment[1:-1]
+    return Change(PutComments(((owner, _type(kind), comment),), zone), name_text(owner))
 
 
 def read_drop(text: str, default_ttl_s: int) -> Change | ClearView:

@@ -21,7 +21,7 @@ _IS_SETTINGS = re.compile(r"\s*settings\b", re.IGNORECASE)
 TRANSACTION_LINES_MAX = 100_000
 LINES_AT_ONCE = 100
 """Lines of a reply that are composed between two looks at the clock."""
-_COLLECTED = ("ADD", "REMOVE", "REPLACE", "HIDE", "DROP", "KV", "SETTINGS")
+_COLLECTED = ("ADD", "REMOVE", "REPLACE", "HIDE", "COMMENT", "DROP", "KV", "SETTINGS")
 _log = logging.getLogger("dns_node.control")
 
 

@@ -207,8 +207,13 @@ _ALL = (
          "REMOVE: name TYPE view=NAME ends that; for a whole name, the TYPE is ANY.",
          requests.read_hide, write_verbs.change, True, (*NAMES, FORCE), places="name type-there",
          scope=(VIEW, ZONE)),
+    Verb("COMMENT", requests.COMMENT_USAGE, "set or remove the comment on records",
+         "Without a text, the comment is removed. SHOW and EXPORT print it; DNS clients never\n"
+         "see it. It goes when its records go. Put the text in quotes if it ends like an option.",
+         requests.read_comment, write_verbs.change, True, NAMES, places="name type-there",
+         scope=(VIEW, ZONE)),
     Verb("BEGIN", "BEGIN", "begin a transaction",
-         "The ADD, REMOVE, REPLACE, HIDE, DROP, KV SET, KV DEL and SETTINGS lines that follow are\n"
+         "The ADD, REMOVE, REPLACE, HIDE, COMMENT, DROP, KV SET, KV DEL and SETTINGS lines are\n"
          "collected, over any zones; COMMIT makes them one atomic change, ABORT forgets them.",
          requests.read_nothing, write_verbs.begin, True, (), TALKING),
     Verb("COMMIT", "COMMIT", "apply the collected lines as one change",

@@ -93,6 +93,22 @@ async def put_setting(call: Call) -> Changed:
 
 async def undo(call: Call) -> Changed:
     """Reverse one revision, unless what it touched has changed since."""
+    return await make(call, Undo(_find_revision(call)), call.query)
+
+
+async def show_reach(call: Call) -> messages.Reach:
+    """Return the members that serve a revision, after waiting for those that can be reached."""
+    revision = _find_revision(call)
+    with call.api.store.view() as view:
+        if view.history(revision) is None:
+            raise HttpError.of(404, f"The history has no revision {revision}.")
+    found = await call.api.store.wait_visible(revision, "all")
+    assert found is not None
+    return messages.Reach(list(found.on), list(found.not_on), list(found.unreachable))
+
+
+def _find_revision(call: Call) -> int:
+    """Return the revision in the path; HttpError if the account may not see it."""
     revision = call.path["revision"]
     if not revision.isascii() or not revision.isdigit() or len(revision) > 18:
         raise HttpError.of(404, f"{revision[:40]} is not a revision.")
@@ -100,7 +116,7 @@ async def undo(call: Call) -> Changed:
         row = view.history(int(revision))
     if row is not None and not call.may_see(row):
         raise HttpError.of(403, f"{call.actor.name} may not see what revision {revision} changed.")
-    return await make(call, Undo(int(revision)), call.query)
+    return int(revision)
 
 
 async def _read(call: Call, edit: messages.Edit) -> tuple[Operation, ...]:
@@ -169,6 +185,7 @@ ENDPOINTS = (
     ),  # fmt: skip
     Endpoint("DELETE", "/v1/rrsets/{name}/{type}", delete_records, Changed, messages.ViewOptions),
     Endpoint("DELETE", "/v1/zones/{zone}", delete_zone, Changed, ChangeOptions),
+    Endpoint("GET", "/v1/history/{revision}/reach", show_reach, messages.Reach),
     Endpoint("POST", "/v1/history/{revision}/undo", undo, Changed, ChangeOptions),
     Endpoint(
         "PUT", "/v1/keys/{key}", put_key, Changed, ChangeOptions, messages.NewText, may_create=True

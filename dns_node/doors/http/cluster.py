@@ -7,6 +7,7 @@ from typing import Any
 
 import msgspec
 
+from dns_node.cluster.operations.comments import zones_of
 from dns_node.cluster.operations.conditions import AccountIs
 from dns_node.cluster.operations.join_tokens import read_limits
 from dns_node.cluster.operations.members import DropTokens
@@ -87,7 +88,7 @@ async def list_history(call: Call) -> messages.Revisions:
 
 def _concerns(row: HistoryRow, zone: str) -> bool:
     wanted = zone.lower().removesuffix(".")
-    return any(plain(each.apex) == wanted for each in row.zones)
+    return any(plain(apex) == wanted for apex in zones_of(row))
 
 
 def revision_of(row: HistoryRow, lines_max: int | None = None) -> messages.Revision:
@@ -95,7 +96,7 @@ def revision_of(row: HistoryRow, lines_max: int | None = None) -> messages.Revis
     end = None if lines_max is None else lines_max + 1
     return messages.Revision(
         row.revision, row.at_ms, row.door, row.actor, row.node, row.reason,
-        [name_text(zone.apex) for zone in row.zones],
+        [name_text(apex) for apex in zones_of(row)],
         [line.strip() for line in islice(history_lines(row), 1, end)],
     )  # fmt: skip
 

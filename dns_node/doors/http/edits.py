@@ -9,6 +9,7 @@ import msgspec
 from msgspec.structs import replace
 
 from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.comments import PutComments
 from dns_node.cluster.operations.conditions import (
     LayerHas,
     Precondition,
@@ -62,7 +63,7 @@ class EditReader:
             await slices.rest()
             made = self._operation(edit, f"{pointer}/{n}")
             zone = getattr(edit, "zone", None)
-            if isinstance(made, Add | Remove | Replace | Hide) and zone is not None:
+            if isinstance(made, Add | Remove | Replace | Hide | PutComments) and zone is not None:
                 made = replace(made, zone=self.name(zone, f"{pointer}/{n}/zone"))
             if isinstance(made, Add | Remove | Replace) and (name := getattr(edit, "view", None)):
                 made = InView(name, made)
@@ -87,6 +88,9 @@ class EditReader:
             case messages.Hide(name, view_name, rrtype):
                 found = self._rrset(name, rrtype, [], at)
                 return found and Hide(view_name, *found[:2])
+            case messages.Comment(name, rrtype, text):
+                found = self._rrset(name, rrtype, [], at)
+                return found and PutComments(((*found[:2], text),))
             case messages.Drop(zone):
                 apex = self.name(zone, f"{at}/zone")
                 return None if apex is None else DropZone(apex)

@@ -6,6 +6,7 @@ from typing import Any
 
 import msgspec
 
+from dns_node.cluster.operations.comments import zone_of, zones_of
 from dns_node.cluster.operations.needs import plain
 from dns_node.control.access.local_user import Place, find_user
 from dns_node.control.access.login_limits import THIS_MACHINE
@@ -97,8 +98,8 @@ class Call(msgspec.Struct, frozen=True):
 
     def may_see(self, row: HistoryRow) -> bool:
         """Return whether the actor may read everything that a revision changed."""
-        zones = [Need("read", plain(zone.apex)) for zone in row.zones]
-        is_more = row.keys or row.settings or row.others or not zones
+        zones = [Need("read", plain(apex)) for apex in zones_of(row)]
+        is_more = not all(map(zone_of, row.keys)) or row.settings or row.others or not zones
         return all(map(self.may, [*zones, Need("read")] if is_more else zones))
 
     def name(self, part: str) -> WireName:

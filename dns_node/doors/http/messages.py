@@ -23,7 +23,8 @@ class RecordSet(Struct):
     For a view, *state* says whether they are its `own`, come from the `base` zone, or are `hidden`
     from it.  Hidden records are those of the base zone, if any; the type `ANY` stands for a hidden
     name.  Without a view, *views* are those that have other records here, or none.  *pool*: a pool
-    decides on these addresses.  Each of the three is absent if it does not apply.
+    decides on these addresses.  *comment* is what people have noted on records of the base zone.
+    Each of the four is absent if it does not apply.
     """
 
     name: str
@@ -34,6 +35,7 @@ class RecordSet(Struct):
     state: Literal["own", "base", "hidden"] | UnsetType = UNSET
     views: list[str] | UnsetType = UNSET
     pool: bool | UnsetType = UNSET
+    comment: str | UnsetType = UNSET
 
 
 class Records(Struct, forbid_unknown_fields=True):
@@ -59,7 +61,7 @@ class Zone(Struct):
     and *sender* is whose zone it is if the source is `directadmin`.
     *changed_at_ms* is the time of the last change (Unix time), if the history still has it.
     If there are any, *views* are those that differ from it, *private_to* the only ones for which it
-    exists, and *pools* is the number of its pools.
+    exists, and *pools* is the number of its pools.  *signed* is there if it has signatures.
     """
 
     name: str
@@ -72,6 +74,7 @@ class Zone(Struct):
     views: list[str] | UnsetType = UNSET
     private_to: list[str] | UnsetType = UNSET
     pools: int | UnsetType = UNSET
+    signed: bool | UnsetType = UNSET
 
 
 class Zones(Struct):
@@ -92,11 +95,13 @@ class RecordSets(Struct):
 
 class NewZone(Struct, forbid_unknown_fields=True):
     """A zone to create: from a zone *file* (its text), or from a *template* of the setting
-    `zone_templates`.  Without either, the template `default` counts, if there is one."""
+    `zone_templates`.  Without either, the template `default` counts, if there is one.  A zone from
+    a template without NS records gets *name_servers*, if there are any."""
 
     name: str
     file: str | None = None
     template: str | None = None
+    name_servers: Annotated[list[str], Meta(max_length=20)] = []
 
 
 class Add(Struct, forbid_unknown_fields=True, tag_field="do", tag="add"):
@@ -144,6 +149,16 @@ class Hide(Struct, forbid_unknown_fields=True, tag_field="do", tag="hide"):
     zone: str | None = None
 
 
+class Comment(Struct, forbid_unknown_fields=True, tag_field="do", tag="comment"):
+    """Set the comment on the records of *type* at *name*; an empty *text* removes it.  DNS clients
+    never see it, and it goes when these records go."""
+
+    name: str
+    type: str
+    text: Annotated[str, Meta(max_length=10_000)]
+    zone: str | None = None
+
+
 class Drop(Struct, forbid_unknown_fields=True, tag_field="do", tag="drop"):
     """Delete a whole zone."""
 
@@ -170,7 +185,7 @@ class SetSetting(Struct, forbid_unknown_fields=True, tag_field="do", tag="set-se
     value: msgspec.Raw
 
 
-Edit = Add | Remove | Replace | Hide | Drop | SetKey | DeleteKey | SetSetting
+Edit = Add | Remove | Replace | Hide | Comment | Drop | SetKey | DeleteKey | SetSetting
 
 
 class SerialIs(Struct, forbid_unknown_fields=True, tag_field="if", tag="serial"):
@@ -270,6 +285,22 @@ class Changed(Struct):
     not_visible_on: list[str] = []
     unreachable: list[str] = []
     extent: Extent | None = None
+
+
+class Reach(Struct):
+    """The members that serve a revision, those that don't yet, and those that are silent."""
+
+    visible_on: list[str]
+    not_visible_on: list[str]
+    unreachable: list[str]
+
+
+class NameServers(Struct):
+    """The name servers to suggest for a new zone.  *chosen*: somebody has named them in the
+    settings or in other zones; otherwise they are a guess, or there are none."""
+
+    name_servers: list[str]
+    chosen: bool
 
 
 class Revision(Struct):

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from functools import lru_cache
 from itertools import chain
 from typing import Annotated
 
@@ -49,11 +50,15 @@ _Start = tuple[ZoneRecords, WireName | None]
 class RecordQuery(msgspec.Struct, forbid_unknown_fields=True):
     """Which records are wanted: of *type*, with *name* or *content* in their name or data, and only
     those after the place *after*.  With *view*, those of that view, also the hidden ones; with
-    *differences* too, none that it has from the base zone."""
+    *differences* too, none that it has from the base zone.
+
+    Each word of *search* has to be in the name, the data or the comment, in any letter case, or be
+    the type; a type in capitals is looked for nowhere else."""
 
     name: Annotated[str, Meta(max_length=255)] = ""
     type: str | None = None
     content: Annotated[str, Meta(max_length=1000)] = ""
+    search: Annotated[str, Meta(max_length=1000)] = ""
     after: str | None = None
     limit: Limit = 100
     view: ViewName | None = None
@@ -166,10 +171,39 @@ def _match(
         rrset = each.rrset
         if rrtype not in (None, rrset.rrtype) or not may_have(rrset, query.content):
             continue
+        if query.search and not _has_words(zone, owner, rrset, query.search):
+            continue
         records = records_of(rrset)
         folded = records_of(without_spelling(rrset)) if rrset.spelled_rdatas else []
         if not query.content or any(query.content in record for record in records + folded):
             yield describe_records(zone, owner, each, records)
+
+
+def _has_words(zone: ZoneRecords, owner: WireName, rrset: RRset, search: str) -> bool:
+    name, kind = name_text(owner), type_text(rrset.rrtype)
+    for word in search.split():
+        if word.upper() == kind:
+            continue
+        if _is_type(word):
+            return False
+        part = word.lower()
+        if part in name or part in zone.comment_on(owner, rrset.rrtype).lower():
+            continue
+        # Names are stored in lower case too, but texts are not.
+        if rrset.rrtype not in (TXT, SPF) and not may_have(rrset, part):
+            return False
+        if not any(part in record.lower() for record in records_of(rrset)):
+            return False
+    return True
+
+
+@lru_cache(maxsize=64)
+def _is_type(word: str) -> bool:
+    """Return whether *word* is a type in capitals."""
+    try:
+        return type_text(parse_type(word)) == word
+    except BadText:
+        return False
 
 
 def may_have(rrset: RRset, content: str) -> bool:
@@ -196,6 +230,7 @@ def describe_records(
         found.views = zone.find_differing(owner, rrset.rrtype) or UNSET
     if state == BASE and zone.has_pool(owner, rrset.rrtype):
         found.pool = True
+    found.comment = zone.comment_on(owner, rrset.rrtype) or UNSET
     return found
 
 

@@ -44,6 +44,7 @@ from dns_node.doors.http import (
     upstream_trials,
     views,
     zone_history,
+    zone_text,
     zones,
 )
 from dns_node.doors.http.cookies import KEY_HEADER, find_secrets, refuse_other_sites
@@ -75,6 +76,7 @@ def _document() -> bytes:
 
 ENDPOINTS = (
     *health.ENDPOINTS, health.METRICS, *zones.ENDPOINTS, *zone_history.ENDPOINTS,
+    *zone_text.ENDPOINTS,
     *records.ENDPOINTS, *changes.ENDPOINTS, *cluster.ENDPOINTS, *resolver.ENDPOINTS,
     *events.ENDPOINTS, *sessions.ENDPOINTS, *monitoring.ENDPOINTS, *backups.ENDPOINTS,
     *backends.ENDPOINTS, *copied_zones.ENDPOINTS, *block_lists.ENDPOINTS, *jobs.ENDPOINTS,

@@ -20,7 +20,8 @@ from dns_node.doors.http.problems import HttpError
 
 
 class Signing(Struct):
-    """Whether and by whom a zone is signed.  *ds* is the record that the parent zone needs; *step*
+    """Whether and by whom a zone is signed.  *ds* is the record that the parent zone needs, and
+    *dnskey* the data of its key, which some registrars want instead.  *step*
     says what the replacement of its key waits for, or how much of a large zone is done; *since_ms*
     when that began (Unix time), and *waiting* whether a person has to act.  *manual*: each step
     waits for the order `step`.  *zonemd*: the cluster keeps a digest of the zone.
@@ -41,6 +42,7 @@ class Signing(Struct):
     ds_from_ms: int | None = None
     ending: bool = False
     warning: str | None = None
+    dnskey: str | None = None
 
 
 class SigningOrder(Struct, forbid_unknown_fields=True):
@@ -99,6 +101,7 @@ async def show_signing(call: Call) -> Signing:
     return Signing(
         "here",
         ds=None if state.is_ending else state.ds,
+        dnskey=None if state.is_ending else state.dnskey or None,
         step=step,
         since_ms=state.since_ms if state.step else None,
         waiting=state.is_waiting,

@@ -9,16 +9,18 @@ from msgspec import UNSET, Meta, Struct, UnsetType, field
 from dns_node.backup.as_of import parse_moment, unix_ms
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.needs import Need, plain
+from dns_node.cluster.operations.undo import comments_as_at
 from dns_node.cluster.operations.zones import RestoreZone
 from dns_node.control.reading import rrsets_of
 from dns_node.control.request import BringBack, Edits
 from dns_node.control.slices import Slices, find_smallest
-from dns_node.control.view_records import check_reading, open_zone
+from dns_node.control.view_records import ZoneRecords, check_reading, open_zone
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rdata import type_text
 from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.spelling import written_otherwise
+from dns_node.dns.zone.comment_lines import comment_lines
 from dns_node.dns.zone.node_row import owner_key
 from dns_node.dns.zone.overlay import Overlay
 from dns_node.dns.zone.record_line import rrset_lines
@@ -131,11 +133,18 @@ async def export_zone(call: Call) -> Text | Stream:
         zone = await _find_past(view, apex, revision)
         if not zone.zone_id:
             raise _missing(apex, view, revision)
+        is_plain = call.query.view is None and call.query.at is None
+        header = view.zone(apex) if is_plain else None
+        present = header and ZoneRecords(view, apex, header)
         for owner, node in _find_nodes(call, view, apex, zone, revision):
             await slices.rest()
             for rrset in rrsets_of(node):
-                file.write("\n".join([*rrset_lines(owner, rrset, portable_text), ""]).encode())
-        if (header := view.zone(apex)) and call.query.view is None and call.query.at is None:
+                comment = present.comment_on(owner, rrset.rrtype) if present else ""
+                lines = comment_lines(owner, rrset.rrtype, comment)
+                file.write(
+                    "\n".join([*lines, *rrset_lines(owner, rrset, portable_text), ""]).encode()
+                )
+        if header is not None:
             file.writelines(f"{line}\n".encode() for line in remark_on_zone(header))
     size_octets = file.tell()
     file.seek(0)
@@ -344,10 +353,11 @@ async def restore_zone(call: Call) -> Changed:
         if view.zone(apex) is not None:
             raise HttpError.of(409, f"The zone {name_text(apex)} exists.")
         deleted = (await _find_deleted(view)).get(apex)
+        comments = tuple(comments_as_at(view, apex, deleted[1].revision - 1)) if deleted else ()
     if deleted is None:
         what = f"The history has no deleted zone {name_text(apex)}"
         raise HttpError.of(404, what, "/v1/deleted-zones lists those that can be restored.")
-    edits = Edits((RestoreZone(apex, deleted[0]),), (ZoneIs(apex, None),))
+    edits = Edits((RestoreZone(apex, deleted[0]), *comments), (ZoneIs(apex, None),))
     return await make(call, edits, call.query)
 
 

@@ -13,7 +13,7 @@ from dns_node.control.access.rules import Need
 from dns_node.control.compose import serial_floor, zone_template
 from dns_node.control.consequences import judge_servers
 from dns_node.control.known_views import find_private, find_sections, view_layers
-from dns_node.control.name_servers import choose_name_servers, is_local
+from dns_node.control.name_servers import choose_name_servers, find_usual_servers, is_local
 from dns_node.control.request import Edits
 from dns_node.control.slices import Slices, find_smallest
 from dns_node.control.zone_templates import DEFAULT, compose_zone_file, find_own_servers
@@ -22,6 +22,7 @@ from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.zone.owner import describe_origin
 from dns_node.dns.zone.panel import parse_origin
 from dns_node.dns.zone.pool_choices import POOLS
+from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.view import ZoneHeader
 from dns_node.doors.console.replies import describe_consequence
 from dns_node.doors.http.changes import changed, options_of
@@ -32,6 +33,7 @@ from dns_node.doors.http.messages import (
     Changed,
     ChangeOptions,
     Limit,
+    NameServers,
     NewZone,
     ProblemItem,
     Sender,
@@ -78,7 +80,7 @@ async def _list_by_name(call: Call, view: LmdbReader) -> Zones:
         if len(found.zones) == query.limit:
             found.next = found.zones[-1].name
             break
-        found.zones.append(describe_zone(call, *zone, private))
+        found.zones.append(describe_zone(call, view, *zone, private))
     return found
 
 
@@ -97,7 +99,7 @@ async def _list_by_number(call: Call, view: LmdbReader) -> Zones:
 
     found = await find_smallest(places(), query.limit + 1)
     private = _find_private(call, view)
-    page = Zones([describe_zone(call, *zone, private) for _, zone in found[: query.limit]])
+    page = Zones([describe_zone(call, view, *zone, private) for _, zone in found[: query.limit]])
     if len(found) > query.limit:
         (number, _), (apex, _) = found[query.limit - 1]
         page.next = compose_place(number, apex)
@@ -142,7 +144,11 @@ def _find_private(call: Call, view: LmdbReader) -> dict[WireName, list[str]]:
 
 
 def describe_zone(
-    call: Call, apex: WireName, header: ZoneHeader, private: dict[WireName, list[str]]
+    call: Call,
+    view: LmdbReader,
+    apex: WireName,
+    header: ZoneHeader,
+    private: dict[WireName, list[str]],
 ) -> Zone:
     """Return a zone as JSON has it; *private* has the views of the zones that only some see."""
     pools = header.layer(POOLS)
@@ -152,6 +158,7 @@ def describe_zone(
         changed_at_ms=call.api.zone_times.changed_at_ms(apex),
         views=[layer.name for layer in view_layers(header)] or UNSET,
         private_to=private.get(apex, UNSET), pools=pools.edited.names if pools else UNSET,
+        signed=is_signed(view.node(header.zone_id, apex)) or UNSET,
     )  # fmt: skip
     if call.may(Need("read")):
         zone.file = file
@@ -174,7 +181,7 @@ async def show_zone(call: Call) -> Zone:
     with call.api.store.view() as view:
         zone = find_zone(call, view)
         await call.api.zone_times.follow(view)
-        return describe_zone(call, *zone, _find_private(call, view))
+        return describe_zone(call, view, *zone, _find_private(call, view))
 
 
 def find_zone(call: Call, view: LmdbReader) -> _Found:
@@ -187,13 +194,24 @@ def find_zone(call: Call, view: LmdbReader) -> _Found:
     return apex, header
 
 
+async def show_name_servers(call: Call) -> NameServers:
+    """Return the name servers to suggest for a new zone."""
+    store = call.api.store
+    if not call.actor.may_in_some_zone("create", store.now_ms()):
+        call.require(Need("create"))
+    with store.view() as view:
+        return NameServers(*find_usual_servers(view, call.api.settings, store.host))
+
+
 async def create_zone(call: Call) -> Changed:
     """Create a zone, from a zone file or a template."""
     body: NewZone = call.body
     reader = EditReader(0)
     apex = reader.name(body.name, "/name")
-    if apex is None:
+    named = [reader.name(each, f"/name_servers/{n}") for n, each in enumerate(body.name_servers)]
+    if apex is None or reader.problems:
         raise HttpError(422, *reader.problems)
+    servers = tuple(name_text(each) for each in dict.fromkeys(named) if each)
     call.require(Need("create", plain(apex)))
     if body.file is not None and body.template is not None:
         item = ProblemItem("A zone is made from a file or from a template, not both.", "/template")
@@ -202,7 +220,7 @@ async def create_zone(call: Call) -> Changed:
         if (zone := view.zone(apex)) is not None:
             owner = f"It belongs to {describe_origin(zone.origin)}."
             raise HttpError.of(409, f"The zone {name_text(apex)} exists already. {owner}")
-    text, notes = _fill_template(call, apex) if body.file is None else (body.file, [])
+    text, notes = _fill_template(call, apex, servers) if body.file is None else (body.file, [])
     pointer = "/template" if body.file is None else "/file"
     # Somebody else may make it meanwhile.
     beside = Edits((), (ZoneIs(apex, None),))
@@ -242,9 +260,12 @@ async def load_zone(
     return reply
 
 
-def _fill_template(call: Call, apex: WireName) -> tuple[str, list[str]]:
-    """Return the zone file that the template of the request makes, and notes for the reply."""
+def _fill_template(call: Call, apex: WireName, servers: tuple[str, ...]) -> tuple[str, list[str]]:
+    """Return the zone file that the template of the request makes with these name *servers*, if
+    any, and notes for the reply."""
     settings, name = call.api.settings, call.body.template
+    if servers:
+        settings = replace(settings, auto_zones=replace(settings.auto_zones, name_servers=servers))
     templates = {DEFAULT: ()} | settings.zone_templates
     name = DEFAULT if name is None else name
     if name not in templates:
@@ -266,6 +287,7 @@ def _fill_template(call: Call, apex: WireName) -> tuple[str, list[str]]:
 ENDPOINTS = (
     Endpoint("GET", "/v1/zones", list_zones, Zones, ZoneQuery, is_search=True),
     Endpoint("POST", "/v1/zones", create_zone, Changed, ChangeOptions, NewZone, is_long=True),
+    Endpoint("GET", "/v1/name-servers", show_name_servers, NameServers),
     Endpoint("GET", "/v1/zones/{zone}", show_zone, Zone),
     Endpoint(
         "PUT",

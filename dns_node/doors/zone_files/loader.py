@@ -5,6 +5,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import islice
 from typing import Any, TypeVar
 
 from msgspec import structs
@@ -18,6 +19,7 @@ from twisted.internet.defer import (
 from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
+from dns_node.cluster.operations.comments import AT_ONCE_MAX, PutComments
 from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.nodes import ZoneFile
@@ -245,6 +247,8 @@ class Loader:
         self, together: Sequence[ReadZone], load: LoadRun, propose: Propose
     ) -> bool:
         """Propose all plans as one change; return False if that is refused for one of them."""
+        if any(read.contents.comments for read in together):
+            return False
         operations = tuple(read.plan.operation for read in together if read.plan.operation)
         reason = f"zone file {together[0].key.path} and {len(together) - 1} more"
         answer = await propose(Edits(operations, reason=reason, loss=NO_LOSS))
@@ -271,6 +275,10 @@ class Loader:
     async def _carry_one(self, read: ReadZone, load: LoadRun, propose: Propose) -> None:
         """Propose one origin's plan, and plan again when another node was quicker."""
         report, path = load.findings, read.key.path
+        if len(read.contents.comments) > AT_ONCE_MAX:
+            report.warnings.append(
+                Problem(path, f"only the first {AT_ONCE_MAX:,} comments are read.")
+            )
         try:
             for tries_left in reversed(range(TRIES_MAX)):
                 if read.plan.warning is not None:
@@ -278,6 +286,9 @@ class Loader:
                 if read.plan.problem is not None:
                     report.add_problems(path, read.plan.problem)
                 if read.plan.operation is None:
+                    if read.plan.problem is None and (comments := _comments_of(read)):
+                        edits = Edits(comments, reason=f"zone file {path}")
+                        report.add_answer(path, await propose(edits))
                     return
                 answer = await self._propose_import(
                     read, read.plan.operation, propose, load.note_progress
@@ -305,7 +316,8 @@ class Loader:
     async def _propose_import(
         self, read: ReadZone, operation: Import, propose: Propose, note_progress: NoteProgress
     ) -> Answer:
-        edits = Edits((operation,), read.conditions, f"zone file {read.key.path}", read.loss)
+        comments, reason = _comments_of(read), f"zone file {read.key.path}"
+        edits = Edits((operation, *comments), read.conditions, reason, read.loss)
         if not read.plan.is_staged:
             return await propose(edits)
         stage, key = secrets.token_bytes(OPERATION_ID_OCTETS), read.key
@@ -315,10 +327,17 @@ class Loader:
                 stage, key.origin, operation.mode, read.digest, key.node, key.path,
                 operation.has_serial, operation.is_listed,
             )  # fmt: skip
-            answer = await propose(replace(edits, operations=(publish,)))
+            answer = await propose(replace(edits, operations=(publish, *comments)))
         if isinstance(answer, Refused):
             await self._discard(stage)
         return answer
+
+
+def _comments_of(read: ReadZone) -> tuple[PutComments, ...]:
+    """Return the operation that sets the comments in the file, if it has any."""
+    found = islice(read.contents.comments.items(), AT_ONCE_MAX)
+    comments = tuple((*subject, text) for subject, text in found)
+    return (PutComments(comments, read.key.origin, is_of_file=True),) if comments else ()
 
 
 def _placed(read: ReadZone, refused: Refused) -> list[Problem]:

@@ -25,6 +25,7 @@ from dns_node.dns.wire.rrtypes import NSEC, NSEC3, SOA
 from dns_node.dns.wire.soa import soa_serial
 from dns_node.dns.zone.apex import template
 from dns_node.dns.zone.chunks import encode
+from dns_node.dns.zone.comment_lines import read_comments
 from dns_node.dns.zone.contents import ZoneContents, read_text
 from dns_node.dns.zone.copied import is_copied
 from dns_node.dns.zone.file_formats import read_zone_file
@@ -227,6 +228,8 @@ class ZoneFileReader:
                     verify_zone(contents.origin, contents.nodes, path)
             else:
                 zones = [small.contents]  # Without signatures and ZONEMD, nothing can be wrong.
+            if load.is_asked and len(zones) == 1:
+                zones[0].comments = read_comments(text or read_text(path), zones[0].origin)
         except BadText as error:
             report.add_problems(path, Problem(path, f"origin {file.origin}: {error}"))
             return []

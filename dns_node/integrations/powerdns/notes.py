@@ -6,11 +6,12 @@ not served, and the text as it was given.  Programs compare all of this with wha
 """
 
 from collections.abc import Iterator, Mapping
-from typing import Final, Literal, TypeVar
+from typing import Literal, TypeVar
 
 import msgspec
 from msgspec.structs import replace
 
+from dns_node.cluster.operations.comments import Comment
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.note_keys import is_view, parse_key, record_key, zone_key
 from dns_node.dns.wire.names import BadText
@@ -18,17 +19,7 @@ from dns_node.dns.wire.rrset import WireName
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import VALUE_OCTETS_MAX
 
-COMMENTS_MAX: Final = 100
-
 T = TypeVar("T")
-
-
-class Comment(msgspec.Struct, frozen=True):
-    """What somebody wrote about records, and when (Unix time)."""
-
-    account: str
-    content: str
-    modified_at: int
 
 
 class RecordNote(msgspec.Struct, frozen=True, omit_defaults=True):

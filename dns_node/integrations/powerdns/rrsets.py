@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final, Literal, TypeVar, cast
 
+from dns_node.cluster.operations.comments import COMMENTS_MAX, Comment
 from dns_node.control.access.rights import PROBLEMS_MAX
 from dns_node.control.slices import Slices
 from dns_node.dns.wire.names import BadText, is_subdomain, parse_name, spell_name
@@ -26,7 +27,6 @@ from dns_node.dns.wire.spelling import fold_rdata
 from dns_node.dns.zone.record_line import TTL_S_MAX
 from dns_node.doors.http.messages import RECORDS_MAX, ProblemItem
 from dns_node.doors.http.problems import HttpError
-from dns_node.integrations.powerdns.notes import COMMENTS_MAX, Comment
 
 ChangeType = Literal["REPLACE", "DELETE", "EXTEND", "PRUNE"]
 CHANGE_TYPES: Final = ("REPLACE", "DELETE", "EXTEND", "PRUNE")

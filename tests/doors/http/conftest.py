@@ -7,6 +7,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from twisted.internet import threads
+from twisted.internet.defer import maybeDeferred
 
 from dns_node.control.access.accounts import SECRET_OCTETS, NewAccount, make_account
 from dns_node.doors.http.router import HttpReply, HttpRequest, Router
@@ -48,6 +50,16 @@ def node(tmp_path: Path) -> Iterator[FakeNode]:
     made = FakeNode(tmp_path, data_dir=str(tmp_path))
     yield made
     made.close()
+
+
+@pytest.fixture
+def no_threads(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Work for Twisted's threads is done at once: no reactor runs here."""
+
+    def run(reactor: Any, pool: Any, work: Any, *given: Any, **named: Any) -> Any:
+        return maybeDeferred(work, *given, **named)
+
+    monkeypatch.setattr(threads, "deferToThreadPool", run)
 
 
 @pytest.fixture

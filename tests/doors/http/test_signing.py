@@ -2,6 +2,9 @@
 
 import base64
 
+import dns.dnssec
+import dns.rdata
+
 from dns_node.control.signing import signing_orders
 from dns_node.control.signing.parent_ds import ParentDs
 from dns_node.dns.dnssec.keys import ED25519
@@ -42,6 +45,9 @@ def test_the_ds_comes_with_the_time_from_which_it_is_safe_and_goes_with_off(
     client.ask("POST", PATH, {"order": "on"})
     _, shown = client.ask("GET", PATH)
     assert shown["ds"] and shown["ds_early"] and not shown["step"]
+    key = dns.rdata.from_text("IN", "DNSKEY", shown["dnskey"])
+    assert shown["ds"].lower().endswith(str(dns.dnssec.make_ds("example.com.", key, "SHA256")))
+    assert client.ask("GET", "/v1/zones")[1]["zones"][0]["signed"]
     assert shown["ds_from_ms"] > node.store.now_ms() + 3_600_000
     assert client.ask("POST", PATH, {"order": "off"})[0] == 200
     _, shown = client.ask("GET", PATH)

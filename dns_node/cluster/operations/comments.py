@@ -1,0 +1,198 @@
+"""Comments on the records of one type at a name.  Pure.
+
+They are part of the notes (`note_keys`), in the form that the PowerDNS API shows.  So they are in
+no zone, and are never answered or transferred.  Everywhere else a comment is one text, with a line
+for each of PowerDNS's comments.
+"""
+
+import re
+from collections.abc import Iterable, Iterator
+from itertools import islice
+from typing import Any, Final
+
+import msgspec
+
+from dns_node.cluster.operations.draft import Draft
+from dns_node.cluster.operations.key_values import DeleteKey, PutKey, set_key
+from dns_node.cluster.operations.needs import Grounds, Need, find_holder, plain
+from dns_node.cluster.operations.note_keys import parse_key, record_key, zone_key
+from dns_node.cluster.operations.operation import LogOperation
+from dns_node.cluster.operations.well_formed import is_name
+from dns_node.cluster.operations.wording import rrset_name
+from dns_node.dns.wire.rrset import WireName
+from dns_node.dns.wire.rrtypes import NS, SOA
+from dns_node.store.history import HistoryRow, KeyDiff, ZoneDiff
+from dns_node.store.rows import StateView
+
+COMMENTS_SINCE: Final = 3
+COMMENTS_MAX: Final = 100
+"""So many lines has a comment at most."""
+AT_ONCE_MAX: Final = 10_000
+"""So many comments come with one zone file, or go with one zone."""
+_STRING: Final = re.compile(r'"(?:[^"\\]|\\.)*+"?')
+
+
+class Comment(msgspec.Struct, frozen=True):
+    """What somebody wrote about records, and when (Unix time)."""
+
+    account: str
+    content: str
+    modified_at: int
+
+
+class PutComments(LogOperation, frozen=True, tag="comments"):
+    """Set *comments*: (owner, type, text); an empty text removes one.  The records are in *zone*,
+    or else in the zone that holds their name.  If they are not there, the command is refused,
+    unless the operation *is_of_file*."""
+
+    comments: tuple[tuple[WireName, int, str], ...]
+    zone: WireName | None = None
+    is_of_file: bool = False
+
+    since = COMMENTS_SINCE
+    is_for_voters = False
+    is_small = is_repeatable = True
+
+    def find_fault(self) -> str:
+        is_sound = all(is_name(owner) and 0 <= kind < 1 << 16 for owner, kind, _ in self.comments)
+        if not is_sound or not (self.zone is None or is_name(self.zone)):
+            return "a name or a type is malformed"
+        return "there are too many comments" if len(self.comments) > AT_ONCE_MAX else ""
+
+    def carry_out(self, draft: Draft) -> None:
+        for owner, rrtype, text in self.comments:
+            if (why := self._put(draft, owner, rrtype, lines_of(text))) and not self.is_of_file:
+                draft.refuse(f"no comment on {rrset_name(owner, rrtype)}: {why}.")
+
+    def _put(self, draft: Draft, owner: WireName, rrtype: int, lines: list[str]) -> str:
+        """Set one comment; return why that is not possible, '' if it is."""
+
+        def enclosing(name: WireName) -> Any:
+            zone = draft.enclosing(name)
+            return zone and (zone.apex, zone)
+
+        found = find_holder(enclosing, owner, rrtype, set())
+        zone = draft.zone_at(self.zone or (found[0] if found else owner))
+        if lines and rrtype not in (draft.node(zone, owner) or {}):
+            return "there are no such records"
+        if len(lines) > COMMENTS_MAX:
+            return f"it has more than {COMMENTS_MAX} lines"
+        key = record_key(zone.apex, owner, rrtype)
+        if key is None:
+            return "the name is too long" if lines else ""
+        value = draft.keys[key][1] if key in draft.keys else draft.view.value(key)
+        if lines != lines_of(text_of(value)):
+            known = {each.content: each for each in _comments_in(value)}
+            now_s = draft.proposed_at_ms // 1000
+            comments = [known.get(line) or Comment(draft.actor, line, now_s) for line in lines]
+            set_key(draft, key, _with_comments(value, comments))
+        return ""
+
+    def count_items(self) -> int:
+        return len(self.comments)
+
+    def needs(self, grounds: Grounds) -> Iterator[Need]:
+        for owner, rrtype, _ in self.comments:
+            apex = self.zone or grounds.find_zone(owner, rrtype) or owner
+            verb = "apex" if owner == apex and rrtype in (SOA, NS) else "update"
+            yield Need(verb, plain(apex), plain(owner), rrtype)
+
+
+def lines_of(text: str) -> list[str]:
+    """Return the lines of a comment that are not blank, without control characters."""
+    shown = ("".join(c if c >= " " else " " for c in line).strip() for line in text.splitlines())
+    return [line for line in shown if line]
+
+
+def _parse(value: str | None) -> dict[str, msgspec.Raw]:
+    """Return the members of a note; none if it has another form: anybody may write these keys."""
+    # Whether deep nesting can be decoded depends on the stack, and all nodes must agree.
+    outline = _STRING.sub("", value or "")
+    if not value or outline.count("[") + outline.count("{") > 2 * COMMENTS_MAX:
+        return {}
+    try:
+        return msgspec.json.decode(value, type=dict[str, msgspec.Raw])
+    except msgspec.MsgspecError:
+        return {}
+
+
+def _comments_in(value: str | None) -> list[Comment]:
+    try:
+        return msgspec.json.decode(_parse(value).get("comments", b"[]"), type=list[Comment])
+    except (msgspec.MsgspecError, UnicodeError):
+        return []
+
+
+def _with_comments(value: str | None, comments: list[Comment]) -> str | None:
+    others = {name: raw for name, raw in _parse(value).items() if name != "comments"}
+    note = {"comments": comments, **others} if comments else others
+    return msgspec.json.encode(note).decode() if note else None
+
+
+def text_of(value: str | None) -> str:
+    """Return the comment in the note *value*, '' if it has none."""
+    if value is None or '"comments"' not in value:
+        return ""
+    return "\n".join(line for each in _comments_in(value) for line in lines_of(each.content))
+
+
+def find_comment(view: StateView, apex: WireName, owner: WireName, rrtype: int) -> str:
+    """Return the comment on the records of *rrtype* at *owner*, '' if there is none."""
+    key = record_key(apex, owner, rrtype)
+    return "" if key is None else text_of(view.value(key))
+
+
+def has_notes(view: StateView, apex: WireName) -> bool:
+    """Return False if no records of the zone at *apex* have a comment."""
+    return any(view.values(f"{zone_key(apex)} "))
+
+
+def remove_orphans(draft: Draft, diffs: Iterable[ZoneDiff]) -> None:
+    """Remove the comments on the records that go by *diffs*, unless the command wrote them."""
+    for diff in diffs:
+        if diff.zone_id_before and has_notes(draft.view, diff.apex):
+            for key in list(islice(_find_orphans(draft, diff), AT_ONCE_MAX)):
+                if key not in draft.keys:
+                    set_key(draft, key, _with_comments(draft.view.value(key), []))
+
+
+def _find_orphans(draft: Draft, diff: ZoneDiff) -> Iterator[str]:
+    if diff.zone_id_before == diff.zone_id_after:
+        keys = (record_key(diff.apex, e.owner, e.rrtype) for e in diff.diff if e.after is None)
+        yield from (key for key in keys if key and text_of(draft.view.value(key)))
+        return
+    zone = draft.zone_at(diff.apex)
+    # Reading the records counts against what a command may read.
+    notes = (row for row in draft.view.values(f"{zone_key(diff.apex)} ") if text_of(row[1]))
+    for key, _ in list(islice(notes, AT_ONCE_MAX)):
+        _, owner, rrtype = parse_key(key) or (None, None, None)
+        if owner is not None and rrtype not in (draft.node(zone, owner) or {}):
+            yield key
+
+
+def zone_of(diff: KeyDiff) -> WireName | None:
+    """Return the zone in which *diff* changes a comment; None if it changes none."""
+    subject = parse_key(diff.key)
+    if subject is None or subject[1] is None or text_of(diff.before) == text_of(diff.after):
+        return None
+    return subject[0]
+
+
+def zones_of(row: HistoryRow) -> list[WireName]:
+    """Return the zones whose records or comments a revision changed."""
+    commented = filter(None, map(zone_of, row.keys))
+    return list(dict.fromkeys([*(zone.apex for zone in row.zones), *commented]))
+
+
+def bring_comments_back(
+    view: StateView, apex: WireName, rows: Iterable[HistoryRow]
+) -> Iterator[PutKey | DeleteKey]:
+    """Yield what gives the zone at *apex* the comments that it had before *rows*, the oldest of
+    which comes first."""
+    before: dict[str, str | None] = {}
+    for diff in (diff for row in rows for diff in row.keys if zone_of(diff) == apex):
+        before.setdefault(diff.key, diff.before)
+    for key, then in before.items():
+        if text_of(then) != text_of(now := view.value(key)):
+            value = _with_comments(now, _comments_in(then))
+            yield DeleteKey(key) if value is None else PutKey(key, value)
