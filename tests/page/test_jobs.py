@@ -154,12 +154,16 @@ def test_make_a_key_for_another_nameserver(person, finish):
 
 
 def test_sign_a_zone(person, finish):
-    person.open("zones", "a.test.", "settings")
+    person.open("zones", "a.test.", "dnssec")
     person.click("Sign this zone")
     shown = person.page.locator("section pre")
     eventually(lambda: shown.count() == 1, 10, "the DS record")
     assert shown.inner_text().startswith("a.test. IN DS ")
-    finish("signing of a zone", 1, "its settings")
+    person.context.grant_permissions(["clipboard-read", "clipboard-write"])
+    person.click("Copy: Digest")
+    person.page.get_by_text("Copied").wait_for()
+    assert person.page.evaluate("navigator.clipboard.readText()") == shown.inner_text().split()[-1]
+    finish("sign a zone, and copy its DS", 2, "DNSSEC tab")
 
 
 def test_get_the_line_that_adds_a_node(person, finish):

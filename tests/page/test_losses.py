@@ -231,7 +231,7 @@ def test_who_may_change_one_zone_lands_there_and_can_work(
     fields.last.fill("192.0.2.33")
     publish(ben)
     assert sorted(ben.cluster.values(1, "www.a.test")) == ["192.0.2.1", "192.0.2.33"]
-    tabs = [f"zones/a.test./{tab}" for tab in ("text", "history", "settings")]
+    tabs = [f"zones/a.test./{tab}" for tab in ("text", "history", "dnssec", "settings")]
     for screen in ("zones", *tabs, "activity", "access"):
         ben.open(screen)
         ben.wait_loaded()

@@ -1,4 +1,5 @@
 // Records as people write them: the fields of the common types, and lines of a zone file.
+import { ask, type WrittenSets } from "./api";
 import { readTtl } from "./typed";
 
 export type Field = { label: string; hint: string; size?: "short" | "long" };
@@ -105,6 +106,9 @@ export function relative(name: string, zone: string): string {
   return isIn(name, zone) ? name.slice(0, -zone.length).replace(/\.$/, "") || "@" : name;
 }
 
+/** Return the records in lines of a zone file, as the node reads them. */
+export const readZoneText = (zone: string, text: string) => ask<WrittenSets>("POST", `/v1/zones/${encodeURIComponent(zone)}/read`, { text });
+
 export type Line = { name: string; ttl?: number; type: string; data: string };
 
 /** Read pasted lines, as in a zone file or a table (separated by tabs). A line without a name has
@@ -131,7 +135,7 @@ export function readLines(text: string, zone: string): { lines: Line[]; unread: 
 }
 
 /** The lines of one type at one name; the first TTL counts for all. */
-export type Gathered = { name: string; type: string; ttl?: number; records: string[] };
+type Gathered = { name: string; type: string; ttl?: number; records: string[] };
 
 /** Return *lines* by name and type. */
 export function gather(lines: Line[]): Map<string, Gathered> {

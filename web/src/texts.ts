@@ -43,13 +43,14 @@ export const t = {
     restorable: "You can restore deleted zones later, under “Zones”, “Deleted zones”.",
   },
   search: {
-    label: "Search", hint: "Names, addresses, records, zones", zones: "Zones", records: "Records", explain: (name: string) => `Explain how ${name} is answered`,
+    label: "Search", hint: "Zones, names, types, values, comments", zones: "Zones", records: "Records", explain: (name: string) => `Explain how ${name} is answered`,
     select: "Select all shown", replace: "Replace the value with", apply: "Add to pending changes",
     exactly: (value: string, changed: number, of: number) =>
       changed === of
         ? `${count(of, "record set")} will change.`
         : `${changed.toLocaleString("en")} of ${count(of, "record set")} will change. The others don’t have exactly the value ${value}.`,
-    elsewhere: "Matching records in all zones appear here.", many: (number: number) => `Only the first ${number} record sets are shown.`,
+    elsewhere: "Matching records in all zones appear here.", selectFound: (number: number) => `Select all ${number.toLocaleString("en")}`,
+    many: (shown: number, found: number, hasMore: boolean) => `The first ${shown} of ${hasMore ? "more than " : ""}${count(found, "record set")} are shown.`,
   },
   login: {
     title: "Log in", name: "Name", password: "Password", code: "One-time password", codeHint: "only if your account has one",
@@ -63,13 +64,13 @@ export const t = {
   tray: {
     title: (number: number) => count(number, "pending change"),
     note: "Note for the history", publish: "Publish", discard: "Discard all", publishing: "Publishing …",
-    live: (on: number, of: number, ms: number) => `Live on ${on} of ${of} nodes in ${ms} ms`,
+    live: (on: number, of: number, ms: number) => `Live on ${on} of ${of} nodes in ${ms < 2000 ? `${ms} ms` : `${Math.round(ms / 1000)} s`}`,
     done: (revision: number) => `Published as revision ${revision}.`,
     missing: (names: string) => `Not yet live on ${names}.`,
     conflict: "Somebody else has changed these records since you opened them:",
     was: "Was", theirs: "Theirs", yours: "Yours", keepMine: "Publish mine", keepTheirs: "Keep theirs", none: "no records",
     place: (name: string, type: string, zone?: string, view?: string) => `${name} ${type}${zone ? ` in ${zone}` : ""}${view ? ` (view ${view})` : ""}`,
-    force: "Publish anyway", keepBoth: "Keep both changes", sure: "Publish these changes?",
+    leaveOut: "Discard this change", force: "Publish anyway", keepBoth: "Keep both changes", sure: "Publish these changes?",
     discardSure: (number: number) => `${count(number, "pending change")} will be lost. What is published stays as it is.`,
     unread: (name: string, type: string, ttl: string) => `${name} ${type}: “${ttl}” is not a TTL. Enter seconds, or a time such as 1h.`,
   },
@@ -96,15 +97,17 @@ export const t = {
     empty: "There are no zones yet.", noneOfYours: "There is no zone that you may see.", none: "No zone has this in its name.", file: "Zone file (optional)", fileHint: "Paste or drop a zone file", drop: "Delete zone",
     dropSure: (name: string) => `Delete the zone ${name.replace(/(?<=.)\.$/, "")}?`,
     export: "Download the zone file", chooseFile: "Choose a zone file", template: "Template",
+    signed: "signed", servers: "Name servers", serversHelp: "The names under which others reach your nodes, one per line, as you give them to your registrar. The next zone starts with the same.",
     deleted: "Deleted zones", deletedAt: "Deleted", restore: "Restore", noDeleted: "No deleted zone can be restored.",
   },
   zone: {
-    records: "Records", text: "Text", history: "History", settings: "Settings", name: "Name", ttl: "TTL", type: "Type", data: "Data",
-    filter: "Filter names", paste: "Paste lines", pasteHere: "A name, or whole lines of a zone file", pasteHint: "www 300 A 192.0.2.1\nmail A 192.0.2.2\n@ MX 10 mail", pasteUnread: "These lines are not records:",
+    records: "Records", text: "Text", history: "History", dnssec: "DNSSEC", settings: "Settings", name: "Name", ttl: "TTL", type: "Type", data: "Data",
+    comment: "Comment", commentHint: "For you and your colleagues; DNS clients never see it",
+    filter: "Filter by name, type or value", paste: "Paste lines", pasteHere: "A name, or whole lines of a zone file", pasteHint: "www 300 A 192.0.2.1\nmail A 192.0.2.2\n@ MX 10 mail",
     addRecord: "Add record", newName: "New name", another: "Another value", ptr: (name: string) => `Also add the PTR record ${name}`,
     soa: "The SOA record stays as it is: it can’t be changed here.",
     empty: "No records match.", noTtl: "Enter the TTL in seconds, or as a time such as 1h or 1d12h.",
-    textHelp: "All records, as in a zone file. Change them here, and publish the difference.",
+    textHelp: "All records, as in a zone file. Change them here, and publish the difference. You can use $ORIGIN, $TTL and brackets.",
   },
   signing: {
     no: "This zone is not signed.", elsewhere: "This zone was signed elsewhere, and is served as it is.",
@@ -112,6 +115,8 @@ export const t = {
     early: (time: string) => `This zone is signed, but resolvers may have cached unsigned answers. Wait${time && ` until ${time}`} before you give this DS record to your registrar:`,
     ending: "The signatures end when the parent zone and all caches have no DS record for this zone.", keep: "Keep the signatures",
     digest: "Add a ZONEMD record", noDigest: "Remove the ZONEMD record", digestWhy: "A digest of the whole zone: other servers check their copies with it.",
+    asDs: "If the registrar asks for the DS record’s fields", asKey: "If the registrar asks for the key (DNSKEY)",
+    fields: { tag: "Key tag", algorithm: "Algorithm", kind: "Digest type", digest: "Digest", flags: "Flags", protocol: "Protocol", key: "Public key" },
     on: "Sign this zone", roll: "Replace the key", step: "Take the next step", off: "Remove the signatures",
     offSure: (zone: string) => `Remove the signatures of ${zone}?`,
     offMeans: "If the parent zone has a DS record for it, the zone asks for its removal, and stays signed until no cache has it.",

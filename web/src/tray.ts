@@ -1,6 +1,6 @@
 // Changes that wait to be published: one entry for each name and type, over all zones and views.
 import { computed, signal } from "@preact/signals";
-import { ApiError, ask, get, type Changed, type Problem, type RecordSet } from "./api";
+import { ApiError, ask, get, type Changed, type Problem, type Reach, type RecordSet } from "./api";
 import { preview, type Preview } from "./preview";
 import { isIn } from "./records";
 import { t } from "./texts";
@@ -11,8 +11,9 @@ export type Records = { ttl: number; records: string[]; state?: "base" | "hidden
 /** Where records stand.  A parent and its child both have some at the child's name, so the *zone*
  * is left out only if it doesn't exist yet. */
 export type Place = { zone?: string | undefined; view?: string | undefined; name: string; type: string };
-/** *unread* is what stands in the field for the TTL if that is none: it has to be corrected first. */
-export type Pending = Place & { before: Records | null; after: Records | null; unread?: string | undefined };
+/** *unread* is what stands in the field for the TTL if that is none: it has to be corrected first.
+ * *comment* is there if that changes. */
+export type Pending = Place & { before: Records | null; after: Records | null; unread?: string | undefined; comment?: { before: string; after: string } | undefined };
 
 const KEY = "dns-node-pending";
 
@@ -43,6 +44,7 @@ addEventListener("hashchange", () => {
 
 const PATIENCE_MS = 30_000;
 const ASK_AGAIN_MS = 500;
+const FOLLOW_UP_MS = 2000;
 const UNKNOWN = [0, 502, 503, 504];
 
 export function keyOf({ zone = "", view = "", name, type }: Place): string {
@@ -68,9 +70,11 @@ export function isSame(one: Records | null, other: Records | null): boolean {
 export function put(change: Pending): void {
   const key = keyOf(change);
   const earlier = pending.value[key];
-  const whole = { ...change, before: earlier ? earlier.before : change.before };
+  const noted = change.comment ?? earlier?.comment;
+  const comment = noted?.before === noted?.after.trim() ? undefined : noted;
+  const whole = { ...change, before: earlier ? earlier.before : change.before, comment };
   const { [key]: _, ...others } = pending.value;
-  const isNone = isSame(whole.before, whole.after) && whole.unread === undefined;
+  const isNone = isSame(whole.before, whole.after) && whole.unread === undefined && !(comment && whole.after);
   pending.value = isNone ? others : { ...others, [key]: whole };
   published.value = null;
   problems.value = [];
@@ -149,13 +153,39 @@ export async function check(change: Pending): Promise<Problem[]> {
   }
 }
 
+/** Go back to the *earlier* change at a place, or to none, if the node can't read the records that wait there. */
+export async function abandon(place: Place, earlier: Pending | undefined): Promise<void> {
+  const left = pending.value[keyOf(place)];
+  if (!left || left === earlier) return;
+  const isMalformed = (await check(left)).some(({ pointer }) => pointer?.includes("/records/"));
+  if (!isMalformed || pending.value[keyOf(place)] !== left) return;
+  forget(place);
+  if (earlier) put(earlier);
+}
+
+/** Return the edits of all changes, each with the change that it is part of. */
+function listEdits(): [object, Pending][] {
+  return all.value.flatMap((change) => {
+    const { zone, name, type, before, after, comment } = change;
+    const edits = isSame(before, after) ? [] : [edit(change)];
+    if (comment && after) edits.push({ do: "comment", zone, name, type, text: comment.after });
+    return edits.map((each): [object, Pending] => [each, change]);
+  });
+}
+
+/** Return the pending change that a problem of publishing is about. */
+export function culprit({ pointer = "" }: Problem): Pending | undefined {
+  const [, list, n] = pointer.split("/");
+  if (list === "changes") return listEdits()[Number(n)]?.[1];
+  return list === "preconditions" ? all.value.filter(({ type }) => type !== WHOLE_NAME)[Number(n)] : undefined;
+}
+
 /** Return the request that publishes everything, unless somebody else has changed the same records. */
 function request(): object {
-  const changes = all.value;
-  const preconditions = changes
+  const preconditions = all.value
     .filter(({ type }) => type !== WHOLE_NAME)
     .map(({ zone, view, name, type, before }) => ({ if: "records", zone, view, name, type, records: served(ownOf(before)) }));
-  return { changes: changes.map(edit), preconditions };
+  return { changes: listEdits().map(([each]) => each), preconditions };
 }
 
 /** Return what the node says that publishing everything would do. */
@@ -185,6 +215,18 @@ export async function tell(make: () => Promise<Changed>): Promise<void> {
     on: done.visible_on ?? [],
     missing: [...(done.not_visible_on ?? []), ...(done.unreachable ?? [])],
   };
+  void followUp(done.revision, began);
+}
+
+/** Ask again for as long as the page says that a revision is not yet live somewhere. */
+async function followUp(revision: number, began: number): Promise<void> {
+  const isShown = () => published.value?.revision === revision && published.value.missing.length > 0;
+  while (isShown()) {
+    await new Promise((resolve) => setTimeout(resolve, FOLLOW_UP_MS));
+    const reach = await get<Reach>(`/v1/history/${revision}/reach`).catch(() => undefined);
+    const ms = Math.round(performance.now() - began);
+    if (reach && isShown()) published.value = { revision, ms, on: reach.visible_on, missing: [...reach.not_visible_on, ...reach.unreachable] };
+  }
 }
 
 /** Make a change once, even if the node or the leader goes away before it has answered: the same
@@ -222,7 +264,7 @@ export async function current(place: Place): Promise<Records | null> {
   return found && recordsIn(found);
 }
 
-async function read({ zone, view, name, type }: Place): Promise<RecordSet | null> {
+export async function read({ zone, view, name, type }: Place): Promise<RecordSet | null> {
   try {
     return await get<RecordSet>(`/v1/rrsets/${encodeURIComponent(name)}/${type}`, { zone, view });
   } catch (error) {

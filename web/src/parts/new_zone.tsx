@@ -1,6 +1,6 @@
 // Makes a zone, from a template or a zone file.
 import { useState } from "preact/hooks";
-import { ask, get, readsAll, type Changed, type Setting } from "../api";
+import { ask, get, readsAll, type Changed, type NameServers, type Setting } from "../api";
 import { open } from "../route";
 import { t } from "../texts";
 import { Dialog } from "./dialog";
@@ -19,12 +19,16 @@ export function NewZone({ onClose }: { onClose: () => void }) {
   const [name, setName] = useState("");
   const [template, setTemplate] = useState(DEFAULT);
   const templates = useLoad(loadTemplates, []).value ?? {};
+  const usual = useLoad(() => get<NameServers>("/v1/name-servers"), []).value;
+  const [typed, setTyped] = useState<string>();
+  const isAsked = !file && usual !== undefined && !templates[template]?.some((line) => /^(\{zone\}\.?|@)\s(.*\s)?NS\s/i.test(line));
+  const servers = typed ?? usual?.name_servers.join("\n") ?? "";
   const { problems, isBusy, run } = useAction();
   const create = (event: SubmitEvent) => {
     event.preventDefault();
     const origin = /^\$ORIGIN\s+(\S+)/im.exec(file)?.[1] ?? "";
     void run(async () => {
-      const made = await ask<Changed>("POST", "/v1/zones?wait=all", { name: name || origin, ...(file ? { file } : { template }) });
+      const made = await ask<Changed>("POST", "/v1/zones?wait=all", { name: name || origin, ...(file ? { file } : { template, name_servers: isAsked ? servers.split(/[\s,]+/).filter(Boolean) : [] }) });
       open("zones", made.zones?.[0]?.name ?? name);
     });
   };
@@ -55,9 +59,16 @@ export function NewZone({ onClose }: { onClose: () => void }) {
             {templates[template]?.map((line) => <code key={line}>{line}</code>)}
           </label>
         )}
+        {isAsked && (
+          <label>
+            {t.zones.servers}
+            <textarea rows={2} value={servers} placeholder={"ns1.example.com\nns2.example.com"} autocapitalize="none" spellcheck={false} onInput={(event) => setTyped(event.currentTarget.value)} />
+            {!usual.chosen && <small class="dim">{t.zones.serversHelp}</small>}
+          </label>
+        )}
         <label>
           {t.zones.file}
-          <textarea rows={6} value={file} placeholder={t.zones.fileHint} onInput={(event) => setFile(event.currentTarget.value)} />
+          <textarea rows={file ? 10 : 3} value={file} placeholder={t.zones.fileHint} onInput={(event) => setFile(event.currentTarget.value)} />
         </label>
         <input type="file" aria-label={t.zones.chooseFile} onChange={(event) => take(event.currentTarget.files?.[0])} />
         <Problems of={problems} />

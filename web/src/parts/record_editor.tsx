@@ -1,11 +1,11 @@
 // Edits the records of one type at one name. What is typed is a pending change at once; the node
 // says what is wrong with it.
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Problem } from "../api";
 import { FIELDS, join, qualify, reverseName, SINGLE, split, type Field } from "../records";
 import { link } from "../route";
 import { t } from "../texts";
-import { addRecords, all, check, current, ends, forget, isSame, keyOf, pending, put, served, TTL, WHOLE_NAME, type Pending, type Place, type Records } from "../tray";
+import { abandon, addRecords, all, check, current, ends, forget, isSame, keyOf, pending, put, served, TTL, WHOLE_NAME, type Pending, type Place, type Records } from "../tray";
 import { readTtl } from "../typed";
 import { Problems, useAction, useLoad } from "./loading";
 
@@ -14,7 +14,7 @@ const PLAIN: Field[] = [{ label: t.zone.data, hint: "", size: "long" }];
 
 /** With *isAdding*, it begins with an empty row below the records that are there.  *zone* completes
  * the names in the data.  *isNameHidden*: the view takes nothing from the base zone at this name. */
-type Props = { zone: string; place: Place; there: Records | null; isAdding: boolean; isNameHidden: boolean; onClose: () => void };
+type Props = { zone: string; place: Place; there: Records | null; comment: string; isAdding: boolean; isNameHidden: boolean; onClose: () => void };
 
 export function RecordEditor(props: Props) {
   const { place } = props;
@@ -77,7 +77,8 @@ function Fields(props: Props & { base: Records | null }) {
     const own = found.length ? { ttl: seconds ?? start.ttl, records: found } : null;
     const isAsBefore = there?.state === "base" && isSame(own, base);
     const after = isAsBefore ? there : (own ?? hidden);
-    put({ ...place, before: there, after, unread: own && seconds === undefined ? newTtl : undefined });
+    const noted = { before: change?.comment?.before ?? props.comment, after: comment };
+    put({ ...place, before: there, after, unread: own && seconds === undefined ? newTtl : undefined, comment: noted });
   };
   const leave = (change: Pending) => {
     put(change);
@@ -91,11 +92,26 @@ function Fields(props: Props & { base: Records | null }) {
     return () => clearTimeout(timer);
   }, [text]);
 
+  // New records that were left half typed would keep everything else from being published.
+  useEffect(() => {
+    if (!props.isAdding) return;
+    return () => void abandon(place, change);
+  }, []);
+
+  const [comment, setComment] = useState(change?.comment?.after ?? props.comment);
+  const note = (after: string) => {
+    setComment(after);
+    put({ ...place, before: there, after: there, ...change, comment: { before: change?.comment?.before ?? props.comment, after } });
+  };
   const set = (n: number, field: number, value: string) =>
     keep(rows.map((row, at) => (at === n ? fields.map((_, i) => (i === field ? value : (row[i] ?? ""))) : row)), typedTtl);
   const isAddress = type === "A" || type === "AAAA";
   const box = useRef<HTMLDivElement>(null);
-  useEffect(() => box.current?.scrollIntoView({ block: "nearest" }), []);
+  useLayoutEffect(() => {
+    // Browsers follow autofocus only once per page.
+    box.current?.querySelector<HTMLElement>("[autofocus]")?.focus({ preventScroll: true });
+    box.current?.scrollIntoView({ block: "nearest" });
+  }, []);
   return (
     <div class="editor" ref={box} onKeyDown={(event) => event.key === "Escape" && props.onClose()}>
       {rows.map((row, n) => (
@@ -117,6 +133,12 @@ function Fields(props: Props & { base: Records | null }) {
           </button>
         </div>
       ))}
+      {!view && (
+        <label>
+          {t.zone.comment}
+          <textarea class="comment" rows={comment.split("\n").length} value={comment} placeholder={t.zone.commentHint} onInput={(event) => note(event.currentTarget.value)} />
+        </label>
+      )}
       {view && <p class="dim">{props.isNameHidden ? t.views.nameHidden : t.views.inBase(base?.records.join(", "))}</p>}
       <Problems of={ttl === undefined ? [{ detail: t.zone.noTtl }, ...problems] : problems} />
       <footer>

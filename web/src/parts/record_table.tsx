@@ -1,11 +1,11 @@
 // The records of a zone: one row for each name and type, edited in place.
-import { useMemo, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { get, may, type RecordSets } from "../api";
 import { TYPES } from "../record_types";
-import { absolute, gather, readLines, relative, type Line } from "../records";
+import { absolute, gather, readLines, readZoneText, relative, type Line } from "../records";
 import { link } from "../route";
 import { t } from "../texts";
-import { addRecords, find, isSame, keyOf, latest, pending, recordsIn, settle, WHOLE_NAME, type Place, type Records } from "../tray";
+import { addRecords, find, isSame, keyOf, latest, pending, read, recordsIn, served, settle, WHOLE_NAME, type Pending, type Place, type Records } from "../tray";
 import { Dialog } from "./dialog";
 import { List, usePages } from "./list";
 import { Problems, useAction } from "./loading";
@@ -13,29 +13,35 @@ import { RecordEditor } from "./record_editor";
 
 /** *turn* is another one each time that records are added there.  *views* differ from these records, and a
  * *pool* decides on them. */
-type Row = { place: Place; there: Records | null; turn?: number; views?: string[] | undefined; pool?: boolean | undefined };
+type Row = { place: Place; there: Records | null; comment?: string | undefined; turn?: number; views?: string[] | undefined; pool?: boolean | undefined };
 const keyOfRow = ({ place }: Row) => keyOf(place);
 
 /** A zone, and the view in which it is shown. */
 type Scope = { zone: string; view: string | undefined };
 
-export function RecordTable({ zone, view, serial, filter }: Scope & { serial: number; filter: string }) {
+export function RecordTable({ zone, view, version, filter }: Scope & { version: string; filter: string }) {
   const [isDifferences, setDifferences] = useState(false);
   const [search, setSearch] = useState(filter);
   const [opened, setOpened] = useState("");
   // The record set that gets another record; it stands on top, wherever its place is.
   const [growing, setGrowing] = useState<Row>();
   const [isPasting, setPasting] = useState(false);
+  const wanted = useRef(search);
+  wanted.current = search;
   const pages = usePages<Row>(async (after) => {
     const path = `/v1/zones/${encodeURIComponent(zone)}/rrsets`;
-    const { rrsets, next } = await get<RecordSets>(path, { name: search, after, limit: 500, view, differences: isDifferences ? "true" : undefined });
+    const load = (after?: string) => get<RecordSets>(path, { search, after, limit: 500, view, differences: isDifferences ? "true" : undefined });
+    let page = await load(after);
+    // The node looks at so many names per request.
+    while (!page.rrsets.length && page.next && wanted.current === search) page = await load(page.next);
+    const { rrsets, next } = page;
     latest.value = {};
-    const rows = rrsets.map((each) => ({ place: { zone, view, name: each.name, type: each.type }, there: recordsIn(each), views: each.views, pool: each.pool }));
+    const rows = rrsets.map((each) => ({ place: { zone, view, name: each.name, type: each.type }, there: recordsIn(each), comment: each.comment, views: each.views, pool: each.pool }));
     return { rows, next: next ?? null };
-  }, [zone, view, search, serial, isDifferences]);
+  }, [zone, view, search, version, isDifferences]);
   const known = useMemo(() => new Set(pages.rows.map(keyOfRow)), [pages.rows]);
   const added = Object.values({ ...latest.value, ...pending.value }).filter(
-    (change) => change.zone === zone && change.view === view && !known.has(keyOf(change)) && change.name.toLowerCase().includes(search.toLowerCase()),
+    (change) => change.zone === zone && change.view === view && !known.has(keyOf(change)) && hasWords(change, search),
   );
   const loaded = [...added.map(({ name, type, before }) => ({ place: { zone, view, name, type }, there: before })), ...pages.rows];
   const present = Object.keys(latest.value).length ? loaded.map(asPublished).filter(isThere) : loaded;
@@ -43,7 +49,10 @@ export function RecordTable({ zone, view, serial, filter }: Scope & { serial: nu
   const open = (key: string, row?: Row) => {
     setOpened(key);
     setGrowing(row);
+    if (!key) focusRow(opened);
   };
+  // Whoever comes from the search goes on at what was found.
+  useEffect(() => void (filter && pages.isReady && rows[0] && focusRow(keyOfRow(rows.find(({ place }) => place.name === filter) ?? rows[0]))), [pages.isReady]);
   return (
     <>
       <div class="tools">
@@ -79,10 +88,23 @@ export function RecordTable({ zone, view, serial, filter }: Scope & { serial: nu
   );
 }
 
+function hasWords({ name, type, after, comment }: Pending, search: string): boolean {
+  const text = [name, type, ...served(after), comment?.after].join(" ").toLowerCase();
+  return search.toLowerCase().split(/\s+/).every((word) => text.includes(word));
+}
+
+/** Give a row the focus once it is drawn, unless the user is somewhere else by then. */
+function focusRow(key: string): void {
+  setTimeout(() => {
+    if (document.activeElement?.matches("input, textarea, select, .record-row")) return;
+    document.querySelector<HTMLElement>(`[data-key="${CSS.escape(key)}"]`)?.focus({ preventScroll: true });
+  });
+}
+
 /** Return a row with what was published since it was loaded. */
 function asPublished(row: Row): Row {
   const change = latest.value[keyOfRow(row)];
-  return change && isSame(change.before, row.there) ? { ...row, there: change.after } : row;
+  return change && isSame(change.before, row.there) ? { ...row, there: change.after, comment: change.comment?.after ?? row.comment } : row;
 }
 
 const isThere = (row: Row) => Boolean(row.there || pending.value[keyOfRow(row)]);
@@ -95,6 +117,7 @@ function RecordRow(props: { zone: string; row: Row; isOpen: boolean; isAdding: b
   const state = !change ? "" : !change.after ? "removed" : change.before ? "changed" : "added";
   const mayEdit = may("update", zone) && type !== "SOA";
   const { ttl, records = [], state: source = "own" } = shown ?? row.there ?? {};
+  const comment = change?.comment?.after ?? row.comment;
   const cells = (
     <>
       <span title={name}>{relative(name, zone)}</span>
@@ -102,6 +125,7 @@ function RecordRow(props: { zone: string; row: Row; isOpen: boolean; isAdding: b
       <span class="ttl">{records.length > 0 && ttl}</span>
       <span class="data">
         <code>{records.join("  ·  ")}</code>
+        {comment && <span class="comment" title={comment}>{comment}</span>}
         {view && <span class={`badge ${source}`}>{t.views.states[source]}</span>}
         {row.pool && <span class="badge own">{t.pools.mark}</span>}
         {row.views && <span class="badge" title={t.views.differ(row.views.join(", "))}>≠ {row.views.join(", ")}</span>}
@@ -112,11 +136,11 @@ function RecordRow(props: { zone: string; row: Row; isOpen: boolean; isAdding: b
   if (row.pool && !view && !change) return <a class="row record-row" href={link("pools", name)}>{cells}</a>;
   return (
     <div class={`cell-box ${isOpen ? "open" : ""}`}>
-      <button class={`row record-row ${state} ${source}`} disabled={!mayEdit} aria-expanded={isOpen} onClick={() => props.onToggle(!isOpen)}>
+      <button class={`row record-row ${state} ${source}`} data-key={keyOfRow(row)} disabled={!mayEdit} aria-expanded={isOpen} onClick={() => props.onToggle(!isOpen)}>
         {cells}
       </button>
       {isOpen && (
-        <RecordEditor key={row.turn} zone={zone} place={row.place} isNameHidden={props.isNameHidden} there={row.there} isAdding={props.isAdding} onClose={() => props.onToggle(false)} />
+        <RecordEditor key={row.turn} zone={zone} place={row.place} isNameHidden={props.isNameHidden} there={row.there} comment={row.comment ?? ""} isAdding={props.isAdding} onClose={() => props.onToggle(false)} />
       )}
     </div>
   );
@@ -138,15 +162,16 @@ function AddRecord({ zone, view, onFound }: Scope & { onFound: (row: Row) => voi
     const type = String(given.get("type"));
     void run(async () => {
       const place = await settle({ zone, view, name, type }, []);
-      onFound({ place, there: (await find(place)).before });
+      const [{ before }, found] = await Promise.all([find(place), read(place)]);
+      onFound({ place, there: before, comment: found?.comment });
       form.reset();
     });
   };
   const paste = (event: ClipboardEvent) => {
-    const { lines, unread } = readLines(event.clipboardData?.getData("text") ?? "", zone);
-    if (!lines.length || unread.length) return;
+    const text = event.clipboardData?.getData("text") ?? "";
+    if (!/\S\s+\S/.test(text)) return; // A name.
     event.preventDefault();
-    void run(() => collect({ zone, view }, lines));
+    void run(async () => collect({ zone, view }, await readPasted(text, zone)));
   };
   return (
     <form class="add" onSubmit={add}>
@@ -164,26 +189,28 @@ function AddRecord({ zone, view, onFound }: Scope & { onFound: (row: Row) => voi
   );
 }
 
+/** Return pasted records: the rows of a table, or else whatever a zone file may have. */
+async function readPasted(text: string, zone: string): Promise<Line[]> {
+  const { lines, unread } = readLines(text, zone);
+  if (!unread.length && !/^\$|[()]/m.test(text.replace(/"(?:[^"\\]|\\.)*"/g, ""))) return lines;
+  const { rrsets } = await readZoneText(zone, text);
+  return rrsets.flatMap(({ name, type, ttl, records }) => records.map((data) => ({ name, type, data, ...(ttl === null ? {} : { ttl }) })));
+}
+
 function Paste({ zone, view, onClose }: Scope & { onClose: () => void }) {
   const [text, setText] = useState("");
-  const { lines, unread } = readLines(text, zone);
   const { problems, isBusy, run } = useAction();
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
-    void run(() => collect({ zone, view }, lines).then(onClose));
+    void run(async () => collect({ zone, view }, await readPasted(text, zone)).then(onClose));
   };
   return (
     <Dialog title={t.zone.paste} onClose={onClose} isWide>
       <form onSubmit={submit}>
         <textarea rows={12} autofocus aria-label={t.zone.paste} placeholder={t.zone.pasteHint} value={text} onInput={(event) => setText(event.currentTarget.value)} />
-        {unread.length > 0 && (
-          <p class="problems" role="alert">
-            {t.zone.pasteUnread} {unread.slice(0, 3).join(" · ")}
-          </p>
-        )}
         <Problems of={problems} />
-        <button class="main" disabled={isBusy || !lines.length || unread.length > 0}>
-          {t.search.apply} ({lines.length})
+        <button class="main" disabled={isBusy || !text.trim()}>
+          {t.search.apply}
         </button>
       </form>
     </Dialog>

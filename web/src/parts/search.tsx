@@ -1,5 +1,5 @@
 // One search for zones, names, addresses and contents, and for why a name is answered as it is.
-import { signal } from "@preact/signals";
+import { batch, signal } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
 import { get, may, type Problem, type RecordSet, type RecordSets, type Zones } from "../api";
 import { link } from "../route";
@@ -16,6 +16,8 @@ const close = () => (isSearching.value = false);
 const NAME = /^[a-z0-9_*-]+(\.[a-z0-9_-]+)+\.?$/i;
 
 const SHOWN_MAX = 200;
+/** So many are counted, and can be changed together. */
+const FOUND_MAX = 2000;
 const TYPING_MS = 120;
 
 /** With a *view*, they are its own. */
@@ -29,19 +31,21 @@ async function* search(text: string): AsyncGenerator<Found> {
   const { zones } = await get<Zones>("/v1/zones", { search: text, limit: 8 });
   const records = new Map<string, Hit>();
   const views = [undefined, ...knownViews.value.filter((each) => each.zones.length).map(({ name }) => name)];
-  for (const query of views.flatMap((view) => [{ view, name: text }, { view, content: text }])) {
-    const { view } = query;
+  // Enter opens the first one: that with this name, if there is one.
+  const rank = ({ name }: Hit) => (`${name}.`.toLowerCase().startsWith(`${text.toLowerCase()}.`) ? 0 : 1);
+  const sorted = () => [...records.values()].sort((one, other) => rank(one) - rank(other));
+  for (const view of views) {
     let after: string | undefined;
     do {
-      const page: RecordSets = await get("/v1/records", { ...query, differences: view && "true", after, limit: SHOWN_MAX });
+      const page: RecordSets = await get("/v1/records", { view, search: text, differences: view && "true", after, limit: 500 });
       for (const rrset of page.rrsets) {
         if (rrset.type !== "SOA" && rrset.type !== "RRSIG" && rrset.state !== "hidden") records.set(keyOf({ ...rrset, view }), { ...rrset, view });
       }
       after = page.next ?? undefined;
-      yield { ...NOTHING, zones, records: [...records.values()] };
-    } while (after && records.size < SHOWN_MAX);
+      yield { ...NOTHING, zones, records: sorted() };
+    } while (after && records.size <= FOUND_MAX);
   }
-  yield { ...NOTHING, zones, records: [...records.values()], isDone: true };
+  yield { ...NOTHING, zones, records: sorted(), isDone: true };
 }
 
 function useSearch(text: string): Found {
@@ -65,11 +69,32 @@ function useSearch(text: string): Found {
   return found;
 }
 
+const LINKS = "dialog .result:is(a), dialog .result a";
+
+/** The arrow keys lead from the field through the results, and round again. */
+function move(event: KeyboardEvent): void {
+  const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+  const stops = [...document.querySelectorAll<HTMLElement>(`dialog .big, ${LINKS}`)];
+  const at = stops.findIndex((stop) => (stop.closest(".result") ?? stop).contains(document.activeElement));
+  if (!step || at < 0) return;
+  event.preventDefault();
+  stops.at((at + step) % stops.length)?.focus();
+}
+
 export function Search() {
   const [text, setText] = useState("");
   const [explained, setExplained] = useState<{ name: string; client: string }>();
   const wanted = text.trim();
   const found = useSearch(wanted);
+  // Enter may come before the results do.
+  const [isEntered, setEntered] = useState(false);
+  useEffect(() => {
+    if (isEntered) document.querySelector<HTMLElement>(LINKS)?.click();
+  }, [isEntered, found]);
+  useEffect(() => {
+    addEventListener("keydown", move);
+    return () => removeEventListener("keydown", move);
+  }, []);
   return (
     <Dialog title={t.search.label} onClose={close} isWide>
       <input
@@ -82,9 +107,10 @@ export function Search() {
         onInput={(event) => {
           setText(event.currentTarget.value);
           setExplained(undefined);
+          setEntered(false);
         }}
         onKeyDown={(event) => {
-          if (event.key === "Enter") document.querySelector<HTMLElement>("dialog .result:is(a), dialog .result a")?.click();
+          if (event.key === "Enter") setEntered(true);
           if (event.key === "Escape") close();
         }}
       />
@@ -118,8 +144,8 @@ function Results({ of: { zones, records, isDone, problems }, text, isAlone }: { 
           {name}
         </a>
       ))}
-      {records.length > 0 && <Records key={text} of={records} text={text} />}
-      {records.length >= SHOWN_MAX && <p class="dim">{t.search.many(SHOWN_MAX)}</p>}
+      {records.length > 0 && <Records key={text} of={records.slice(0, FOUND_MAX)} text={text} />}
+      {records.length > SHOWN_MAX && <p class="dim">{t.search.many(SHOWN_MAX, Math.min(records.length, FOUND_MAX), records.length > FOUND_MAX)}</p>}
     </>
   );
 }
@@ -149,7 +175,7 @@ function Records({ of: records, text }: { of: Hit[]; text: string }) {
   const changed = chosen.flatMap((rrset) => exchange(rrset, text, value.trim()));
   const replace = (event: SubmitEvent) => {
     event.preventDefault();
-    changed.forEach(put);
+    batch(() => changed.forEach(put));
     close();
   };
   return (
@@ -162,7 +188,7 @@ function Records({ of: records, text }: { of: Hit[]; text: string }) {
             checked={selected.size === keys.length}
             onChange={(event) => setSelected(new Set(event.currentTarget.checked ? keys : []))}
           />
-          {t.search.select}
+          {keys.length > SHOWN_MAX ? t.search.selectFound(keys.length) : t.search.select}
         </label>
       </h3>
       {selected.size > 0 && (
@@ -177,11 +203,11 @@ function Records({ of: records, text }: { of: Hit[]; text: string }) {
           {value.trim() !== "" && <p role="status">{t.search.exactly(text, changed.length, chosen.length)}</p>}
         </form>
       )}
-      {records.map(({ name, type, records: data, zone, view, pool }, n) => (
+      {records.slice(0, SHOWN_MAX).map(({ name, type, records: data, zone, view, pool, comment }, n) => (
         <div class="result" key={keys[n]}>
           <input type="checkbox" aria-label={t.tray.place(name, type, "", view)} checked={selected.has(keys[n] ?? "")} onChange={() => toggle(keys[n] ?? "")} />
           <a href={link("zones", zone, ...(view ? ["view", view] : ["records"]), name)} onClick={close}>
-            {name} <span class="type">{type}</span> <code>{data.join(", ")}</code> {(view || pool) && <span class="badge">{view ?? t.pools.mark}</span>}
+            {name} <span class="type">{type}</span> <code>{data.join(", ")}</code> {comment && <span class="comment">{comment}</span>} {(view || pool) && <span class="badge">{view ?? t.pools.mark}</span>}
           </a>
         </div>
       ))}

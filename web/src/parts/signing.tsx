@@ -1,13 +1,69 @@
 // Whether a zone is signed (DNSSEC), the record for its parent, and what can be done.
+import { useState } from "preact/hooks";
 import { ask, get, may, type Changed, type Signing } from "../api";
+import { changes } from "../live";
 import { t } from "../texts";
 import { Contents, Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
 import { time } from "./revision";
 
+/** The names that registrars' forms give the numbers (IANA's DNSSEC registries). */
+const ALGORITHMS: Record<string, string> = { 8: "RSA/SHA-256", 13: "ECDSA P-256 with SHA-256", 15: "Ed25519" };
+const DIGESTS: Record<string, string> = { 2: "SHA-256", 4: "SHA-384" };
+
+function Copy({ text, what }: { text: string; what?: string }) {
+  const [copied, setCopied] = useState("");
+  const copy = async ({ currentTarget }: { currentTarget: HTMLElement }) => {
+    // Without HTTPS there is no clipboard, but what is selected can be copied.
+    getSelection()?.selectAllChildren(currentTarget.parentElement?.querySelector("pre, code") ?? currentTarget);
+    const isDone = await navigator.clipboard?.writeText(text).then(() => true, () => false);
+    if (isDone || document.execCommand("copy")) setCopied(text);
+  };
+  return (
+    <button class={what ? "quiet" : "main"} aria-label={what && `${t.copy}: ${what}`} onClick={copy} onBlur={() => setCopied("")}>
+      {copied === text ? t.copied : t.copy}
+    </button>
+  );
+}
+
+function Fields({ title, of }: { title: string; of: [label: string, value: string, meaning?: string | undefined][] }) {
+  return (
+    <section>
+      <h2>{title}</h2>
+      {of.map(([label, value, meaning]) => (
+        <div class="to-copy" key={label}>
+          <span class="dim">{label}</span>
+          <span>
+            <code>{value}</code> <span class="dim">{meaning}</span>
+          </span>
+          <Copy text={value} what={label} />
+        </div>
+      ))}
+    </section>
+  );
+}
+
+/** The DS record whole, and field by field; some registries want the key instead. */
+function ForRegistrar({ ds, dnskey }: { ds: string; dnskey: string | null | undefined }) {
+  const [tag = "", number = "", kind = "", ...digest] = ds.split(" ").slice(3);
+  const [flags = "", protocol = "", , ...key] = dnskey?.split(" ") ?? [];
+  const { fields } = t.signing;
+  const algorithm: [string, string, string | undefined] = [fields.algorithm, number, ALGORITHMS[number]];
+  return (
+    <>
+      <div class="to-copy whole">
+        <pre>{ds}</pre>
+        <Copy text={ds} />
+      </div>
+      <Fields title={t.signing.asDs} of={[[fields.tag, tag], algorithm, [fields.kind, kind, DIGESTS[kind]], [fields.digest, digest.join("")]]} />
+      {dnskey && <Fields title={t.signing.asKey} of={[[fields.flags, flags, "KSK"], [fields.protocol, protocol], algorithm, [fields.key, key.join("")]]} />}
+    </>
+  );
+}
+
 export function ZoneSigning({ zone }: { zone: string }) {
   const path = `/v1/zones/${encodeURIComponent(zone)}/dnssec`;
-  const loaded = useLoad(() => get<Signing>(path), [zone]);
+  const loaded = useLoad(() => get<Signing>(path), [zone, changes.value[0]?.revision]);
   const { problems, isBusy, run } = useAction();
   const order = (word: "on" | "roll" | "step" | "zonemd" | "no-zonemd" | "off") => {
     void run(async () => {
@@ -18,13 +74,12 @@ export function ZoneSigning({ zone }: { zone: string }) {
     });
   };
   return (
-    <section>
-      <h2>DNSSEC</h2>
+    <section class="scroll signing">
       <Contents of={loaded}>
-        {({ signed, ds, step, waiting, manual, zonemd, ds_early, ds_from_ms, ending, warning }) => (
+        {({ signed, ds, dnskey, step, waiting, manual, zonemd, ds_early, ds_from_ms, ending, warning }) => (
           <>
             <p>{ending ? t.signing.ending : ds_early ? t.signing.early(ds_from_ms ? time(ds_from_ms + 59_999) : "") : t.signing[signed]}</p>
-            {ds && <pre>{ds}</pre>}
+            {ds && <ForRegistrar ds={ds} dnskey={dnskey} />}
             {step && <p>{step}</p>}
             {warning && <p>{warning}</p>}
             {may("apex", zone) && signed !== "elsewhere" && (

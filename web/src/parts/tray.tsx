@@ -1,11 +1,12 @@
 // The pending changes at the foot of every screen, and what became of them.
 import { useSignal } from "@preact/signals";
+import { useEffect, useRef } from "preact/hooks";
 import { ApiError, type Problem } from "../api";
 import { describe, removesMuch } from "../preview";
 import { SINGLE } from "../records";
 import { t } from "../texts";
 import {
-  all, findConflicts, forget, forgetAll, isSame, keyOf, measure, merge, problems, publish, published, rebase, served, WHOLE_NAME,
+  all, culprit, findConflicts, forget, forgetAll, isSame, keyOf, measure, merge, problems, publish, published, rebase, served, WHOLE_NAME,
   type Conflict, type Pending, type Records,
 } from "../tray";
 import { Problems, problemsOf } from "./loading";
@@ -63,12 +64,12 @@ export function Tray() {
     <section class="tray" aria-label={t.tray.title(all.value.length)}>
       {isOpen.value && (
         <div class="difference">
+          {problems.value.map((problem) => <Refusal key={problem.detail + problem.pointer} problem={problem} />)}
           {conflicts.value.length ? (
             <Conflicts of={conflicts.value} onDone={() => (conflicts.value = [])} />
           ) : (
             all.value.map((change) => <Difference key={keyOf(change)} change={change} />)
           )}
-          <Problems of={problems.value} />
           {mayForce.value && <button onClick={() => send(true)}>{t.tray.force}</button>}
         </div>
       )}
@@ -98,11 +99,26 @@ export function Tray() {
   );
 }
 
+/** Says which records keep the changes from being published, and offers to leave them out. */
+function Refusal({ problem }: { problem: Problem }) {
+  const change = culprit(problem);
+  if (!change) return <Problems of={[problem]} />;
+  return (
+    <div class="refusal">
+      <Problems of={[{ ...problem, detail: `${titleOf(change)}: ${problem.detail}` }]} />
+      <button onClick={() => forget(change)}>{t.tray.leaveOut}</button>
+    </div>
+  );
+}
+
 function Result() {
   const done = published.value;
+  const box = useRef<HTMLElement>(null);
+  // The button that had the focus is gone.
+  useEffect(() => void (document.activeElement === document.body && box.current?.focus()), [done?.revision]);
   if (!done) return null;
   return (
-    <section class={`tray result ${done.missing.length ? "warning" : ""}`} role="status">
+    <section class={`tray result ${done.missing.length ? "warning" : ""}`} role="status" ref={box} tabIndex={-1}>
       <p>
         {done.on.length ? t.tray.live(done.on.length, done.on.length + done.missing.length, done.ms) : t.tray.done(done.revision)}
         {done.missing.length > 0 && <> {t.tray.missing(done.missing.join(", "))}</>}
@@ -142,6 +158,11 @@ function Difference({ change }: { change: Pending }) {
           <ins>{record}</ins>
         </code>
       ))}
+      {change.comment && after && (
+        <code>
+          {t.zone.comment}: {change.comment.before && <del>{change.comment.before}</del>} {change.comment.after && <ins>{change.comment.after}</ins>}
+        </code>
+      )}
     </div>
   );
 }

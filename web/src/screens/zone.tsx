@@ -1,6 +1,7 @@
 // One zone: its records, the same as text, its history, its settings.
+import { batch } from "@preact/signals";
 import { useState } from "preact/hooks";
-import { ask, download, get, may, type Changed, type Problem, type Zone } from "../api";
+import { ask, download, get, may, type Changed, type WrittenSets, type Zone } from "../api";
 import { changes } from "../live";
 import { Contents, Problems, useAction, useLoad } from "../parts/loading";
 import { PastForm, PastZone } from "../parts/past_zone";
@@ -9,13 +10,13 @@ import { isConfirmed } from "../parts/question";
 import { RecordTable } from "../parts/record_table";
 import { ZoneSigning } from "../parts/signing";
 import { describe } from "../preview";
-import { gather, readLines, type Gathered } from "../records";
+import { readZoneText } from "../records";
 import { link, open, route } from "../route";
 import { t } from "../texts";
 import { isSame, keyOf, merge, pending, put, TTL, type Records } from "../tray";
 import { knownViews } from "../views";
 
-const TABS = ["records", "text", "history", "settings"] as const;
+const TABS = ["records", "text", "history", "dnssec", "settings"] as const;
 
 export function ZoneScreen({ name }: { name: string }) {
   // The records of a view are at #/zones/ZONE/view/VIEW/FILTER.
@@ -32,6 +33,7 @@ export function ZoneScreen({ name }: { name: string }) {
             <span class="dim">
               {t.count(found.records, "record")} · {t.zones.serial} {found.serial}
             </span>
+            {found.signed && <span class="badge signed">{t.zones.signed}</span>}
             {found.private_to && <span class="badge">{t.views.privateTo(found.private_to.join(", "))}</span>}
             {tab === "records" && <ViewChoice zone={found} view={view} />}
             <nav class="tabs" aria-label={t.parts}>
@@ -42,15 +44,19 @@ export function ZoneScreen({ name }: { name: string }) {
               ))}
             </nav>
           </header>
-          {tab === "records" && <RecordTable key={view} zone={found.name} view={view} serial={found.serial} filter={filter} />}
+          {tab === "records" && <RecordTable key={`${view}/${filter}`} zone={found.name} view={view} version={`${found.serial} ${lastChange(found.name)}`} filter={filter} />}
           {tab === "text" && <ZoneText zone={found.name} serial={found.serial} />}
           {tab === "history" && <History zone={found.name} at={filter} />}
+          {tab === "dnssec" && <ZoneSigning zone={found.name} />}
           {tab === "settings" && <ZoneSettings zone={found.name} />}
         </section>
       )}
     </Contents>
   );
 }
+
+/** Comments change without the serial. */
+const lastChange = (zone: string) => changes.value.find(({ zones }) => zones.includes(zone))?.revision;
 
 function ViewChoice({ zone, view = "" }: { zone: Zone; view: string | undefined }) {
   const names = [...new Set([...(zone.private_to ?? [...knownViews.value.filter((each) => each.configured).map((each) => each.name), ...(zone.views ?? [])]), view])].filter(Boolean);
@@ -66,45 +72,48 @@ function ViewChoice({ zone, view = "" }: { zone: Zone; view: string | undefined 
 }
 
 function ZoneText({ zone, serial }: { zone: string; serial: number }) {
-  const file = useLoad(() => get<string>(`/v1/zones/${encodeURIComponent(zone)}/file`), [zone, serial]);
-  return <Contents of={file}>{(text) => <Editor key={serial} zone={zone} text={text} />}</Contents>;
+  const file = useLoad(() => get<string>(`/v1/zones/${encodeURIComponent(zone)}/file`), [zone, serial, lastChange(zone)]);
+  return <Contents of={file}>{(text) => <Editor key={text} zone={zone} text={text} />}</Contents>;
 }
 
+type Written = WrittenSets["rrsets"][number];
+
 /** Return the records in a part of the text; those without a TTL get that of *others*. */
-function recordsOf(found: Gathered | undefined, others: Records | null = null): Records | null {
+function recordsOf(found: Written | undefined, others: Records | null = null): Records | null {
   return found ? { ttl: found.ttl ?? others?.ttl ?? TTL, records: found.records } : null;
 }
 
+const byPlace = ({ rrsets }: WrittenSets) => new Map(rrsets.map((each) => [keyOf(each), each]));
+
 function Editor({ zone, text }: { zone: string; text: string }) {
   const [edited, setEdited] = useState(text);
-  const [problems, setProblems] = useState<Problem[]>([]);
-  const collect = () => {
-    const before = gather(readLines(text, zone).lines);
-    const { lines, unread } = readLines(edited, zone);
-    const after = gather(lines);
-    if (unread.length) {
-      setProblems([{ detail: `${t.zone.pasteUnread} ${unread.slice(0, 3).join(" · ")}` }]);
-      return;
-    }
-    const soa = (found: Map<string, Gathered>) => [...found.values()].find(({ type }) => type === "SOA");
-    const hasOtherSoa = !isSame(recordsOf(soa(before)), recordsOf(soa(after)));
-    setProblems(hasOtherSoa ? [{ detail: t.zone.soa }] : []);
-    for (const key of new Set([...before.keys(), ...after.keys()])) {
-      const { name, type } = (before.get(key) ?? after.get(key)) as Gathered;
-      const old = recordsOf(before.get(key));
-      const now = recordsOf(after.get(key), old);
-      if (type === "SOA" || isSame(old, now)) continue;
-      const waiting = pending.value[keyOf({ zone, name, type })];
-      put({ zone, name, type, before: old, after: waiting ? merge(old, waiting.after, now) : now });
-    }
+  const [notes, setNotes] = useState<string[]>([]);
+  const { problems, isBusy, run } = useAction();
+  const collect = async () => {
+    const before = byPlace(await readZoneText(zone, text));
+    const found = await readZoneText(zone, edited);
+    const after = byPlace(found);
+    const told = [...found.notes];
+    batch(() => {
+      for (const [key, { name, type }] of new Map([...after, ...before])) {
+        const old = recordsOf(before.get(key));
+        const now = recordsOf(after.get(key), old);
+        const comment = { before: before.get(key)?.comment ?? "", after: after.get(key)?.comment ?? "" };
+        if (isSame(old, now) && comment.before === comment.after) continue;
+        const waiting = pending.value[keyOf({ zone, name, type })];
+        if (type === "SOA") told.push(t.zone.soa);
+        else put({ zone, name, type, before: old, after: waiting ? merge(old, waiting.after, now) : now, comment: comment.before === comment.after ? undefined : comment });
+      }
+    });
+    setNotes(told);
   };
   return (
     <div class="text-editor">
       <p class="dim">{t.zone.textHelp}</p>
       <textarea aria-label={t.zone.text} spellcheck={false} value={edited} readOnly={!may("update", zone)} onInput={(event) => setEdited(event.currentTarget.value)} />
-      <Problems of={problems} />
+      <Problems of={problems.length ? problems : notes.map((detail) => ({ detail }))} />
       {may("update", zone) && (
-        <button class="main" disabled={edited === text} onClick={collect}>
+        <button class="main" disabled={isBusy || edited === text} onClick={() => run(collect)}>
           {t.search.apply}
         </button>
       )}
@@ -146,7 +155,6 @@ function ZoneSettings({ zone }: { zone: string }) {
         )}
       </div>
       <Problems of={problems} />
-      <ZoneSigning zone={zone} />
     </div>
   );
 }

@@ -83,6 +83,7 @@ function Row({ zone }: { zone: Zone }) {
     <a class="row zone-row" href={link("zones", zone.name)}>
       <span class="data">
         <span>{zone.name}</span>
+        {zone.signed && <span class="badge signed">{t.zones.signed}</span>}
         {zone.private_to && <span class="badge" title={t.views.privateTo(zone.private_to.join(", "))}>{t.views.private}</span>}
       </span>
       <span>{zone.records.toLocaleString("en")}</span>
