@@ -87,3 +87,20 @@ def test_the_first_zone_gets_name_servers_and_a_late_node_is_noticed(person: Per
     assert "2 of 3" in person.wait_live()
     person.cluster.restart(2)
     eventually(lambda: "3 of 3" in person.wait_live(), 60, "the page to notice")
+
+
+def test_a_signed_zone_is_loaded_from_its_export_with_its_comments(
+    person: Person, tmp_path
+) -> None:
+    cluster = person.cluster
+    cluster.done(0, "ADD", "www.noted.test", "A", "192.0.2.1")
+    cluster.done(0, "COMMENT", "www.noted.test", "A", "Zoë’s “shop”; (new")
+    export = cluster.done(0, "EXPORT", "noted.test").out
+    cluster.done_with_keys(0, "DNSSEC", "noted.test", "on")
+    cluster.done(0, "REMOVE", "www.noted.test", "A")
+    assert "Zoë" in cluster.done(0, "HISTORY", "noted.test", "1").out
+    (tmp_path / "noted.test.zone").write_text(export)
+    cluster.done(0, "LOAD", str(tmp_path / "noted.test.zone"), "replace", "wait=all")
+    assert "A: Zoë’s “shop”; (new" in cluster.done(1, "SHOW", "www.noted.test").out
+    person.open("zones")
+    person.page.locator(".zone-row", has_text="noted.test").locator(".signed").wait_for()

@@ -1,8 +1,15 @@
 """Comments on records: one kind for all doors, which stays with its records."""
 
-import pytest
+import asyncio
+import io
+from contextlib import closing
 
+import pytest
+from msgspec.structs import replace
+
+from tests.doors.fake_node import FakeNode
 from tests.doors.http.conftest import Client
+from tests.doors.programs import ZONES, Program
 
 pytestmark = pytest.mark.usefixtures("no_threads")
 
@@ -13,11 +20,15 @@ ns A 192.0.2.53
 www A 192.0.2.1
 www TXT "Hello"
 """
-POWERDNS = "/api/v1/servers/localhost/zones/a.test."
 
 
 def change(client, *edits):
     return client.ask("POST", "/v1/changes", {"changes": list(edits)})
+
+
+def upload(client, octets):
+    request = replace(client.request("PUT", "/v1/zones/a.test/file"), file=io.BytesIO(octets))
+    return asyncio.run(client.router.answer(request)).status
 
 
 def comment(text, name="www.a.test", rrtype="A"):
@@ -42,14 +53,14 @@ def revision(client):
     return made["revision"]
 
 
-def test_powerdns_sees_and_changes_the_same_comments(client, revision):
-    key = {"x_api_key": client.token}
-    rrsets = client.ask("GET", POWERDNS, **key)[1]["rrsets"]
+def test_powerdns_sees_and_changes_the_same_comments(node, client, revision):
+    program = Program(node, "allow all")
+    rrsets = program.ask("GET", f"{ZONES}/a.test.")[1]["rrsets"]
     found = [(c["account"], c["content"]) for each in rrsets for c in each["comments"]]
     assert found == [("tester", "Shop; ask Zoë"), ("tester", "(second) line")]
-    body = b"""{"rrsets": [{"name": "www.a.test.", "type": "A", "changetype": "REPLACE",
-        "comments": [{"account": "x", "content": "theirs"}]}]}"""
-    assert client.raw("PATCH", POWERDNS, body, **key).status == 204
+    edit = {"name": "www.a.test.", "type": "A", "changetype": "REPLACE"}
+    edit["comments"] = [{"account": "x", "content": "theirs"}]
+    assert program.patch("a.test.", edit)[0] == 204
     assert comments(client) == {("www.a.test.", "A"): "theirs"}
 
 
@@ -95,7 +106,7 @@ def test_a_deleted_zone_is_restored_with_its_comments(client, revision):
 def test_a_file_without_comments_removes_only_those_of_records_that_go(node, client, revision):
     change(client, comment("stays", "ns.a.test"))
     text = FILE.replace("www A 192.0.2.1\n", "")
-    assert client.raw("PUT", "/v1/zones/a.test/file", text.encode()).status == 200
+    assert upload(client, text.encode()) == 200
     change(client, {"do": "add", "name": "www.a.test", "type": "A", "records": ["192.0.2.2"]})
     assert comments(client) == {("ns.a.test.", "A"): "stays"}
 
@@ -105,7 +116,7 @@ def test_an_export_brings_its_comments_back(client, revision, loss):
     export = client.raw("GET", "/v1/zones/a.test/file").octets
     change(client, loss)
     export += b"; comment gone.a.test. A: its records were deleted by hand\n; a remark\n"
-    assert client.raw("PUT", "/v1/zones/a.test/file", export).status < 300
+    assert upload(client, export) < 300
     assert comments(client) == WRITTEN
 
 
@@ -129,3 +140,13 @@ def test_records_and_their_comment_come_in_one_change(client, revision):
 def test_the_search_looks_at_names_types_values_and_comments(client, revision, search, found):
     rrsets = client.ask("GET", f"/v1/records?search={search}")[1]["rrsets"]
     assert [f"{each['name'].removesuffix('.a.test.')} {each['type']}" for each in rrsets] == found
+
+
+def test_a_cluster_at_schema_2_loads_an_export_without_its_comments(tmp_path):
+    (folder := tmp_path / "old").mkdir()
+    with closing(FakeNode(folder, 2, data_dir=str(folder))) as node:
+        client = Client(node, "allow all")
+        for _ in range(2):
+            assert upload(client, f"{FILE}; comment www A: the shop\n".encode()) < 300
+        assert comments(client) == {}
+        assert change(client, comment("x"))[0] >= 400

@@ -15,7 +15,7 @@ LINES = [
     ADD, "REMOVE: www.b.example A", "REPLACE: www.a.example A 192.0.2.2", "LOAD a.zone", "RELOAD",
     "ZONES", "SHOW www.a.example", "EXPORT a.example", "STATUS", "MEMBERS",
     "VIEWS", "HIDE www.a.example view=office", "POOL w.a.example 192.0.2.1", "POOL w.a.example",
-    "POOLS",
+    "POOLS", "COMMENT www.a.example A the shop",
     "JOIN-TOKEN 5m", "ROLL-COOKIES",
     "KEY-EXPORTED 1", "REMOVE-MEMBER 1", "HISTORY a.example 1", "UNDO 2", "WHY a.example",
     "FLUSH type MX", "CACHE", "NTA", "POLICY", "UPSTREAMS", "KV SET key value", "SETTINGS",
