@@ -61,6 +61,8 @@ def count(folder: Path, module: str, store: Path, mode: str) -> int:
 
 def main(others: list[str]) -> None:
     """Print the figures."""
+    import lmdb
+
     from dns_node.store.generation import current_generation, generation_path
     from tests.dns.answer.dict_view import zone_from_text
     from tests.transports.worker_process import fill
@@ -71,7 +73,11 @@ def main(others: list[str]) -> None:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         fill(folder, zone_from_text("example.", text, 1))
-        store = generation_path(folder, current_generation(folder) or 0)
+        path = generation_path(folder, current_generation(folder) or 0)
+        (store := folder / "copy").mkdir()
+        # valgrind can't map the terabyte that a store reserves.
+        with lmdb.open(str(path), map_size=1 << 26, lib_version=0) as environment:
+            environment.copy(str(store), compact=True)
         idle = count(folder, own, store, "idle")
         runs = [("with top lists", own, "on"), ("without top lists", own, "off")]
         for label, module, mode in (*runs, *((other, other, "off") for other in others)):

@@ -44,12 +44,14 @@ class _Node:
     def _clock(self) -> float:
         return self.now_s
 
-    def answer(self, queries: int, failing: float) -> None:
+    def answer(self, queries: int, failing: float, busy: float) -> None:
         self._queries = queries
         shares = {
             "queries_udp": 1, "noerror": 0.84 - failing, "nxdomain": 0.15, "refused": 0.01,
-            "servfail": failing, "recursion_blocked": 0.09, "message_cache_hits": 0.55 - failing,
-            "message_cache_misses": 0.12 + failing, "upstream_queries": 0.12,
+            "servfail": failing, "recursion_blocked": 0.12 - 0.02 * busy,
+            "message_cache_hits": 0.45 + 0.06 * busy - failing,
+            "message_cache_misses": 0.22 - 0.06 * busy + failing,
+            "upstream_queries": 0.12,
             "latency_48us": 0.88 - failing, "latency_16384us": 0.12, "latency_262144us": failing,
         }  # fmt: skip
         for name, share in shares.items():
@@ -94,7 +96,7 @@ async def _write(directories: Sequence[Path], end_s: float) -> None:
         for node in nodes.values():
             node.now_s = end_s - ago_s
             failing = 0.2 if 19 * 3600 <= ago_s < 20 * 3600 else 0.002
-            node.answer(round(per_s * step_s / len(nodes)), failing)
+            node.answer(round(per_s * step_s / len(nodes)), failing, per_s / 170)
             await node.recorder.record()
     for node in nodes.values():
         node.recorder.close()

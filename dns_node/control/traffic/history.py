@@ -1,4 +1,4 @@
-"""What one node has counted in the last 30 days, in steps that grow with the span.
+"""The counters and top lists of one node for the last 30 days, in steps that grow with the span.
 
 Steps are dropped when there are too many, never by their age: a clock that is wrong for a while
 costs only as many steps as it fills.
@@ -146,7 +146,7 @@ class Ranked(Struct):
 
 
 class Report(Struct):
-    """What a node tells of one span; *has_names* unless it keeps or shows none."""
+    """The history of a node in one span; *has_names* is false if it keeps or shows none."""
 
     since_s: _Number | None
     steps: Annotated[dict[int, Step], Meta(max_length=256)]

@@ -25,7 +25,7 @@ UNSEEN_S_MAX: Final = 30
 """A node that has missed more of a step was away.  Its newest figures are always some seconds
 old."""
 UNANSWERED_MS: Final = 1000
-"""What a query without an answer weighs when the slowest servers are chosen."""
+"""When servers are ranked, a query without an answer counts as having taken this long."""
 
 
 class Counts(Struct):

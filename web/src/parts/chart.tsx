@@ -37,7 +37,9 @@ export function Chart(props: { label: string; points: Point[]; step: number; ser
   const values = points.map(({ counts, seconds }) => series.map(({ read }) => counts && read(counts, Math.max(1, seconds))));
   const upTo = (row: (number | null)[], end?: number) => row.slice(0, end).reduce<number>((sum, value) => sum + (value ?? 0), 0);
   const most = roundUp(Math.max(...values.map((row) => upTo(row))));
-  const bar = (n: number, from: number, size: number, gap = 0) => `M${n + gap} ${HEIGHT - from}v${-size}h${1 - 2 * gap}v${size}z`;
+  const bar = (n: number, from: number, size: number, inset = 0) => `M${n + inset} ${HEIGHT - from}v${-size}h${1 - 2 * inset}v${size}z`;
+  // In a small chart, gaps between the bars would shimmer.
+  const gap = series.length > 1 ? 0.1 : 0;
   const point = points[chosen];
   const pick = (event: PointerEvent) => {
     const { left, width } = (event.currentTarget as Element).getBoundingClientRect();
@@ -69,7 +71,7 @@ export function Chart(props: { label: string; points: Point[]; step: number; ser
         })}
         <svg viewBox={`0 0 ${points.length} ${HEIGHT}`} preserveAspectRatio="none" aria-hidden="true">
           {series.map(({ kind }, k) => (
-            <path key={kind} class={kind} d={values.map((row, n) => (row[k] ? bar(n, (upTo(row, k) / most) * HEIGHT, (row[k] / most) * HEIGHT, 0.1) : "")).join("")} />
+            <path key={kind} class={kind} d={values.map((row, n) => (row[k] ? bar(n, (upTo(row, k) / most) * HEIGHT, (row[k] / most) * HEIGHT, gap) : "")).join("")} />
           ))}
           <path class="counted" d={points.map(({ counts }, n) => (counts ? bar(n, -1.5, 1.5) : "")).join("")} />
           {point && <path class="chosen" d={bar(chosen, 0, HEIGHT)} />}

@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { get, may, type Counts, type Traffic as Found } from "../api";
 import { changes } from "../live";
-import { link, open, route } from "../route";
+import { link, open, queriesLink, route } from "../route";
 import { change } from "../settings";
 import { t } from "../texts";
 import { Chart, type Series } from "./chart";
@@ -24,7 +24,7 @@ const duration = (us: number | null) => (us === null ? "–" : t.duration(us));
 
 export function Traffic({ children }: { children: ComponentChildren }) {
   const [, asked = "", node = ""] = route.value;
-  const span = asked in t.home.spans ? asked : "24h";
+  const span = Object.hasOwn(t.home.spans, asked) ? asked : "24h";
   const found = useLoad(() => get<Found>("/v1/statistics", { span, node }), [span, node, changes.value.find(({ text }) => text.join().includes(SWITCH))]);
   useEffect(() => {
     const timer = setInterval(() => document.hidden || found.reload(), RELOAD_MS);
@@ -117,7 +117,7 @@ function TopLists({ of: { top, nodes, sum }, reload }: { of: History; reload: ()
   const queries = (entries: typeof top.names, filter: string, more = {}): Entry[] =>
     entries.map(({ key, queries }) => {
       const text = key.replace(/(?<=.)\.$/, "");
-      return { text, href: `${link("activity", "queries")}?${new URLSearchParams({ [filter]: text, ...more })}`, value: queries, shown: short(queries) };
+      return { text, href: queriesLink({ [filter]: text, ...more }), value: queries, shown: short(queries) };
     });
   const servers = top.upstreams.map(({ server, rtt_ms, queries, unanswered }): Entry => ({
     text: server.replace(/^\[?(.*?)]?:53$/, "$1"), href: link("resolver"), value: rtt_ms ?? 0,
