@@ -43,8 +43,8 @@ export function Changes({ zone }: { zone?: string }) {
 }
 
 function mayUndo({ zones, text }: Revision): boolean {
-  const others = text.filter((line) => /^\s*(setting|key) /.test(line));
-  if (!zones.length) return others.length > 0 && may("update");
+  const has = (kind: string) => text.some((line) => line.trimStart().startsWith(`${kind} `));
+  if (!zones.length) return has("setting") ? may("settings") : has("key") && may("keys");
   return zones.every((name) => may("update", name));
 }
 
