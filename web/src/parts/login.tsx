@@ -25,6 +25,7 @@ export function Login() {
     <main class="login">
       <form onSubmit={submit}>
         <h1>dns-node</h1>
+        <Problems of={problems} />
         {label && (
           <>
             <button type="button" class="main" onClick={() => visitProvider().catch((error) => setProblems(problemsOf(error)))}>
@@ -45,7 +46,6 @@ export function Login() {
           {t.login.code} <small>{t.login.codeHint}</small>
           <input name="code" inputMode="numeric" autocomplete="one-time-code" />
         </label>
-        <Problems of={problems} />
         <button class={label ? "" : "main"} disabled={isBusy}>
           {t.login.submit}
         </button>

@@ -55,7 +55,7 @@ export function IdentityProvider() {
           <h2>{texts.title}</h2>
           <p class="dim provider">{value.isFixed ? texts.fixed : value.provider ? texts.at(value.provider.issuer) : texts.none}</p>
           {value.provider && (
-            <table aria-label={texts.groups}>
+            <table class="accounts" aria-label={texts.groups}>
               <tbody>
                 {rowsOf(value.groups).map(({ group, role, more }) => (
                   <tr key={group + role + more}>
@@ -108,7 +108,7 @@ function Editor({ provider, groups, onClose }: Found & { onClose: () => void }) 
     </label>
   );
   return (
-    <Dialog title={texts.title} onClose={onClose}>
+    <Dialog title={texts.title} onClose={onClose} isWide>
       <form onSubmit={save}>
         <p class="provider">
           {texts.register} <code>{location.origin}/openid</code>

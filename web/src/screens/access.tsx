@@ -44,7 +44,7 @@ function Accounts() {
       <Problems of={problems} />
       <Contents of={found}>
         {({ accounts }) => (
-          <table>
+          <table class="accounts">
             <thead>
               <tr>
                 <th>{t.access.name}</th>
