@@ -115,8 +115,9 @@ def test_a_change_is_made_once_although_the_leader_dies_before_it_answers(
 def test_an_expired_session_loses_no_pending_change(person: Person) -> None:
     person.open("zones", "a.test.")
     person.click(person.row("www", "A"))
-    person.context.clear_cookies()
     person.page.get_by_label("IPv4 address").fill("192.0.2.11")
+    person.context.clear_cookies()
+    person.open("zones")
     person.page.wait_for_selector(".login")
     person.log_in()
     person.click("Publish")
