@@ -165,6 +165,7 @@ function exchange({ zone, view, name, type, ttl, records, pool }: Hit, from: str
 function Records({ of: records, text }: { of: Hit[]; text: string }) {
   const [selected, setSelected] = useState<Set<string>>(new Set());
   const [value, setValue] = useState("");
+  const mayReplace = records.some(({ zone }) => may("update", zone));
   const keys = records.map(keyOf);
   const toggle = (key: string) => {
     const next = new Set(selected);
@@ -182,14 +183,16 @@ function Records({ of: records, text }: { of: Hit[]; text: string }) {
     <>
       <h3>
         {t.search.records}
-        <label>
-          <input
-            type="checkbox"
-            checked={selected.size === keys.length}
-            onChange={(event) => setSelected(new Set(event.currentTarget.checked ? keys : []))}
-          />
-          {keys.length > SHOWN_MAX ? t.search.selectFound(keys.length) : t.search.select}
-        </label>
+        {mayReplace && (
+          <label>
+            <input
+              type="checkbox"
+              checked={selected.size === keys.length}
+              onChange={(event) => setSelected(new Set(event.currentTarget.checked ? keys : []))}
+            />
+            {keys.length > SHOWN_MAX ? t.search.selectFound(keys.length) : t.search.select}
+          </label>
+        )}
       </h3>
       {selected.size > 0 && (
         <form class="row-form" onSubmit={replace}>
@@ -205,7 +208,7 @@ function Records({ of: records, text }: { of: Hit[]; text: string }) {
       )}
       {records.slice(0, SHOWN_MAX).map(({ name, type, records: data, zone, view, pool, comment }, n) => (
         <div class="result" key={keys[n]}>
-          <input type="checkbox" aria-label={t.tray.place(name, type, "", view)} checked={selected.has(keys[n] ?? "")} onChange={() => toggle(keys[n] ?? "")} />
+          {mayReplace && <input type="checkbox" aria-label={t.tray.place(name, type, "", view)} checked={selected.has(keys[n] ?? "")} onChange={() => toggle(keys[n] ?? "")} />}
           <a href={link("zones", zone, ...(view ? ["view", view] : ["records"]), name)} onClick={close}>
             {name} <span class="type">{type}</span> <code>{data.join(", ")}</code> {comment && <span class="comment">{comment}</span>} {(view || pool) && <span class="badge">{view ?? t.pools.mark}</span>}
           </a>
