@@ -16,6 +16,7 @@ import dns.query
 import dns.rcode
 import dns.rdatatype
 import dns.tsig
+import dns.update
 import dns.zone
 import pytest
 
@@ -279,6 +280,30 @@ def test_a_private_zone_is_left_out_if_its_view_has_other_clients_here(newcomer,
     assert "transfers.secondaries" not in done.stdout
     assert "b.example" not in newcomer.cluster.done(0, "ZONES").out
     assert values(ask(newcomer.cluster.ports[0], OUTSIDE, "www.a.example")) == ["192.0.2.1"]
+
+
+def test_updates_stay_in_their_view_and_no_key_is_made_without_it(newcomer, tmp_path):
+    cluster, port = newcomer.cluster, newcomer.cluster.ports[0]
+    cluster.done(0, "SETTINGS", "views", '[{"name": "office", "networks": ["127.1.0.0/16"]}]')
+    views = f"""key inside-key {{ algorithm hmac-sha256; secret "{SECRET}"; }};
+        view in {{ match-clients {{ !127.1.9.0/24; 127.1.0.0/16; }};
+            allow-update {{ key inside-key; }}; Z(a.example, in) }};
+        view out {{ Z(a.example, out) }};"""
+    path = write_views(tmp_path / "bind", views, **{"out": "", "in": "www A 10.0.0.1\n"})
+    done = newcomer.bring(path)
+    assert done.returncode == 1 and done.stdout.count("Not imported") == 1
+    assert "inside-key" not in cluster.done(0, "ACCOUNT").out
+    cluster.done(0, "SETTINGS", "views", "remove", "office")
+    bring(newcomer, path)
+    update = dns.update.UpdateMessage("a.example", keyring=KEY)
+    update.add("pc", 60, "A", "10.0.0.2")
+    eventually(
+        lambda: not dns.query.tcp(update, "127.0.0.1", 5, port, source=INSIDE).rcode(),
+        10,
+        "the key",
+    )
+    assert eventually(lambda: values(ask(port, INSIDE, "pc.a.example")), 10, "the address")
+    assert not values(ask(port, OUTSIDE, "pc.a.example"))
 
 
 def answers(port: int, source: str, name: str, rrtype: str = "A") -> set[tuple[str, ...]]:

@@ -80,7 +80,7 @@ def import_command(words: list[str]) -> int:
     for line in _take_secondaries(running, zones):
         say(with_node(line, own_words))
     say("\n".join(result.lines()))
-    for line in take_rights(running, found, zones):
+    for line in take_rights(running, found, zones, lacks_views=result.lacks_views):
         say(with_node(line, own_words))
     status = EXIT_NOT_ALL if result.problems else 0
     return status if there is None else max(status, _verify(there, here, result.questions))

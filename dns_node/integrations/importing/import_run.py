@@ -59,6 +59,8 @@ class ImportRun:
     changed: set[str] = field(default_factory=set)
     left_out: set[WireName] = field(default_factory=set)
     """Private zones that would be public here."""
+    lacks_views: bool = False
+    """Whether the views could not be made."""
     extent: Extent = Extent()
     problems: list[Problem] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
@@ -171,6 +173,7 @@ class ImportRun:
                 Problem(name, "without its views it would be public.") for name in private
             )
             self.left_out = {zones[name].apex for name in private}
+            self.lacks_views = True
             return False
         self.told += setting.lines
         return True

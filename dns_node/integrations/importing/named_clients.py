@@ -66,6 +66,11 @@ class MatchLists:
             undecided -= matched
         return allowed
 
+    def resolved_by_default(self, where: str) -> Addresses:
+        """Return for whom BIND resolves in the view at *where*, which doesn't say."""
+        label = "allow-recursion is not set, and BIND's default is localnets"
+        return self._local(Statement(("localnets",), (), where), label)
+
     def _matched(self, element: Statement, mark: Mark, depth: int) -> Addresses:
         word = element.words[0] if element.words else ""
         if found := _mark_of(element):
@@ -74,7 +79,7 @@ class MatchLists:
         if element.name == "any":
             return EVERYBODY
         if element.name in ("localhost", "localnets"):
-            return self._local(element)
+            return self._local(element, element.name)
         if not word and depth < _DEPTH_MAX:
             return self.allowed(element.items, mark, depth + 1)
         if word in self.acls and depth < _DEPTH_MAX:
@@ -86,15 +91,15 @@ class MatchLists:
         self.leave(element.where, what)
         return NOBODY
 
-    def _local(self, element: Statement) -> Addresses:
+    def _local(self, element: Statement, label: str) -> Addresses:
         if self.interfaces is None:
             what = "the addresses of the old machine are unknown, so only loopback counts."
-            self.leave(element.where, f"{element.name}: {what} Write them into the list.")
+            self.leave(element.where, f"{label}: {what} Write them into the list.")
             return Addresses.of(*LOCAL)
         hosts = (each.partition("/")[0] for each in self.interfaces)
         found = Addresses.of(*(self.interfaces if element.name == "localnets" else hosts))
         what = f"taken as {', '.join(found.networks())}; it won't follow changes of this machine."
-        self.leave(element.where, f"{element.name}: {what}")
+        self.leave(element.where, f"{label}: {what}")
         return found
 
 

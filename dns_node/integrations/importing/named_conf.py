@@ -128,7 +128,8 @@ class _Whole:
                 clients = replace(clients, addresses=NOBODY)
             if clients:
                 name = view_name(view.value, [one.name for one in others])
-                others.append(self.read_view(view, lists, name, clients))
+                found = self.read_view(view, lists, name, clients)
+                others.append(replace(found, is_public=number == public))
             elif number != public:
                 zones = counted(sum(one.name == "zone" for one in view.items), "zone")
                 what = f"no client gets it, so its version of {zones} is left out."

@@ -1,7 +1,7 @@
 """BIND's views and ``allow-query`` as one base zone for each name, and versions of it.  Pure."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from dns_node.diagnostics.printable import counted
@@ -18,6 +18,7 @@ from dns_node.integrations.importing.configuration import (
 from dns_node.integrations.importing.named_clients import MatchLists
 from dns_node.integrations.importing.named_syntax import Statement
 from dns_node.integrations.importing.versions import join_versions, within
+from dns_node.integrations.importing.view_keys import place_keys
 
 _NO: Final = ("no", "false", "0")
 _RESOLVING: Final = ("allow-recursion", "allow-query-cache", "allow-query")
@@ -29,7 +30,8 @@ Leave = Callable[[str, str], None]
 @dataclass(frozen=True, slots=True)
 class NamedView:
     """One view, read as if it were the whole configuration.  Its *name* is '' if it takes everybody
-    else.  *asking* has the ``allow-query`` of the zones that state their own."""
+    else.  *asking* has the ``allow-query`` of the zones that state their own.  If it
+    *is_public*, it only leads keys and places to what everybody else gets."""
 
     name: str
     where: str
@@ -37,6 +39,7 @@ class NamedView:
     options: Mapping[str, Statement]
     asking: Mapping[WireName, Statement]
     found: OtherConfiguration
+    is_public: bool = False
 
 
 def join_views(
@@ -52,6 +55,8 @@ def join_views(
             among = _find_among(view, zone, general, lists)
             version = Version(view.name, within(zone, view.clients) if view.name else zone, among)
             versions.setdefault(zone.apex, []).append(version)
+    if views:
+        views, versions = _with_keys(views, versions, lists.leave)
     zones = tuple(join_versions(each, lists.leave) for each in versions.values())
     settings = {key: _copy(value) for key, value in base.found.settings.items()}
     if general is None and "query" in settings.get("access", ()):
@@ -61,6 +66,23 @@ def join_views(
     others = _resolving(base, views, settings, lists) if views else ()
     keys = {spell_key(key.name): key for view in everything for key in view.found.keys}
     return OtherConfiguration(zones, tuple(keys.values()), settings, views=tuple(others))
+
+
+def _with_keys(
+    views: Sequence[NamedView], versions: dict[WireName, list[Version]], leave: Leave
+) -> tuple[list[NamedView], dict[WireName, list[Version]]]:
+    """Return *views* with the keys that belong to them here, and *versions* with the rights that
+    these keep.  A view that has lost its last key is left out."""
+    listed = {key: view.name for view in views for key in view.clients.keys}
+    public = next((view.name for view in views if view.is_public), "")
+    homes, versions = place_keys(versions, listed, public, leave)
+    found = []
+    for view in views:
+        keys = tuple(key for key, home in homes.items() if home == view.name)
+        if clients := replace(view.clients, keys=keys):
+            found.append(replace(view, clients=clients))
+    names = {"", *(view.name for view in found)}
+    return found, {apex: [v for v in each if v.view in names] for apex, each in versions.items()}
 
 
 def _copy(value: Any) -> Any:
@@ -153,8 +175,7 @@ def _resolved_for(view: NamedView, lists: MatchLists) -> Addresses:
     if "recursion" in view.options and view.options["recursion"].value.lower() in _NO:
         return NOBODY
     stated = next((view.options[name] for name in _RESOLVING if name in view.options), None)
-    default = (Statement(("localnets",), (), view.where),)
-    return lists.allowed(default if stated is None else stated.items)
+    return lists.resolved_by_default(view.where) if stated is None else lists.allowed(stated.items)
 
 
 def _own_resolving(

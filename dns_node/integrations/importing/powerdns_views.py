@@ -1,6 +1,7 @@
 """The views of PowerDNS 5: networks lead to views, and these list variants of zones.  Pure."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 from dns_node.diagnostics.errors import Problem
 from dns_node.dns.wire.rrset import WireName
@@ -18,6 +19,7 @@ from dns_node.integrations.importing.configuration import (
     view_name,
 )
 from dns_node.integrations.importing.versions import join_versions, within
+from dns_node.integrations.importing.view_keys import place_keys
 
 
 def split_variant(name: str) -> tuple[str, str]:
@@ -54,6 +56,10 @@ def join_variants(
             others = versions.setdefault(apex, [])
             if not others or others[0] != Version("", zone):
                 others.append(Version(name, within(zone, views[-1].clients)))
+    homes, versions = place_keys(versions, {}, "", lambda *said: left.append(Problem(*said)))
+    for at, each in enumerate(views):
+        keys = tuple(key for key, home in homes.items() if home == each.name)
+        views[at] = replace(each, clients=replace(each.clients, keys=keys))
     used = {version.zone.where for each in versions.values() for version in each}
     unused = sorted(variants.keys() - used)
     left += (Problem(name, "no network leads to this variant; it is left out.") for name in unused)

@@ -85,9 +85,14 @@ def notify_entries(zones: Iterable[ConfiguredZone]) -> list[str]:
 
 
 def take_rights(
-    node: RunningNode, found: OtherConfiguration, zones: Sequence[ConfiguredZone]
+    node: RunningNode,
+    found: OtherConfiguration,
+    zones: Sequence[ConfiguredZone],
+    *,
+    lacks_views: bool = False,
 ) -> Iterator[str]:
-    """Give the keys and the addresses in *found* their rights to *zones*; yield what to tell."""
+    """Give the keys and the addresses in *found* their rights to *zones*; yield what to tell.
+    If the node *lacks_views*, their keys are left out."""
     for zone in zones:
         if any(not _is_plain(zone, grant) for grant in zone.grants):
             why = "a name in it has a space or a special character"
@@ -105,6 +110,9 @@ def take_rights(
     yield from _take_addresses(node, rules.pop("", ()))
     known = {one["name"]: one["rules"] for one in node.ask("ACCOUNT")["accounts"]}
     rules |= {key: (_NO_RIGHT,) for key in of_views if key not in rules and key not in known}
+    for name in of_views if lacks_views else ():
+        if rules.pop(name, None):
+            yield f"Key {name} not taken over: without its view, it would reach the public zones."
     keys = {spell_key(key.name): key for key in found.keys}
     for name, wanted in rules.items():
         before = known.get(name, ())

@@ -13,6 +13,7 @@ from dns_node.integrations.importing.views_setting import (
     Entry,
     Listing,
     find_listing,
+    find_overlaps,
     find_strangers,
     merge_entries,
     with_listing,
@@ -49,6 +50,8 @@ class ViewsSetting:
         shared = {name for views in others for name in views} - names
         own = {name: entry for name, entry in last.items() if name not in shared}
         entries = merge_entries(present, own, wanted, is_exact=self.node.is_replacing)
+        if overlaps := find_overlaps(entries, names):
+            raise InputError([_overlapping(overlaps)])
         listing = find_listing(present)
         for zone, views in private.items():
             listing[zone] = listing[zone] - self._lost(zone, views) if zone in listing else views
@@ -97,6 +100,16 @@ class ViewsSetting:
         if late and is_awaited:
             what = f"node {', '.join(late)} has not confirmed the views."
             raise InputError([Problem("", what, "Import again when all nodes are up.")])
+
+
+def _overlapping(overlaps: Mapping[str, Sequence[str]]) -> Problem:
+    here = list(dict.fromkeys(name for names in overlaps.values() for name in names))
+    what = f"clients of {', '.join(overlaps)} belong to the view {', '.join(here)} here already."
+    cure = (
+        "Give that view other networks, or remove it with "
+        f"`dns-node ctl SETTINGS views remove {','.join(here)}`. Then import again."
+    )
+    return Problem("", what, cure)
 
 
 def _describe(present: Iterable[Entry], entries: Sequence[Entry]) -> Iterator[str]:

@@ -37,6 +37,24 @@ def find_strangers(
     ]
 
 
+def find_overlaps(entries: Sequence[Entry], wanted: Collection[str]) -> dict[str, list[str]]:
+    """Return the *wanted* views that can't stand among *entries*, each with the other views that
+    have its clients."""
+    found: dict[str, list[str]] = {}
+    taken, earlier = Addresses(), dict[str, Addresses]()
+    for entry in entries:
+        name, texts = entry["name"], entry.get("networks", ())
+        networks = [Addresses.of(*_spelled_out(text)) for text in texts]
+        lost = [each for each in networks if each <= taken]
+        for other, addresses in earlier.items():
+            if (name in wanted) != (other in wanted) and any(each & addresses for each in lost):
+                ours, theirs = (name, other) if name in wanted else (other, name)
+                found.setdefault(ours, []).append(theirs)
+        earlier[name] = Addresses.of(*(each for text in texts for each in _spelled_out(text)))
+        taken |= earlier[name]
+    return found
+
+
 def _clients_of(entry: Entry) -> tuple[object, ...]:
     networks = [each for text in entry.get("networks", ()) for each in _spelled_out(text)]
     keys = {parse_name(key) for key in entry.get("keys", ())}

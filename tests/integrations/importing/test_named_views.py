@@ -128,6 +128,40 @@ def test_rights_in_a_view_are_none_to_the_base_zone():
     )
 
 
+UPDATE, TRANSFER = "allow-update { key k; };", "allow-transfer { key k; };"
+
+
+@pytest.mark.parametrize(("clients", "inside", "outside", "home", "verbs"), [
+    ("10/8;", UPDATE, "", "in", {"update"}),
+    ("10/8;", "update-policy { grant k zonesub ANY; };" + TRANSFER, "", "in",
+     {"update", "transfer"}),
+    ("10/8;", "", UPDATE, None, {"update"}),
+    ("10/8;", TRANSFER, TRANSFER, None, {"transfer"}),
+    ("10/8;", UPDATE, UPDATE, None, set()),
+    ("10/8;", UPDATE, TRANSFER, None, {"transfer"}),
+    ("key k; 10/8;", "", UPDATE + TRANSFER, "in", set()),
+    ("!key k; 10/8;", "", UPDATE, None, {"update"}),
+    ("!key k; 10/8;", "", UPDATE + TRANSFER, "out", {"transfer"}),
+])  # fmt: skip
+def test_a_key_reaches_the_view_that_it_did_or_has_no_right(clients, inside, outside, home, verbs):
+    found = read(view("in", clients, zone=inside) + view("out", "any;", zone=outside))
+    assert next((each["name"] for each in entries_of(found) if "keys" in each), None) == home
+    assert {grant.verb for grant in found.zones[0].grants} == verbs
+    if "update" in inside + outside and "update" not in verbs:
+        assert any(problem.what.startswith("zone a.example") for problem in found.left)
+
+
+def test_a_key_that_may_transfer_more_than_before_is_named():
+    found = read(view("in", "10/8;") + view("out", "any;", zone=TRANSFER))
+    assert any(problem.what.startswith("zone a.example") for problem in found.left)
+
+
+def test_a_key_updates_a_shared_zone_for_all_views():
+    shared = "view out { zone a.example { in-view in; }; };"
+    found = read(view("in", "10/8;", zone=UPDATE) + shared)
+    assert found.zones[0].grants and not found.views[0].clients.keys
+
+
 def test_a_view_keeps_its_way_of_resolving():
     more = """recursion yes; allow-recursion { 10/8; }; forwarders { 10.0.0.53; };
         response-policy { zone "ads.rpz"; };

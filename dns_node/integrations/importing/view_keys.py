@@ -1,0 +1,128 @@
+"""The view of each key of another server.  Pure.
+
+BIND lets an update change the view that its address selects.  Here only the key selects it, and an
+update with a key that no view lists changes the base zone.
+"""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from dns_node.dns.wire.key_names import spell_key
+from dns_node.dns.wire.names import name_text
+from dns_node.dns.wire.rrset import WireName
+from dns_node.integrations.importing.configuration import Grant, Version
+
+Versions = Mapping[WireName, Sequence[Version]]
+
+
+@dataclass(frozen=True, slots=True)
+class _Right:
+    """The right to *verb* the zone at *apex* in *view* ('': the public one).  If the view has the
+    zone *apart*, not all who have the zone may see its changes."""
+
+    apex: WireName
+    view: str
+    verb: str
+    is_apart: bool
+    where: str
+
+
+def place_keys(
+    versions: Versions, listed: Mapping[str, str], public: str, leave: Callable[[str, str], None]
+) -> tuple[dict[str, str], dict[WireName, list[Version]]]:
+    """Return the view of each key that needs one, and *versions* without the rights that would
+    reach another view than in BIND.
+
+    *listed* are the views that ``match-clients`` gives to keys.  *public* is the name of the view
+    that leads keys to the base zones, if there is one.  *leave* notes a problem with its place.
+    """
+    homes, lost = dict(listed), set[tuple[str, WireName, str, str]]()
+    for key, rights in _find_rights(versions).items():
+        home, kept = _place(rights, listed.get(key), public)
+        if home:
+            homes[key] = home
+        else:
+            homes.pop(key, None)
+        lost |= {(key, each.apex, each.view, each.verb) for each in {*rights} - {*kept}}
+        for where, what in _describe(key, rights, kept, home, is_listed=key in listed):
+            leave(where, what)
+        for apex, version in () if home else _find_gained(kept, versions):
+            what = f"from addresses of the view {version.view}, the key {key} transfers that view"
+            cure = "Limit its rule with `from`."
+            leave(version.zone.where, f"zone {name_text(apex)}: {what} here, unlike there. {cure}")
+
+    def without_lost(apex: WireName, version: Version) -> Version:
+        def is_kept(grant: Grant) -> bool:
+            return (spell_key(grant.key), apex, version.view, grant.verb) not in lost
+
+        grants = tuple(filter(is_kept, version.zone.grants))
+        return replace(version, zone=replace(version.zone, grants=grants))
+
+    return homes, {apex: [without_lost(apex, v) for v in each] for apex, each in versions.items()}
+
+
+def _find_rights(versions: Versions) -> dict[str, list[_Right]]:
+    found: dict[str, list[_Right]] = {}
+    for apex, each in versions.items():
+        files = {version.zone.file for version in each}
+        for version in each:
+            is_public = not each[0].view and version.zone.file == each[0].zone.file
+            is_apart = len(files) > 1 and not is_public
+            for grant in version.zone.grants:
+                if grant.key and grant.verb in ("update", "transfer"):
+                    right = _Right(apex, version.view, grant.verb, is_apart, version.zone.where)
+                    found.setdefault(spell_key(grant.key), []).append(right)
+    return found
+
+
+def _place(rights: Sequence[_Right], listed: str | None, public: str) -> tuple[str, list[_Right]]:
+    """Return the view for a key with *rights* ('': none), and those of them that it keeps."""
+    if listed is not None:
+        own = [each for each in rights if each.view == listed]
+        if listed != public or not own:
+            return listed, own
+        # In that view, its updates would be seen by nobody else; without it, a secondary server
+        # would get the view of its address.
+        if transfers := [each for each in own if each.verb == "transfer"]:
+            return listed, transfers
+        return "", [each for each in rights if not each.view]
+    apart = [each for each in rights if each.verb == "update" and each.is_apart]
+    if apart:
+        own = [each for each in rights if each.view == apart[0].view]
+        shared = {(each.apex, each.verb) for each in own if not each.is_apart}
+        others = {*rights} - {*own}
+        if all(not each.is_apart and (each.apex, each.verb) in shared for each in others):
+            return apart[0].view, own
+    # Transfers follow the address, as in BIND.
+    barred = {(each.apex, each.verb) for each in apart}
+    return "", [each for each in rights if (each.apex, each.verb) not in barred]
+
+
+def _find_gained(
+    rights: Sequence[_Right], versions: Versions
+) -> Iterator[tuple[WireName, Version]]:
+    """Yield the versions that a key without a view gets by its right to the public one alone."""
+    allowed = {(each.apex, each.view): None for each in rights if each.verb == "transfer"}
+    for apex in (apex for apex, view in allowed if not view):
+        public, *others = versions[apex]
+        for version in others:
+            if version.zone.file != public.zone.file and (apex, version.view) not in allowed:
+                yield apex, version
+
+
+def _describe(
+    key: str, rights: Sequence[_Right], kept: Sequence[_Right], home: str, *, is_listed: bool
+) -> Iterator[tuple[str, str]]:
+    """Yield the place and the text of what is different for *key* here."""
+    if home and not is_listed:
+        what = f"so that its updates stay in this view, the key {key} gets it from every address."
+        yield kept[0].where, f'view "{home}": {what}'
+    remaining = {(each.apex, each.verb) for each in kept}
+    public = {each.apex for each in rights if not each.view and each.verb == "update"}
+    for each in {(each.apex, each.verb): each for each in rights}.values():
+        zone = f"zone {name_text(each.apex)}: the key {key}"
+        if (each.apex, each.verb) not in remaining:
+            why = "a key has only one view here. Use a key of its own for each view and purpose."
+            yield each.where, f"{zone} gets no right to {each.verb} it, since {why}"
+        elif home and each.verb == "update" and each.apex in public:
+            yield each.where, f"{zone} updates it only for the view {home} here."
