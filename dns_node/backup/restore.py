@@ -9,7 +9,7 @@ import shutil
 import time
 import uuid
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -36,6 +36,8 @@ from dns_node.cluster.replication.recovery_journal import (
     unapplied,
 )
 from dns_node.config.cluster_settings import QUIET
+from dns_node.config.shared_settings import FILE_NAME as SETTINGS_COPY
+from dns_node.config.shared_settings import LIVE, compose_copy
 from dns_node.diagnostics.errors import InputError, Problem, StoreError, user_name
 from dns_node.diagnostics.printable import counted
 from dns_node.processes.supervisor import data_directory
@@ -43,7 +45,7 @@ from dns_node.processes.supervisor.privileges import acting_as, service_user
 from dns_node.store.audit import audit
 from dns_node.store.backup_file import BackupManifest, read_tail
 from dns_node.store.generation import generation_path, point_at, store_directory
-from dns_node.store.private_files import sync_directory
+from dns_node.store.private_files import save_file, sync_directory
 from dns_node.store.reader import LmdbReader
 from dns_node.store.reseed import GAP_MAX, Seed, gap_after, known_serials, reseed
 from dns_node.store.rows import Keyring, Member
@@ -96,7 +98,7 @@ def restore(
         except BaseException:
             for name in ("store", JOURNAL, "journal.new"):
                 shutil.rmtree(directory / name, ignore_errors=True)
-            for name in (FILE_NAME, NODE_KEY, KEYS, FOREIGN):
+            for name in (FILE_NAME, NODE_KEY, KEYS, FOREIGN, SETTINGS_COPY):
                 (directory / name).unlink(missing_ok=True)
             raise
 
@@ -119,6 +121,7 @@ def _restore(
     replace_identity(directory, NodeIdentity(seed.cluster_uuid, place.node))
     sync_directory(generation_path(directory, 1))
     point_at(directory, 1)
+    _copy_settings(directory)
     index, term = done.applied
     begin_journal(directory, place.node, index, max(term, 1))
     with suppress(PermissionError):
@@ -136,6 +139,15 @@ def _restore(
         "When it replaces the old one, run while the node runs: "
         f"dns-node ctl{place.options} SETTINGS {QUIET.name} false",
     ]
+
+
+def _copy_settings(directory: Path) -> None:
+    """Leave the cluster's settings where a start reads them: a node answers from its store before
+    it follows the cluster."""
+    with closing(LmdbReader(directory)) as reader:
+        shared = {name: value for name, value in reader.settings() if name in LIVE}
+    if shared:
+        save_file(directory / SETTINGS_COPY, compose_copy(shared))
 
 
 def recover(place: FirstNode, is_agreed: bool) -> tuple[list[str], bool]:

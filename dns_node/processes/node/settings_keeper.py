@@ -39,6 +39,9 @@ class SettingsKeeper:
         self._note_misuse()
         with self._api.store.view() as view:
             self._api.orders.follow(view.settings())
+        if not self._shared:
+            # A node that stopped while it joined may have the store, but no copy yet.
+            self.follow()
 
     def reload(self) -> Sequence[str]:
         """Read the configuration file again; return what the user should know.  A wrong one changes
