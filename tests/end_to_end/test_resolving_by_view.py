@@ -283,6 +283,26 @@ def test_why_and_uploads_refuse_a_client_that_can_not_be(home: Home) -> None:
     assert home.upload("more.rpz?view=nobody", "ads.example")[0] == 422
 
 
+def test_why_names_the_special_name_that_the_resolver_answers_itself(home: Home) -> None:
+    _, found = home.send("GET", "resolver/explain?name=games.test&view=kids", b"")
+    assert "resolved_special_names" in str(found)
+
+
+def test_a_list_that_is_private_still_blocks(home: Home) -> None:
+    def is_served() -> bool:
+        query = dns.message.make_query("games.test-zone.games.rpz", "CNAME")
+        reply = dns.query.udp(query, "127.0.0.1", 5, home.cluster.ports[0])
+        return bool(reply.flags & dns.flags.AA)
+
+    assert is_served()
+    home.cluster.done(0, "SETTINGS", "views.office.zones", "add", "games.rpz")
+    eventually(lambda: not is_served(), 20, "the list to hide")
+    assert home.upload("games.rpz?view=kids", "*.games.test-zone\nmore.test-zone")[0] == 200
+    eventually(lambda: home.gets("kids", "more.test-zone") == "NXDOMAIN", 20, "the new rule")
+    assert home.gets("kids", "private.games.test-zone") == "NXDOMAIN"
+    assert not is_served()
+
+
 def test_each_view_gets_its_own_cache_back_after_a_restart(home: Home) -> None:
     name = "kept.elsewhere.test-zone"
     wanted = {"lab": OTHER, "parents": USUAL}

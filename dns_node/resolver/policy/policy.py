@@ -145,6 +145,10 @@ class Policy:
         """The suffixes for which policy answers (most) questions itself."""
         return () if self._special is None else self._special.suffixes
 
+    def find_special(self, question: Question) -> WireName | None:
+        """Return the special name under which policy answers *question* itself, if there is one."""
+        return None if self._special is None else self._special.find_apex(question)
+
     def _steps(self, request: PolicyRequest) -> Steps:
         parts: Generator[Question, Decision, Decision]
         if self._special is not None:

@@ -133,11 +133,19 @@ class SpecialNames:
 
     def answer(self, question: Question) -> Outcome | None:
         """Return the answer to *question*, None for names that are not special."""
+        zone = self._find(question.qname)
+        return None if zone is None else zone.answer(question)
+
+    def find_apex(self, question: Question) -> WireName | None:
+        """Return the special name that answers *question*, None if none does."""
+        zone = self._find(question.qname)
+        return zone.apex if zone and zone.answer(question) else None
+
+    def _find(self, qname: WireName) -> _Zone | None:
         zones = self._zones
-        for name in ancestors(question.qname):
+        for name in ancestors(qname):
             if name in zones:
-                zone = zones[name]
-                return None if zone is None else zone.answer(question)
+                return zones[name]
         return None
 
 

@@ -152,7 +152,16 @@ class _Telling:
 
     def begin(self) -> None:
         """Take the first step; *tell* is called after the last, with the list that blocks."""
-        self.follow(self._ruling.begin())
+        step = self._ruling.begin()
+        apex = self._pipeline.policy.find_special(self._question)
+        if apex and not isinstance(step, Resolve):
+            self._lines += (
+                f"{name_text(apex)} is a special name: the resolver answers it itself, before any "
+                "block list",
+                "to have it resolved, add a route, or list it in "
+                "recursion.policy.resolved_special_names",
+            )
+        self.follow(step)
 
     def follow(self, step: Resolve | Decision) -> None:
         """Do what policy wants next."""

@@ -65,6 +65,7 @@ from dns_node.transfers.zone_copy import Nodes, build_zone
 FILE_CHECK_S: Final = 1.0
 """How often to check a file for changes."""
 
+_POLICY: Final = "recursion.policy"
 STORE_CHECK_S: Final = 0.5
 """How often to check our own zones for changes."""
 
@@ -243,10 +244,19 @@ class FileFeed(Feed):
 class StoreFeed(Feed):
     """A policy zone among our own zones, which can be changed on any node, with history and UNDO.
     *look()* returns a view of the store.  Without *has_wide*, a zone that is copied from elsewhere
-    may have no wide rules."""
+    may have no wide rules.  *listed_in* says which settings name it."""
 
-    def __init__(self, directory: Path, name: str, look: Look, *, has_wide: bool = False):
+    def __init__(
+        self,
+        directory: Path,
+        name: str,
+        look: Look,
+        *,
+        has_wide: bool = False,
+        listed_in: str = _POLICY,
+    ):
         super().__init__(directory, name)
+        self._listed_in = listed_in
         self._look, self._has_wide = look, has_wide
         self._seen: tuple[int, int, bytes] | None = None
         self._soa: RRset | None = None
@@ -264,7 +274,7 @@ class StoreFeed(Feed):
         else:
             self._complain(
                 "the cluster has no such zone, and it has neither file nor primaries. Create it, "
-                "or take it out of recursion.policy"
+                f"or take it out of {self._listed_in}"
             )
         return STORE_CHECK_S
 
@@ -394,7 +404,7 @@ class ListFeed(Feed):
         if lost >= LOST_RULES_MIN and lost * 100 > self._loss_percent * before:
             raise ValueError(
                 f"it has only {rules} rules now, and the last {before} stay in force. To accept "
-                "it, take it out of recursion.policy.block_lists, and add it again"
+                "it, take it out of every block_lists that has it, and add it again"
             )
 
     def _fail(self, why: str) -> float:
@@ -423,7 +433,8 @@ def make_feed(directory: Path, plain: dict[str, Any], look: Look) -> Feed:
     if plain.get("file"):
         return FileFeed(directory, plain["name"], plain["file"])
     if not plain["primaries"]:
-        return StoreFeed(directory, plain["name"], look, has_wide=plain.get("wide_rules", False))
+        has_wide, listed_in = plain.get("wide_rules", False), plain.get("listed_in", _POLICY)
+        return StoreFeed(directory, plain["name"], look, has_wide=has_wide, listed_in=listed_in)
     primaries = tuple(Primary(host, port) for host, port in plain["primaries"])
     return TransferFeed(
         directory, plain["name"], primaries, plain.get("tsig_key"), plain["refresh_max_s"],

@@ -120,7 +120,7 @@ def feed_zones(
         {
             "name": name,
             **(
-                {"primaries": []}
+                {"primaries": [], **_listed_in(name, section, views)}
                 if is_zone(entry)
                 else {"url": entry, "loss_percent": loss_percent}
             ),
@@ -128,6 +128,20 @@ def feed_zones(
         }
         for name, entry in _lists(section, all_block_lists(section, views)).items()
     ]
+
+
+def _listed_in(
+    name: str, section: RecursionSection, views: Iterable[ViewSection]
+) -> dict[str, str]:
+    """Return the key that says which settings have the list *name*, if a view has it."""
+    found = [f"views.{v.name}.block_lists" for v in views if name in _names(v.block_lists or ())]
+    if found and name in _names(section.policy.block_lists):
+        found.append("recursion.policy.block_lists")
+    return {"listed_in": " and ".join(found)} if found else {}
+
+
+def _names(entries: Iterable[str]) -> set[str]:
+    return set(map(list_name, entries))
 
 
 def _zone(zone: ZoneSection) -> PolicyZone:

@@ -7,6 +7,7 @@ from twisted.internet.testing import MemoryReactorClock
 
 from dns_node.config.recursion import RecursionSection
 from dns_node.config.section import read_section
+from dns_node.config.shared_settings import read_shared
 from dns_node.config.typed_values import Reading
 from dns_node.config.views_section import ViewSection
 from dns_node.config.worker_settings import Access, WorkerSettings
@@ -84,3 +85,8 @@ def test_one_view_is_enough_for_a_resolver(resolving):
 def test_a_list_that_only_views_name_is_fed_once():
     views = sections(kids={"block_lists": [LIST]}, teens={"block_lists": [LIST]})
     assert [zone["url"] for zone in feed_zones(RecursionSection(), 50, views)] == [LIST]
+
+
+def test_the_feed_knows_which_view_has_a_list():
+    views = read_shared("views", '[{"name": "kids", "keys": ["k"], "block_lists": ["a.rpz"]}]')
+    assert feed_zones(RecursionSection(), 50, views)[0]["listed_in"] == "views.kids.block_lists"
