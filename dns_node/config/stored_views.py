@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any, Final
 
+from dns_node.dns.wire.key_names import spell_key
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrset import WireName
 
@@ -25,6 +26,15 @@ def private_zones(stored: str | None) -> frozenset[WireName]:
 def view_names(stored: str | None) -> list[str]:
     """Return the names of the views in the JSON *stored*."""
     return [view["name"] for view in _views(stored) if isinstance(view.get("name"), str)]
+
+
+def key_views(stored: str | None) -> dict[str, str]:
+    """Return the name of the view of each key that the JSON *stored* lists."""
+    found: dict[str, str] = {}
+    for view in _views(stored):
+        for key in _items(view, "keys"):
+            found.setdefault(spell_key(key), str(view.get("name")))
+    return found
 
 
 def _views(stored: str | None) -> list[dict[str, Any]]:

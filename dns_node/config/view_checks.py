@@ -55,6 +55,14 @@ def _find_mistakes(views: Sequence[ViewSection], path: str) -> Iterator[Problem]
                 yield _never_fits(here, places[0], view, views[max(owners)])
 
 
+def find_place(views: Sequence[ViewSection], number: int) -> int:
+    """Return the last place up to *number* at which all networks of that one of *views* can
+    match."""
+    ranges, view = first_owners([each.networks for each in views]), views[number]
+    networks = (*view.networks, *(("any",) if view.countries or view.continents else ()))
+    return min([number, *(max(_owners_within(ranges, text, number)) for text in networks)])
+
+
 def _owners_within(ranges: dict[int, Ranges], network: str, wanted: int) -> set[int]:
     """Return the numbers of the views that have addresses of *network*, or only the one that is
     *wanted* if it has the first address."""

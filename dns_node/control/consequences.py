@@ -132,9 +132,39 @@ class ViewHasRecords:
     apexes: tuple[WireName, ...]
 
 
+@dataclass(frozen=True, slots=True)
+class KeyMoved:
+    """The TSIG *key* has left the view *before* for the view *after* ('': none)."""
+
+    key: str
+    before: str
+    after: str
+    may_update: bool
+
+    @property
+    def effect(self) -> str:
+        """What the key changes or gets from now on, in words."""
+        if self.after:
+            does = "changes and gets" if self.may_update else "gets"
+            now = f"{does} the view {self.after}"
+        else:
+            now = "changes the public base zones, and " * self.may_update
+            now += "gets the view of its address"
+        return f"the key {self.key} leaves the view {self.before}: from then on it {now}"
+
+
+@dataclass(frozen=True, slots=True)
+class UnknownKey:
+    """The view *view_name* lists *key*, but no account has this name."""
+
+    key: str
+    view_name: str
+
+
 Consequence = (
     NamesReleased | NamesInherited | LocalNameServer | NamesHidden | RecordsHidden | NamesRouted
     | NoUpstreams | ItemsGone | NameServersFound | NoServerAddress | ZoneUnseen | ViewHasRecords
+    | KeyMoved | UnknownKey
 )  # fmt: skip
 
 

@@ -33,7 +33,7 @@ from dns_node.control.setting_use import check_settings, check_views
 from dns_node.control.signing.large_zones import find_exchanged, find_large
 from dns_node.control.signing.signed_layers import sign_layers
 from dns_node.control.signing.zone_signing import sign_command
-from dns_node.control.view_guard import find_exposure, views_unchanged
+from dns_node.control.view_guard import find_exposure, find_view_effects, views_unchanged
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
@@ -119,8 +119,8 @@ def prepare(
         check_settings(edits.operations, given.settings)
         check_pools(view, edits.operations, given.settings)
         if not options.is_forced:
-            if exposure := find_exposure(view, edits.operations):
-                return _unforced(exposure)
+            if exposure := tuple(find_exposure(view, edits.operations)):
+                return Refused(exposure, needs_force=True)
             assumed += views_unchanged(view, edits.operations)
         edits = seal_settings(view, edits, given.keys)
         edits = find_large(view, edits, given.keys, now_s, is_forced=options.is_forced)
@@ -164,7 +164,8 @@ def prepare(
         if isinstance(answer, Done) and history is not None:
             may_read = actor.zone_reader(given.now_ms)
             extent = find_extent(view, history.zones, judged[1], may_read=may_read)
-            answer = msgspec.structs.replace(answer, extent=extent)
+            effects = tuple(find_view_effects(view, history.settings))
+            answer = msgspec.structs.replace(answer, extent=extent, consequences=effects)
         return answer
     if not view.cluster_uuid():
         # The first command of all fixes the cluster and its members.

@@ -49,7 +49,7 @@ from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options, Request,
 from dns_node.control.sealed_settings import has_passwords
 from dns_node.control.signing.large_signing import LargeSigning
 from dns_node.control.signing.zone_signing import concerns_signed_zone
-from dns_node.control.view_guard import find_left_records
+from dns_node.control.view_guard import find_view_effects
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.dns.dnssec.signing import BadSignatureError
 from dns_node.dns.wire.names import name_text, parse_name
@@ -382,8 +382,8 @@ class ReplicatedStore:
                 recursion = in_force(settings, dict(view.settings())).recursion
                 row = view.history(done.revision)
                 gone = find_items_gone(row.settings if row else ())
-                left = find_left_records(view, row.settings if row else ())
-                return (*gone, *left, *find_missing_upstreams(command, recursion))
+                of_views = find_view_effects(view, row.settings if row else ())
+                return (*gone, *of_views, *find_missing_upstreams(command, recursion))
             found = list(find_heirs(view, done, is_resolving=settings.is_resolving))
             # Zones of single names are for the clients of the resolver: nobody else looks for their
             # servers.

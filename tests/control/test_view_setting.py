@@ -140,3 +140,71 @@ def test_removing_a_view_names_the_zones_that_still_have_records_for_it(node):
     change(InView("a", add("www.example.com A 10.0.0.7")))
     done = change(PutSetting("views", None))
     assert done.consequences == (ViewHasRecords("a", (parse_name("example.com"),)),)
+
+
+def set_views(node, *views):
+    assert say(node, f"SETTINGS views {json.dumps(views)}").exit_status == 0
+
+
+def views_of(node):
+    return json.loads(say(node, "SETTINGS views").lines[-1].removeprefix("SETTINGS views "))
+
+
+@pytest.mark.parametrize(
+    "line", ["views remove a", "views.a.name b", "views.a.keys default", "views default"]
+)
+@pytest.mark.parametrize(("verb", "status"), [("update", 1), ("transfer", 0)])
+def test_a_key_that_leaves_its_view_is_named_and_needs_force_to_update(node, line, verb, status):
+    assert say(node, f"ACCOUNT dhcp allow {verb}").exit_status == 0
+    set_views(node, view("a", "::1", keys=["DHCP."]))
+    for more, expected in ("dry-run", status), ("dry-run force", 0), ("force", 0):
+        reply = say(node, f"SETTINGS {line} {more}")
+        assert reply.exit_status == expected and "dhcp" in str(reply.lines)
+
+
+def test_a_key_without_an_account_is_named(node):
+    set_views(node, view("a", "::1"))
+    for more in "dry-run", "":
+        reply = say(node, f"SETTINGS views.a.keys add dhpc {more}")
+        assert reply.exit_status == 0 and "dhpc" in str(reply.lines)
+
+
+def test_a_view_is_put_where_it_can_match(node):
+    set_views(node, view("a", "10.1.1.0/24"), view("c", "10.0.0.0/8"))
+    for each in view("b", "10.1.0.0/16"), view("d", "::1"):
+        assert say(node, f"SETTINGS views add {json.dumps(each)}").exit_status == 0
+    assert [each["name"] for each in views_of(node)] == list("abcd")
+    assert say(node, "SETTINGS views.d.networks add 10.2.0.0/16").exit_status == 0
+    assert say(node, "SETTINGS views remove a,b").exit_status == 0
+    assert views_of(node) == [view("d", "::1", "10.2.0.0/16"), view("c", "10.0.0.0/8")]
+
+
+def test_a_view_that_gets_a_block_list_keeps_those_that_it_followed(node):
+    say(node, "SETTINGS recursion.policy.block_lists ads.rpz")
+    set_views(node, view("kids", "::1"))
+    assert say(node, "SETTINGS views.kids.block_lists add games.rpz").exit_status == 0
+    assert views_of(node)[0]["block_lists"] == ["ads.rpz", "games.rpz"]
+
+
+@pytest.mark.parametrize("line", [
+    "SETTINGS views remove b", "SETTINGS views.b.keys add k", "SETTINGS views.a.nets add ::2",
+    "SETTINGS views.a.networks add x", "SETTINGS views.a.networks remove ::1",
+    "SETTINGS views add b", "SETTINGS views.a 1", "UNDO example.com 2 view=a",
+    *(f"{verb}: example.com TXT secret {end}" for verb in ("ADD", "REPLACE") for end in (
+        "veiw=a", "--view=a", "--view a", "views=a", "view = a", 'view="a"', "view:a",
+        "viw=a force", "view=a dryrun",
+    )),
+])  # fmt: skip
+def test_a_mistake_about_a_view_changes_nothing(node, line):
+    say(node, "ADD: example.com A 192.0.2.1")
+    set_views(node, view("a", "::1"))
+    before = say(node, "HISTORY").lines
+    assert say(node, line).exit_status != 0
+    assert say(node, "HISTORY").lines == before
+
+
+@pytest.mark.parametrize(
+    "data", ["v=spf1 mx -all", "k=rsa p=MIGf", '"secret veiw=a"', "a nice view here", "new=1 ver=2"]
+)
+def test_other_data_is_not_taken_for_a_view(node, data):
+    assert say(node, f"ADD: example.com TXT {data}").exit_status == 0

@@ -149,7 +149,7 @@ def test_servers_whose_views_are_exchanged_keep_nothing_of_the_former(
     assert nsupdate(cluster, "127.0.1.1", "", f"update add old.{ZONE} 60 A 10.0.0.3") == ""
     wait_equal(cluster, servers)
     exchanged = [OFFICE | {"keys": ["lab"]}, LAB | {"keys": ["office"]}]
-    cluster.done(0, "SETTINGS", "views", json.dumps(exchanged))
+    cluster.done(0, "SETTINGS", "views", json.dumps(exchanged), "force")
     wait_equal(cluster, servers)
     assert ["old" in names(server.records()) for server in servers] == [False, True]
     for server in servers:

@@ -18,6 +18,12 @@ _ONE = (
 _HEAD = re.compile(rf"\s*({_ONE})(?=\s|$)", re.IGNORECASE)
 _TAIL = re.compile(rf"(?:^|(?<=\s))({_ONE})\s*$", re.IGNORECASE)
 _SCOPE = re.compile(r'\s*(view|zone)=([^\s"]*)(?=\s|$)', re.IGNORECASE)
+_LIKE_VIEW = re.compile(
+    r"(?<!\S)(?:-{0,2}([a-z]{3,5})\s?[=:]|-{1,2}([a-z]{3,5})(?=\s))\s?[\"']?[\w-]*[\"']?"
+    r"(?=(?:\s+[\w=-]+)?\s*$)",
+    re.IGNORECASE,
+)
+"""What may be meant as an option, as the last word of a line or the one before it."""
 VIEW, ZONE = "view", "zone"
 NAMES = ("wait", "if-revision", "dry-run", "reason", "operation")
 REASON_OCTETS_MAX = 1000
@@ -81,6 +87,25 @@ def split_scope(text: str, *names: str) -> tuple[dict[str, str], str]:
     if VIEW in found and not re.fullmatch(VIEW_NAME, found[VIEW]):
         raise bad_line(f'view="{found[VIEW][:70]}" is not the name of a view.', "VIEWS lists them.")
     return found, text
+
+
+def refuse_mistyped_view(text: str) -> None:
+    """Raise InputError if the record in *text* ends in something like ``view=name``: as data, it
+    would be published for everybody."""
+    for match in _LIKE_VIEW.finditer(text, max(0, len(text) - 200)):
+        if _is_near_view((match[1] or match[2]).lower()) and not _is_quoted(text, match.start()):
+            what = f"{match[0]} looks like the option view=NAME, but would be data for everybody."
+            cure = "Write view=NAME last. If it is data, put the data in double quotes"
+            raise bad_line(what, f"""{cure}; in a shell: '"some text"'.""")
+
+
+def _is_near_view(word: str) -> bool:
+    """Return whether *word* is ``view``, except for one letter or for the order of its letters."""
+
+    def shortened(text: str) -> set[str]:
+        return {text, *(text[:at] + text[at + 1 :] for at in range(len(text)))}
+
+    return sorted(word) == sorted(VIEW) or bool(shortened(word) & shortened(VIEW))
 
 
 def _find_tail(text: str) -> re.Match[str] | None:

@@ -10,6 +10,7 @@ from dns_node.control.answer import Answer, Done, Refused, Unknown, Visibility, 
 from dns_node.control.consequences import (
     Consequence,
     ItemsGone,
+    KeyMoved,
     LocalNameServer,
     NameServersFound,
     NamesHidden,
@@ -19,6 +20,7 @@ from dns_node.control.consequences import (
     NoServerAddress,
     NoUpstreams,
     RecordsHidden,
+    UnknownKey,
     ViewHasRecords,
     ZoneUnseen,
 )
@@ -228,6 +230,13 @@ def describe_consequence(consequence: Consequence) -> Iterator[str]:
             yield (
                 f"warning: the view {view_name} is gone, but still has records in "
                 f"{_listed(apexes)}; no client gets them until it is back"
+            )
+        case KeyMoved():
+            yield f"warning: {consequence.effect}"
+        case UnknownKey(key, view_name):
+            yield (
+                f"warning: the view {view_name} lists the key {key}, but there is no such account; "
+                "updates with a key that no view lists change the public base zones"
             )
         case NoUpstreams(mode):
             yield (

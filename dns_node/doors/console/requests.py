@@ -24,7 +24,7 @@ from dns_node.dns.wire.rdata import parse_type
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import ANY
 from dns_node.dns.zone.record_line import ParsedRecord
-from dns_node.doors.console.options import VIEW, ZONE, bad_line, split_scope
+from dns_node.doors.console.options import VIEW, ZONE, bad_line, refuse_mistyped_view, split_scope
 from dns_node.doors.console.pool_line import ListPools, PoolLine
 from dns_node.doors.console.typed_record import read_record, read_whole_record, refuse_address
 from dns_node.doors.console.zone_requests import ClearView, ExportZone, Retransfer
@@ -130,6 +130,16 @@ class EditList:
 
 
 @dataclass(frozen=True, slots=True)
+class EditView:
+    """SETTINGS views.name.key …: the *key* of one view gets *value* (None: its default), or its
+    list is edited as *value* says."""
+
+    view_name: str
+    key: str
+    value: Any
+
+
+@dataclass(frozen=True, slots=True)
 class ShowSettings:
     """SETTINGS [all | name]; without *name*, those that were changed, or *is_all*."""
 
@@ -196,7 +206,7 @@ Value = (
     Change | Load | Reload | Show | ExportZone | ShowHistory | Undo | BringBack | MakeToken
     | RemoveMember | MoveLeader | RollCookies | Retransfer | SigningRequest
     | GetKey | EditList | ShowSettings | Help | Bare | AskWorkers | ShowStatus | AccountRequest
-    | MakeLink | PoolLine | ListPools | ClearView
+    | MakeLink | PoolLine | ListPools | ClearView | EditView
 )  # fmt: skip
 
 
@@ -216,6 +226,7 @@ class Request(msgspec.Struct, frozen=True):
 def read_add(text: str, default_ttl_s: int) -> Change:
     """Read ``[view=name] [zone=name] name [ttl] TYPE rdata`` of ADD."""
     view_name, zone, text = _split_scope(text)
+    refuse_mistyped_view(text)
     record, rdata = read_whole_record(text, "ADD")
     edit = Add.of(record.written_owner, record.rrtype, record.ttl_s, (rdata,), default_ttl_s)
     return _change(edit.in_zone(zone), view_name, record.written_owner, record)
@@ -224,6 +235,7 @@ def read_add(text: str, default_ttl_s: int) -> Change:
 def read_replace(text: str, default_ttl_s: int) -> Change:
     """Read ``[view=name] [zone=name] name [ttl] TYPE rdata`` of REPLACE."""
     view_name, zone, text = _split_scope(text)
+    refuse_mistyped_view(text)
     record, rdata = read_whole_record(text, "REPLACE")
     edit = Replace.of(record.written_owner, record.rrtype, record.ttl_s, (rdata,), default_ttl_s)
     return _change(edit.in_zone(zone), view_name, record.written_owner, record)
@@ -387,6 +399,9 @@ def read_history(text: str, default_ttl_s: int) -> ShowHistory:
 
 def read_undo(text: str, default_ttl_s: int) -> Undo | BringBack:
     """Read ``revision``, or ``zone`` and a revision or time."""
+    if any(word.lower().startswith(f"{VIEW}=") for word in text.split()):
+        what = "UNDO takes no view: it takes a zone back with all its views."
+        raise bad_line(what, "To reverse one change of a view, name only its revision in HISTORY.")
     word, *moment = _words(text, 1, 4, UNDO_USAGE)
     if moment and word.isdigit():
         raise bad_line("UNDO takes one revision.", f"Usage: {UNDO_USAGE}.")

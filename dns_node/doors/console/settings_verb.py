@@ -12,22 +12,32 @@ import msgspec
 
 from dns_node.cluster.operations.conditions import SettingIs
 from dns_node.cluster.operations.settings import PutSetting
-from dns_node.config.cluster_settings import parse_setting, shown_value
-from dns_node.config.shared_settings import find_setting
-from dns_node.config.typed_values import read_loosely, shown_json
-from dns_node.control.answer import Refused
+from dns_node.config.cluster_settings import VIEWS, parse_setting, shown_value
+from dns_node.config.schema import Settings
+from dns_node.config.shared_settings import find_setting, is_in_file
+from dns_node.control.answer import Done, Refused
 from dns_node.control.reading import SettingState, list_settings
 from dns_node.control.request import Edits
+from dns_node.diagnostics.errors import InputError
 from dns_node.doors.console import write_verbs
 from dns_node.doors.console.conversation import Conversation
+from dns_node.doors.console.list_edits import (
+    FOLLOWED,
+    Edited,
+    edit_list,
+    edit_view,
+    edit_views,
+    read_list_edit,
+    read_view_edit,
+)
 from dns_node.doors.console.options import bad_line
 from dns_node.doors.console.replies import DONE, VerbReply, refused, reply_to
-from dns_node.doors.console.requests import Change, EditList, Request, ShowSettings
+from dns_node.doors.console.requests import Change, EditList, EditView, Request, ShowSettings
+from dns_node.store.rows import StateView
 
 USAGE = "SETTINGS [all | name [value | default | add item | remove item]]"
 TRIES_MAX = 5
 """Others may change the list at the same time."""
-_EDIT = re.compile(r"(add|remove)\s+(.+)", re.DOTALL | re.IGNORECASE)
 _GUARDED = re.compile(
     r'\s*(?:(?:force|dry-run|[a-z-]+=(?:"[^"]*"|[^\s"]*))\s+){0,8}views\b', re.IGNORECASE
 )
@@ -39,21 +49,22 @@ def is_guarded(text: str) -> bool:
     return _GUARDED.match(text) is not None
 
 
-def read_settings(text: str, default_ttl_s: int) -> Change | EditList | ShowSettings:
+def read_settings(text: str, default_ttl_s: int) -> Change | EditList | EditView | ShowSettings:
     """Read nothing, ``name``, ``name value``, ``name=value``, or for a list ``name add item`` or
-    ``name remove item``; InputError for a wrong one."""
+    ``name remove item``; InputError for a wrong one.  A key of a view is ``views.name.key``."""
     text = text.strip()
     if text.lower() in ("", "all"):
         return ShowSettings(None, is_all=bool(text))
     match = _LINE.fullmatch(text)
     if match is None:
         raise bad_line(f"it is written: {USAGE}.")
+    if match[1].lower().startswith(f"{VIEWS}."):
+        return read_view_edit(match[1], match[2]) if match[2] else ShowSettings(VIEWS)
     setting = find_setting(match[1])
     if not match[2]:
         return ShowSettings(setting.name)
-    if setting.shape.is_list and (edit := _EDIT.fullmatch(match[2])):
-        items = read_loosely(edit[2], setting.shape)
-        return EditList(setting.name, tuple(items), edit[1].lower() == "add")
+    if edit := read_list_edit(setting.name, setting.shape, match[2]):
+        return edit
     value = parse_setting(setting, match[2])
     return Change(PutSetting(setting.name, value), f"setting {setting.name}")
 
@@ -61,8 +72,9 @@ def read_settings(text: str, default_ttl_s: int) -> Change | EditList | ShowSett
 async def settings(talk: Conversation, request: Request) -> VerbReply:
     """List the settings, or change one."""
     value = request.value
-    if isinstance(value, EditList):
-        return _with_override(talk, value.name, await _edit(talk, request, value))
+    if isinstance(value, EditList | EditView):
+        name = value.name if isinstance(value, EditList) else VIEWS
+        return _with_override(talk, name, await _edit(talk, request, name, value))
     if isinstance(value, Change) and isinstance(value.edit, PutSetting):
         return _with_override(talk, value.edit.name, await write_verbs.change(talk, request))
     assert isinstance(value, ShowSettings)
@@ -90,35 +102,41 @@ def _with_override(talk: Conversation, name: str, reply: VerbReply) -> VerbReply
     return msgspec.structs.replace(reply, lines=(what, *reply.lines))
 
 
-async def _edit(talk: Conversation, request: Request, edit: EditList) -> VerbReply:
-    """Change a list as it is now, whoever else changes it at the same time."""
-    setting, subject = find_setting(edit.name), f"setting {edit.name}"
+async def _edit(
+    talk: Conversation, request: Request, name: str, edit: EditList | EditView
+) -> VerbReply:
+    """Change the list *name* as it is now, whoever else changes it at the same time."""
+    setting, subject = find_setting(name), f"setting {name}"
     for tries_left in reversed(range(TRIES_MAX)):
         with talk.api.store.view() as view:
-            stored = view.setting(edit.name)
-        items = json.loads(shown_value(setting, stored)) or []
-        known = {_plain(item) for item in items}
-        if edit.is_added:
-            after = items + [item for item in edit.items if _plain(item) not in known]
-        else:
-            if unknown := [item for item in edit.items if _plain(item) not in known]:
-                return refused(subject, f"It has no item {shown_json(unknown[0])}.")
-            gone = {_plain(item) for item in edit.items}
-            after = [item for item in items if _plain(item) not in gone]
-        change = PutSetting(edit.name, parse_setting(setting, json.dumps(after)))
-        edits = Edits((change,), (SettingIs(edit.name, stored),))
+            stored = view.setting(name)
+            try:
+                after, notes = _edited(view, talk.api.settings, name, edit)
+            except InputError as error:
+                return refused(subject, *map(str, error.problems))
+        change = PutSetting(name, parse_setting(setting, json.dumps(after)))
+        edits = Edits((change,), (SettingIs(name, stored),))
         answer = await talk.api.store.change(talk.actor, edits, request.options)
         with talk.api.store.view() as view:
-            is_same = view.setting(edit.name) == stored
+            is_same = view.setting(name) == stored
         if not isinstance(answer, Refused) or is_same or not tries_left:
             break
+    if isinstance(answer, Done):
+        answer = msgspec.structs.replace(answer, notes=(*answer.notes, *notes))
     return reply_to(answer, subject, request.options)
 
 
-def _plain(item: Any) -> str:
-    """Return *item* so that two ways to write a name are the same."""
-    is_name = isinstance(item, str) and "/" not in item
-    return item.rstrip(".").lower() if is_name else json.dumps(item, sort_keys=True)
+def _edited(view: StateView, settings: Settings, name: str, edit: EditList | EditView) -> Edited:
+    def items_of(name: str) -> list[Any]:
+        return json.loads(shown_value(find_setting(name), view.setting(name))) or []
+
+    if isinstance(edit, EditView):
+        followed = {key: items_of(other) for key, other in FOLLOWED.items()}
+        if is_in_file(settings, FOLLOWED["block_lists"]):
+            followed["block_lists"] = list(settings.recursion.policy.block_lists)
+        return edit_view(items_of(name), edit, followed)
+    items = items_of(name)
+    return edit_views(items, edit) if name == VIEWS else (edit_list(items, edit), [])
 
 
 def _lines(state: SettingState) -> Iterator[str]:

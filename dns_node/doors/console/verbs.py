@@ -323,7 +323,8 @@ _ALL = (
          "lines to the console of this or another cluster. Nearly all keys of the configuration\n"
          "that change live can be set, and apply on every node at once; HISTORY shows it, UNDO\n"
          "reverses it. On a node whose file has the key, the file counts. A change of views\n"
-         "that makes a private zone public needs force.",
+         "that makes a private zone public, or moves a key that may update, needs force.\n"
+         "For one view: SETTINGS views remove NAME, or SETTINGS views.NAME.KEY and a value.",
          settings_verb.read_settings, settings_verb.settings, True, (*NAMES, FORCE)),
     Verb("DNSSEC", dnssec_verb.USAGE, "sign a zone, or show its DS record",
          dnssec_verb.DETAILS, dnssec_verb.read_dnssec, dnssec_verb.dnssec, True,
