@@ -30,7 +30,7 @@ UNANSWERED_MS: Final = 1000
 
 class Counts(Struct):
     """The *queries* received, and the replies by rcode.  Replies to *blocked* queries are among
-    them.  The latencies are upper bounds, at most one second; null without replies."""
+    them.  The latencies are upper bounds, but end at one second; null without replies."""
 
     queries: int
     noerror: int

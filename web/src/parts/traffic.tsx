@@ -13,6 +13,7 @@ import { isConfirmed } from "./question";
 type History = Found["history"];
 
 const RELOAD_MS = 10_000;
+const MEASURED_US_MAX = 1_000_000;
 const SWITCH = "logging.top_lists";
 const RESULTS = ["noerror", "nxdomain", "servfail", "refused", "other"] as const;
 
@@ -54,7 +55,7 @@ export function Traffic({ children }: { children: ComponentChildren }) {
           const silent = history.nodes.filter(({ problem }) => problem);
           return (
             <>
-              {silent.map(({ id, problem }) => <p key={id} class="warning silent">{t.home.silent(id, problem)}</p>)}
+              {silent.map(({ id, problem }) => <p key={id} class="warning silent" title={problem}>{t.home.silent(id)}</p>)}
               {silent.length < history.nodes.length && (
                 <>
                   <Figures sum={history.sum} rate={(rates?.["queries_udp"] ?? 0) + (rates?.["queries_tcp"] ?? 0)} />
@@ -71,11 +72,12 @@ export function Traffic({ children }: { children: ComponentChildren }) {
 }
 
 function Figures({ sum, rate }: { sum: Counts; rate: number }) {
+  const p99 = sum.latency_p99_us;
   const figures = [
     [t.home.queries, short(sum.queries), t.home.now(short(rate))],
     [t.home.blocked, short(sum.blocked), sum.queries ? t.home.ofQueries(percent(share(sum.blocked, sum.queries))) : ""],
     [t.home.cache, percent(cached(sum)), t.home.hits(short(sum.cache_hits))],
-    [t.home.median, duration(sum.latency_p50_us), sum.latency_p99_us ? t.home.slowest(duration(sum.latency_p99_us)) : ""],
+    [t.home.median, duration(sum.latency_p50_us), p99 && (p99 < MEASURED_US_MAX ? t.home.slowest(duration(p99)) : t.home.slow)],
   ];
   return (
     <section class="figures">
