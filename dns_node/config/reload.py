@@ -52,7 +52,10 @@ def reread(launch: Launch) -> tuple[Launch, Plan]:
     zone_files = again.settings.nodes[launch.node.id].zone_files
     nodes = {launch.node.id: dataclasses.replace(entry, zone_files=zone_files)}
     settings = dataclasses.replace(
-        settings, nodes={**launch.settings.nodes, **nodes}, given=again.settings.given
+        settings,
+        nodes={**launch.settings.nodes, **nodes},
+        given=again.settings.given,
+        written=again.settings.written,
     )
     node = dataclasses.replace(
         launch.node, zone_files=again.node.zone_files, server_id=again.node.server_id

@@ -5,7 +5,8 @@ is declared with `setting`, with its default as it would appear in the file.  Pa
 section are absolute.  ``docs/configuration.md`` is generated from this file.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from typing import Any
 
 from dns_node.config.alarms_section import AlarmsSection
 from dns_node.config.backends_section import BackendsSection
@@ -251,7 +252,7 @@ class Settings(General):
 
     *source* is its file ('' for the embedded default), *base_dir* the directory from which relative
     paths count, *advice* lists settings that work but may surprise.  *given* are the keys that the
-    file has, as JSON paths.
+    file has, as JSON paths, and *written* has their values as they stand there.
     """
 
     nodes: dict[str, NodeEntry]
@@ -259,6 +260,7 @@ class Settings(General):
     base_dir: str
     advice: tuple[str, ...]
     given: tuple[str, ...] = ()
+    written: dict[str, Any] = field(default_factory=dict, compare=False, repr=False)
 
     @property
     def is_resolving(self) -> bool:

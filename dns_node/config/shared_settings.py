@@ -80,7 +80,7 @@ def in_force(settings: Settings, shared: Mapping[str, str]) -> Settings:
             continue
         value, _ = _read(setting, shared.get(name))
         path = name.split(".")
-        if value != _value_at(settings, path):
+        if value != value_at(settings, path):
             settings = _with_value(settings, path, value)
     return settings
 
@@ -155,7 +155,8 @@ def _keep_right_parts(setting: ClusterSetting, raw: Any) -> Any:
     return raw
 
 
-def _value_at(section: Any, path: list[str]) -> Any:
+def value_at(section: Any, path: list[str]) -> Any:
+    """Return the value of the key at *path* in the filled *section*."""
     for part in path:
         section = getattr(section, part)
     return section

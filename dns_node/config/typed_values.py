@@ -49,6 +49,7 @@ class Shape:
     expected: str
     read: Callable[[Any, str, Reading], Any]
     is_list: bool = False
+    choices: tuple[str, ...] = ()
 
 
 def setting(shape: Shape, document: str, default: Any = REQUIRED, *, is_live: bool = False) -> Any:
@@ -127,7 +128,7 @@ def choice(*words: str) -> Shape:
     def read(value: Any, path: str, reading: Reading) -> Any:
         return value if value in words else _refused(value, expected, path, reading)
 
-    return Shape(expected, read)
+    return Shape(expected, read, choices=words)
 
 
 def text(expected: str = "a string", *, size_max: int = 255) -> Shape:

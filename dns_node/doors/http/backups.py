@@ -5,6 +5,7 @@ from msgspec import Struct
 
 from dns_node.backup.kept_backups import KeptBackup, KeptBackups
 from dns_node.control.access.rules import Need
+from dns_node.control.shell_commands import Restoring, export_command, restore_commands
 from dns_node.diagnostics.errors import InputError
 from dns_node.doors.http.endpoint import Call, Endpoint, Stream
 from dns_node.doors.http.problems import HttpError, items_of
@@ -15,18 +16,22 @@ ADMINISTRATOR = Need("all")
 
 class Backup(Struct):
     """A backup: when it was made (Unix time in ms), and the revision of the store in it; null: the
-    file is damaged."""
+    file is damaged.  Administrators also get the shell *commands* that restore it on this node."""
 
     name: str
     size_octets: int
     created_at_ms: int | None
     revision: int | None
+    commands: Restoring | None = None
 
 
 class BackupList(Struct):
-    """The backups of one node, newest first."""
+    """The backups of one node, newest first.  A full restore needs the exported cluster key: the
+    *export_command* is for administrators, on a node that has the key."""
 
     backups: list[Backup]
+    key_exported: bool = True
+    export_command: str | None = None
 
 
 class Deleted(Struct):
@@ -35,8 +40,12 @@ class Deleted(Struct):
     name: str
 
 
-def _shown(backup: KeptBackup) -> Backup:
-    return Backup(backup.name, backup.size_octets, backup.created_at_ms, backup.revision)
+def _shown(call: Call, backup: KeptBackup) -> Backup:
+    shown = Backup(backup.name, backup.size_octets, backup.created_at_ms, backup.revision)
+    if backup.revision is not None and call.may(ADMINISTRATOR):
+        path = KeptBackups(call.api).directory / backup.name
+        shown.commands = restore_commands(call.api.launch, path)
+    return shown
 
 
 async def make_backup(call: Call) -> Backup:
@@ -44,7 +53,7 @@ async def make_backup(call: Call) -> Backup:
     deleted."""
     call.require(ADMINISTRATOR)
     try:
-        return _shown(await KeptBackups(call.api).make(call.progress))
+        return _shown(call, await KeptBackups(call.api).make(call.progress))
     except InputError as error:
         raise HttpError(409, *items_of(error.problems)) from None
 
@@ -52,7 +61,12 @@ async def make_backup(call: Call) -> Backup:
 async def list_backups(call: Call) -> BackupList:
     """List the backups that this node keeps."""
     call.require(Need("read"))
-    return BackupList(list(map(_shown, await KeptBackups(call.api).listed())))
+    backups = [_shown(call, each) for each in await KeptBackups(call.api).listed()]
+    with call.api.store.view() as view:
+        keyring, own = view.keyring(), view.member(call.api.node_id)
+    may_export = call.may(ADMINISTRATOR) and own is not None and own.role == "voter"
+    command = export_command(call.api.launch) if may_export else None
+    return BackupList(backups, keyring is not None and keyring.is_exported, command)
 
 
 async def download_backup(call: Call) -> Stream:

@@ -20,6 +20,7 @@ from dns_node.control.access.rules import Need
 from dns_node.control.answer import JoinToken
 from dns_node.control.reading import SettingState, list_members, list_settings
 from dns_node.control.request import Edits, Options
+from dns_node.control.shell_commands import find_free_id, join_command
 from dns_node.control.slices import Slices
 from dns_node.control.tsig_keys import make_tsig_key, new_secret, parse_secret
 from dns_node.diagnostics.errors import InputError
@@ -107,10 +108,11 @@ async def show_settings(call: Call) -> messages.Settings:
     with call.api.store.view() as view:
         found = list_settings(view, call.api.settings)
     may_see_all = call.may(Need("settings"))
-    return messages.Settings([_setting(state, may_see_all) for state in found])
+    return messages.Settings([describe_setting(state, may_see_all) for state in found])
 
 
-def _setting(state: SettingState, may_see_all: bool) -> messages.Setting:
+def describe_setting(state: SettingState, may_see_all: bool) -> messages.Setting:
+    """Return a setting as JSON has it; a secret value only if the account *may_see_all*."""
     setting = state.setting
     value: Any = json.loads(shown_value(setting, state.stored))
     # A release before this one could store text that is not UTF-8, which no reply can hold.
@@ -170,7 +172,15 @@ async def make_join_token(call: Call) -> messages.JoinToken:
     if not isinstance(made, JoinToken):
         changed(made)  # This raises, unless it was done.
         raise AssertionError(made)
-    return messages.JoinToken(made.token, made.expires_at_ms, made.member)
+    reply = messages.JoinToken(made.token, made.expires_at_ms, made.member)
+    if not limits.is_reusable and not limits.role:
+        with call.api.store.view() as view:
+            members, tokens = view.members(), view.tokens()
+        now_ms = call.api.store.now_ms()
+        unused = sum(not row.is_reusable and row.expires_at_ms > now_ms for _, row in tokens)
+        reply.id = find_free_id(call.api.launch, members, max(unused - 1, 0))
+        reply.command = join_command(call.api.launch, members, reply.id, made.token)
+    return reply
 
 
 async def revoke_join_tokens(call: Call) -> Changed:

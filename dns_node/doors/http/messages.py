@@ -388,11 +388,16 @@ class NewJoinToken(Struct, forbid_unknown_fields=True):
 
 class JoinToken(Struct):
     """A token for joining at `member`; it is shown only now.  `expires_at_ms` is 0 for one that is
-    valid until it is revoked."""
+    valid until it is revoked.
+
+    A token for one node comes with a free `id`, and the `command` that starts that node.  Unless
+    `member` is a loopback address, replace ADDRESS in it by the address of the new machine."""
 
     token: str
     expires_at_ms: int
     member: str
+    id: str | None = None
+    command: str | None = None
 
 
 class NextLeader(Struct):

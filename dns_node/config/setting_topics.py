@@ -1,0 +1,174 @@
+"""Where people find a setting, and what it is called there.
+
+A new key needs no row here: it joins the topic of its section, and its title is made of its name.
+"""
+
+from dataclasses import dataclass
+from typing import Final
+
+
+@dataclass(frozen=True, slots=True)
+class Topic:
+    """Something that people want to do, and the keys and sections that serve it."""
+
+    title: str
+    keys: str
+
+
+TOPICS: Final = (
+    Topic("Create zones and records", "default_ttl_s auto_zones zone_templates"),
+    Topic("Choose who gets answers", "access views"),
+    Topic("Resolve other names", "recursion encrypted_dns"),
+    Topic("Block and filter names", "recursion.policy"),
+    Topic("Tune the cache", "recursion.cache"),
+    Topic("Work with other servers", "transfers backends directadmin quiet"),
+    Topic("Back up and monitor", "backups alarms logging statistics"),
+    Topic("Run the cluster", "workers members identity"),
+    Topic("Withstand floods", "rate_limit cookies recursion.limits"),
+    Topic("Set limits", "limits kv"),
+)
+
+SCREENS: Final = {
+    "views": "views",
+    "recursion.policy.block_lists": "resolver",
+    "recursion.policy.allowed_names": "resolver",
+}
+"""The screens of the web page on which these settings are changed."""
+
+TITLES: Final = {
+    "default_ttl_s": "TTL of new records",
+    "auto_zones.enabled": "Create missing zones",
+    "auto_zones.name_servers": "Name servers of new zones",
+    "auto_zones.rname": "Contact of new zones",
+    "auto_zones.ttl_s": "TTL of SOA and NS",
+    "auto_zones.negative_ttl_s": "TTL of negative answers",
+    "auto_zones.refresh_s": "How often secondaries check",
+    "auto_zones.retry_s": "How soon secondaries try again",
+    "auto_zones.expire_s": "When secondaries give up",
+    "access.query": "Clients that get answers",
+    "access.recursion": "Clients that may use the resolver",
+    "access.proxy": "Trusted proxies",
+    "access.client_subnet": "Resolvers that may name their clients",
+    "access.kv": "Clients of the key-value store",
+    "recursion.mode": "How names are resolved",
+    "recursion.upstream_tls": "Encrypt queries to upstreams",
+    "recursion.parallel_upstreams": "Upstreams asked at once",
+    "recursion.fallback": "Fall back to the root servers",
+    "recursion.success_rcodes": "Results that count as an answer",
+    "recursion.routes": "Routes for certain domains",
+    "recursion.local_name_servers": "Name servers on this machine",
+    "recursion.ipv4": "Use IPv4",
+    "recursion.ipv6": "Use IPv6",
+    "recursion.qname_minimisation": "Minimise query names",
+    "recursion.mixed_case": "Randomise upper and lower case",
+    "recursion.cookies": "Send cookies to servers",
+    "recursion.validation": "Validate DNSSEC",
+    "recursion.negative_trust_anchors": "Domains that are not validated",
+    "encrypted_dns.name": "Name for encrypted DNS",
+    "recursion.policy.special_names": "Answer special-use names locally",
+    "recursion.policy.resolved_special_names": "Special-use names to resolve anyway",
+    "recursion.policy.private_networks": "Internal networks",
+    "recursion.policy.private_names": "Names that may have internal addresses",
+    "recursion.policy.dns64": "DNS64 prefixes",
+    "recursion.policy.block_lists_refresh_s": "How often block lists are loaded",
+    "recursion.policy.rewrite_signed": "Also block signed answers",
+    "recursion.cache.messages_mib": "Memory for replies",
+    "recursion.cache.rrsets_mib": "Memory for records",
+    "recursion.cache.ttl_min_s": "Shortest TTL",
+    "recursion.cache.ttl_max_s": "Longest TTL",
+    "recursion.cache.negative_ttl_max_s": "Longest TTL of negative answers",
+    "recursion.cache.failure_ttl_s": "How long failures are cached",
+    "recursion.cache.stale_max_s": "How long expired answers are kept",
+    "recursion.cache.prefetch": "Refresh answers before they expire",
+    "recursion.cache.prefetch_uses": "Uses before a refresh",
+    "recursion.cache.prefetch_percent": "Remaining TTL at a refresh",
+    "recursion.cache.persistent": "Keep the cache across restarts",
+    "transfers.rules": "Transfers and updates without a key",
+    "transfers.update_wait": "When updates are confirmed",
+    "transfers.notify": "Secondary servers to notify",
+    "transfers.notify_ns": "Notify the servers in NS records",
+    "transfers.catalog": "Catalog zone",
+    "transfers.secondaries": "Zones copied from other servers",
+    "backends.servers": "Backends",
+    "backends.check_every": "How often backends are compared",
+    "directadmin.servers": "DirectAdmin servers",
+    "directadmin.look_every_s": "How often DirectAdmin is checked",
+    "directadmin.has_owner_check": "Tell DirectAdmin who owns a domain",
+    "quiet": "Send nothing to other servers",
+    "backups.every": "Time between backups",
+    "backups.keep": "Backups to keep",
+    "alarms.webhook": "Webhook for alarms",
+    "logging.level": "Log level",
+    "workers": "Worker processes",
+    "members.edge_absence_s_max": "When absent edges are forgotten",
+    "identity.version": "Version shown to clients",
+    "identity.server_id": "Server id shown to clients",
+    "rate_limit.mode": "Response rate limiting",
+    "rate_limit.answers_per_s": "Identical answers per second",
+    "rate_limit.errors_per_s": "Errors per second",
+    "rate_limit.octets_per_s": "Amplification per second",
+    "rate_limit.slip": "Short answers over the limit",
+    "rate_limit.ipv4_prefix": "IPv4 prefix length",
+    "rate_limit.ipv6_prefix": "IPv6 prefix length",
+    "rate_limit.exempt": "Networks without limits",
+    "cookies.enabled": "Give clients cookies",
+    "cookies.secret_age_max_d": "Lifetime of the cookie secret",
+    "recursion.limits.questions": "Open questions per worker",
+    "recursion.limits.questions_per_client": "Open questions per client",
+    "recursion.limits.questions_per_known_client": "Open questions per verified client",
+    "recursion.limits.questions_per_name": "Open questions per name",
+    "recursion.limits.negative_answers_per_s": "Negative answers per client",
+    "recursion.limits.discard_ms": "When an answer is too late",
+    "recursion.limits.queries": "Queries per question",
+    "recursion.limits.received_kib": "Data per question",
+    "recursion.limits.time_ms": "Time per question",
+    "limits.tcp_idle_s": "Idle time of TCP connections",
+    "limits.mass_delete_percent": "Guard against mass deletion",
+    "limits.zone_file_records": "Records per zone file",
+    "limits.zone_file_mib": "Size of a zone file",
+    "limits.zone_file_s": "Time to read a zone file",
+    "kv.connections": "Key-value connections",
+    "kv.idle_s": "Idle time of key-value connections",
+    "kv.value_size_octets_max": "Size of a key and its value",
+    "kv.size_max_mib": "Size of the key-value store",
+}
+"""For the keys whose names are not plain enough."""
+
+UNITS: Final = {
+    "s": "seconds", "ms": "milliseconds", "h": "hours", "d": "days", "mib": "MiB", "kib": "KiB",
+    "octets": "octets", "percent": "%",
+}  # fmt: skip
+_ABBREVIATIONS: Final = {"dns", "id", "oidc", "tcp", "tls", "ttl", "udp", "url"}
+
+
+def find_topic(name: str) -> tuple[int, int, str]:
+    """Return the place of the topic of the setting *name*, the setting's rank in it, and the
+    topic's title.  A section that no topic names is a topic of its own, after the others."""
+    parts = name.split(".")
+    for length in range(len(parts), 0, -1):
+        key = ".".join(parts[:length])
+        for place, topic in enumerate(TOPICS):
+            if key in (keys := topic.keys.split()):
+                return place, keys.index(key), topic.title
+    return len(TOPICS), 0, title_of(parts[0])
+
+
+def title_of(name: str) -> str:
+    """Return what people call the setting, or the key of an entry, *name*."""
+    if name in TITLES:
+        return TITLES[name]
+    words = name.rpartition(".")[2].split("_")
+    if len(words) > 1 and words[-1] == _unit_word(name) and unit_of(name):
+        words.pop()
+    text = " ".join(word.upper() if word in _ABBREVIATIONS else word for word in words)
+    return text[0].upper() + text[1:]
+
+
+def unit_of(name: str) -> str:
+    """Return the unit with which the name of a number ends; '' if it has none."""
+    return UNITS.get(_unit_word(name), "")
+
+
+def _unit_word(name: str) -> str:
+    plain = name.removesuffix("_max").removesuffix("_min")
+    return "" if plain.endswith("_per_s") else plain.rpartition("_")[2]
