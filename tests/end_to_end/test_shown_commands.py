@@ -26,13 +26,13 @@ class Served:
         self.cluster = Cluster(folder / "it's here", 1, settings={"workers": 1}, node_settings=http)
         self.folder, self.token = folder, ""
 
-    def ask(self, method: str, path: str, body: Any = None) -> Any:
+    def ask(self, method: str, path: str, body: Any = None, token: str = "") -> Any:
         """Return the reply to a request."""
         self.token = self.token or self.cluster.done(0, "ACCOUNT", "a", "administrator").lines[0]
         request = urllib.request.Request(
             f"http://127.0.0.1:{self.port}{path}",
             None if body is None else json.dumps(body).encode(),
-            {"Authorization": f"Bearer {self.token}"},
+            {"Authorization": f"Bearer {token or self.token}"},
             method=method,
         )
         with urllib.request.urlopen(request, timeout=60) as reply:  # noqa: S310
@@ -62,6 +62,9 @@ def test_a_backup_is_restored_by_its_commands(served: Served) -> None:
     assert served.run(served.ask("GET", "/v1/backups")["export_command"]) == 0
     assert served.ask("GET", "/v1/backups")["key_exported"]
     commands = served.ask("POST", "/v1/backups")["commands"]
+    viewer = cluster.done(0, "ACCOUNT", "v", "viewer").lines[0]
+    seen = served.ask("GET", "/v1/backups", token=viewer)
+    assert (seen["export_command"], seen["backups"][0]["commands"]) == (None, None)
     cluster.done(0, "REPLACE", "www.a.test", "300", "A", "192.0.2.66")
     assert served.run(commands["verify"]) == 0
 

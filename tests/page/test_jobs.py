@@ -6,6 +6,8 @@ from collections.abc import Iterator
 
 import pytest
 
+from tests.end_to_end.cluster import environment
+from tests.end_to_end.processes import NodeProcess
 from tests.end_to_end.waiting import eventually
 from tests.page.browser import Person
 
@@ -109,6 +111,60 @@ def test_import_a_zone_file(person, finish):
     finish("import a zone file from another server", 4)
 
 
+def test_import_several_zone_files_after_a_report(person, finish):
+    zone = "$TTL 60\n{} SOA ns a 7 1 1 1 1\n@ NS ns\nns A {}\n"
+    texts = {
+        "db.one.test": zone.format("@", "192.0.2.53"),
+        "export.txt": "$ORIGIN two.test.\n" + zone.format("two.test.", "192.0.2.54"),
+        "broken.test.zone": zone.format("@", "192.0.2"),
+        "a.test.zone": zone.format("@", "192.0.2.55"),
+    }
+    person.click("Zones")
+    person.click("Import")
+    person.page.locator(".imports [type=file]").set_input_files([
+        {"name": name, "mimeType": "text/plain", "buffer": text.encode()}
+        for name, text in texts.items()
+    ])  # fmt: skip
+    person.page.locator(".imports .refused").nth(1).wait_for()
+    assert person.cluster.values(0, "ns.one.test") == []
+    person.click("Publish 2 zones")
+    person.page.locator(".imports .done").nth(1).wait_for()
+    found = [
+        person.cluster.values(2, name) for name in ("ns.one.test", "ns.two.test", "www.a.test")
+    ]
+    assert found == [["192.0.2.53"], ["192.0.2.54"], ["192.0.2.1"]]
+    finish("import zone files, with a report", 4)
+
+
+def test_change_settings_without_writing_json(person, api):
+    def saved(name: str, value: object) -> None:
+        def found() -> object:
+            settings = api("GET", "/v1/settings")["settings"]
+            return next(each["value"] for each in settings if each["name"] == name)
+
+        eventually(lambda: found() == value, 10, f"{name} to be saved")
+
+    page = person.page
+    person.open("settings")
+    page.get_by_label("(rate_limit.exempt)").fill("127.0.0.0/8\n\n 192.0.2.0/24 \n")
+    person.click("Save")
+    saved("rate_limit.exempt", ["127.0.0.0/8", "192.0.2.0/24"])
+    page.locator(".setting", has_text="rate_limit.exempt").get_by_text("by admin").wait_for()
+    person.click(page.get_by_label("(recursion.cache.prefetch)"))
+    saved("recursion.cache.prefetch", False)
+    sites = page.locator(".setting", has_text="members.sites")
+    person.click(sites.get_by_role("button"))
+    sites.get_by_label("Name").fill("paris")
+    sites.get_by_label("Items").fill("0\n1")
+    person.click("Save")
+    saved("members.sites", {"paris": ["0", "1"]})
+    person.click(sites.get_by_role("button", name="Restore the default"))
+    person.answer()
+    saved("members.sites", {})
+    fixed = page.locator(".setting.from-file", has_text="access.recursion")
+    assert fixed.locator("li").inner_text().strip() == "127.0.0.1"
+
+
 def test_explain_a_name(person, finish):
     search(person, "www.a.test")
     person.click("Explain how www.a.test is answered")
@@ -169,8 +225,16 @@ def test_sign_a_zone(person, finish):
 def test_get_the_line_that_adds_a_node(person, finish):
     person.click("Cluster")
     person.click("Add a node")
-    assert "--join" in person.page.locator("aside pre").inner_text()
+    command = person.page.locator(".new-node pre").inner_text()
     finish("add a node", 2)
+    cluster = person.cluster
+    words = ["sh", "-c", f"exec env DNS_NODE_WORKERS=1 {command}"]
+    cluster.processes[3] = NodeProcess(words, cluster.folder, environment())
+    person.page.locator(".new-node .come").wait_for(timeout=60_000)
+    person.click("Remove 3")
+    person.answer()
+    person.page.get_by_role("button", name="Remove 3").wait_for(state="detached")
+    cluster.down(3)
 
 
 def test_allow_and_forget_the_name_of_a_query(person, finish):
@@ -201,3 +265,8 @@ def test_make_a_backup(person, finish):
     with person.page.expect_download() as download:
         person.click("Download")
     assert download.value.path().read_bytes()[-88:].startswith(b"dns-node backup\n")
+    assert " key export " in person.page.locator(".backing-up aside pre").inner_text()
+    person.click("How to restore")
+    assert (
+        download.value.suggested_filename in person.page.locator("dialog pre").nth(1).inner_text()
+    )

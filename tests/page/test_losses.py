@@ -96,7 +96,7 @@ def test_what_is_no_ttl_is_not_published(person: Person, typed: str) -> None:
 
 def test_a_setting_in_seconds_takes_a_time(person: Person) -> None:
     person.open("settings")
-    field = person.page.get_by_label("default_ttl_s", exact=True)
+    field = person.page.get_by_label("(default_ttl_s)")
     field.fill("2h")
     person.click("Save")
     eventually(lambda: field.input_value() == "7200", 10, "the setting to be saved")

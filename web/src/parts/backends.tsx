@@ -12,7 +12,7 @@ export function Backends() {
         backends.length > 0 && (
           <section>
             <h2>{t.backends.title}</h2>
-            <table>
+            <table class="stacked">
               <thead>
                 <tr>
                   <th>{t.backends.name}</th>
@@ -28,13 +28,13 @@ export function Backends() {
                     <td>
                       <b>{each.name}</b> <span class="badge">{each.type}</span>
                     </td>
-                    <td>
+                    <td data-label={t.cluster.address}>
                       {each.host}
                       {each.port && `:${each.port}`}
                     </td>
-                    <td>{each.node}</td>
-                    <td class="number">{each.zones?.toLocaleString("en")}</td>
-                    <td class={each.last_error ? "warning" : ""}>{stateOf(each)}</td>
+                    <td data-label={t.backends.node}>{each.node}</td>
+                    <td class="number" data-label={t.zones.title}>{each.zones?.toLocaleString("en")}</td>
+                    <td class={each.last_error ? "across warning" : "across"}>{stateOf(each)}</td>
                   </tr>
                 ))}
               </tbody>

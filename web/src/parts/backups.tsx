@@ -1,13 +1,21 @@
 // The backups that this node keeps.
-import { useState } from "preact/hooks";
-import { ask, askLong, download, get, may, type Backup, type Job } from "../api";
+import { useEffect, useState } from "preact/hooks";
+import { ask, askLong, download, get, may, type Backup, type BackupList, type Job } from "../api";
 import { t } from "../texts";
+import { Command } from "./command";
+import { Dialog } from "./dialog";
 import { Contents, Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
 import { time } from "./revision";
 
 export function Backups() {
-  const found = useLoad(() => get<{ backups: Backup[] }>("/v1/backups"), []);
+  const found = useLoad(() => get<BackupList>("/v1/backups"), []);
+  const [restored, setRestored] = useState<Backup>();
+  // The key is exported in another window.
+  useEffect(() => {
+    addEventListener("focus", found.reload);
+    return () => removeEventListener("focus", found.reload);
+  }, []);
   const { problems, isBusy, run } = useAction();
   const [job, setJob] = useState<Job>();
   const make = () =>
@@ -25,11 +33,20 @@ export function Backups() {
     <section>
       <h2>{t.backups.title}</h2>
       <p class="dim">{t.backups.help}</p>
+      <div class="backing-up">
+        {may("all") && (
+          <button class="main" disabled={isBusy} onClick={make}>
+            {t.backups.make}
+          </button>
+        )}
+        {found.value && <KeyReminder of={found.value} />}
+      </div>
+      {job && <Progress of={job} />}
       <Problems of={problems} />
       <Contents of={found}>
         {({ backups }) =>
           backups.length ? (
-            <table class="narrow">
+            <table class="stacked">
               <thead>
                 <tr>
                   <th>{t.backups.made}</th>
@@ -39,14 +56,15 @@ export function Backups() {
                 </tr>
               </thead>
               <tbody>
-                {backups.map(({ name, size_octets, created_at_ms, revision }) => (
+                {backups.map(({ name, size_octets, created_at_ms, revision, commands }, n) => (
                   <tr key={name}>
-                    <td title={name}>{created_at_ms ? time(created_at_ms) : <span class="warning">{t.backups.damaged(name)}</span>}</td>
-                    <td class="number">{revision?.toLocaleString("en")}</td>
-                    <td class="number">{t.octets(size_octets)}</td>
-                    <td class="number">
+                    <td class="across" title={name}>{created_at_ms ? time(created_at_ms) : <span class="warning">{t.backups.damaged(name)}</span>}</td>
+                    <td class="number" data-label={t.backups.revision}>{revision?.toLocaleString("en")}</td>
+                    <td class="number" data-label={t.backups.size}>{t.octets(size_octets)}</td>
+                    <td class="number actions">
                       {may("all") && (
                         <>
+                          {commands && <button class="quiet" onClick={() => setRestored(backups[n])}>{t.backups.restore}</button>}
                           <button class="quiet" disabled={isBusy} onClick={() => run(() => download(`/v1/backups/${encodeURIComponent(name)}`, name))}>
                             {t.download}
                           </button>
@@ -65,13 +83,47 @@ export function Backups() {
           )
         }
       </Contents>
-      {job && <Progress of={job} />}
-      {may("all") && (
-        <button class="main" disabled={isBusy} onClick={make}>
-          {t.backups.make}
-        </button>
-      )}
+      {restored && <RestoreSteps of={restored} onClose={() => setRestored(undefined)} />}
     </section>
+  );
+}
+
+function KeyReminder({ of: { key_exported, export_command } }: { of: BackupList }) {
+  const how = export_command ? (
+    <>
+      <p>{t.backups.exportHow}</p>
+      <Command text={export_command} />
+    </>
+  ) : (
+    <p>{t.backups.exportElsewhere}</p>
+  );
+  return key_exported ? (
+    <details>
+      <summary class="dim">{t.backups.exported}</summary>
+      {how}
+    </details>
+  ) : (
+    <aside aria-label={t.backups.export}>
+      <b>{t.backups.export}</b> {t.backups.exportWhy}
+      {how}
+    </aside>
+  );
+}
+
+function RestoreSteps({ of: { name, commands }, onClose }: { of: Backup; onClose: () => void }) {
+  const texts = [commands?.verify, commands?.restore, undefined, commands?.finish];
+  return (
+    <Dialog title={t.backups.restoring(name)} onClose={onClose} isWide>
+      <p class="dim">{t.backups.restoreMeans}</p>
+      <ol class="steps">
+        {t.backups.steps.map((step, n) => (
+          <li key={n}>
+            {step}
+            {texts[n] && <Command text={texts[n]} />}
+          </li>
+        ))}
+      </ol>
+    </Dialog>
   );
 }
 

@@ -12,7 +12,7 @@ export function Secondaries() {
         secondaries.length > 0 && (
           <section>
             <h2>{t.secondaries.title}</h2>
-            <table>
+            <table class="stacked">
               <thead>
                 <tr>
                   <th>{t.secondaries.name}</th>
@@ -25,17 +25,17 @@ export function Secondaries() {
               <tbody>
                 {secondaries.map((each) => (
                   <tr key={each.server}>
-                    <td>
+                    <td class="across">
                       <b>{each.server}</b>
                     </td>
-                    <td>{each.node}</td>
-                    <td class="number">{each.zones?.toLocaleString("en")}</td>
-                    <td>
+                    <td data-label={t.secondaries.node}>{each.node}</td>
+                    <td class="number" data-label={t.zones.title}>{each.zones?.toLocaleString("en")}</td>
+                    <td class="across">
                       {each.serials?.map(({ zone, serial, wanted }) => (
                         <div key={zone}>{t.secondaries.serial(zone, serial, wanted)}</div>
                       ))}
                     </td>
-                    <td class={each.behind ? "warning" : ""}>{stateOf(each)}</td>
+                    <td class={each.behind ? "across warning" : "across"}>{stateOf(each)}</td>
                   </tr>
                 ))}
               </tbody>

@@ -1,17 +1,18 @@
 // The nodes with their figures, and the backups.
 import { useEffect, useState } from "preact/hooks";
-import { ask, get, may, type Member, type Statistics, type Status } from "../api";
+import { ask, get, may, type JoinToken, type Member, type Statistics, type Status } from "../api";
 import { Backends } from "../parts/backends";
 import { Backups } from "../parts/backups";
 import { Contents, Problems, useAction, useLoad } from "../parts/loading";
+import { NewNode } from "../parts/new_node";
 import { isConfirmed } from "../parts/question";
 import { Secondaries } from "../parts/secondaries";
 import { t } from "../texts";
 
-type Token = { token: string; member: string };
 type Figures = Statistics["total"];
 
 const RELOAD_MS = 3000;
+const READINGS = [t.cluster.queries, t.cluster.latency, t.cluster.memory, t.cluster.processor];
 
 export function Cluster() {
   const found = useLoad(async () => {
@@ -26,7 +27,7 @@ export function Cluster() {
     const timer = setInterval(found.reload, RELOAD_MS);
     return () => clearInterval(timer);
   }, [found.reload]);
-  const [token, setToken] = useState<Token>();
+  const [token, setToken] = useState<JoinToken>();
   const { problems, run } = useAction();
   const remove = (id: string) =>
     run(async () => {
@@ -45,32 +46,21 @@ export function Cluster() {
       <header>
         <h1>{t.cluster.title}</h1>
         {may("members") && (
-          <button class="main" onClick={() => run(async () => setToken(await ask<Token>("POST", "/v1/join-tokens", {})))}>
+          <button class="main" onClick={() => run(async () => setToken(await ask<JoinToken>("POST", "/v1/join-tokens", {})))}>
             {t.cluster.add}
           </button>
         )}
       </header>
       <Problems of={problems} />
-      {token && (
-        <aside>
-          <p>{t.cluster.addHelp}</p>
-          <pre>
-            DNS_NODE_JOIN_TOKEN={token.token} ./dns-node -n 3 --join {token.member}
-          </pre>
-          <p class="dim">{t.cluster.token}</p>
-        </aside>
-      )}
+      {token && <NewNode key={token.token} token={token} members={found.value?.members ?? []} onClose={() => setToken(undefined)} />}
       <Contents of={found}>
         {({ members, status, figures }) => (
-          <table>
+          <table class="stacked">
             <thead>
               <tr>
                 <th>{t.cluster.node}</th>
                 <th>{t.cluster.state}</th>
-                <th class="number">{t.cluster.queries}</th>
-                <th class="number">{t.cluster.latency}</th>
-                <th class="number">{t.cluster.memory}</th>
-                <th class="number">{t.cluster.processor}</th>
+                {READINGS.map((label) => <th class="number" key={label}>{label}</th>)}
                 <th>{t.cluster.address}</th>
                 {may("members") && <th><span class="only-read">{t.actions}</span></th>}
               </tr>
@@ -83,9 +73,9 @@ export function Cluster() {
                   </td>
                   <td class={member.connected === false ? "warning" : ""}>{stateOf(member)}</td>
                   <Readings of={figures.get(member.id)} />
-                  <td>{member.address}</td>
+                  <td class="across" data-label={t.cluster.address}>{member.address}</td>
                   {may("members") && (
-                    <td class="number">
+                    <td class="number actions">
                       {member.role === "voter" && member.id !== status.leader && (
                         <button class="quiet" aria-label={`${t.cluster.lead} ${member.id}`} onClick={() => lead(member.id)}>
                           {t.cluster.lead}
@@ -122,7 +112,7 @@ function Readings({ of: figures }: { of: Figures | null | undefined }) {
   return (
     <>
       {shown.map((text, n) => (
-        <td class="number" key={n}>
+        <td class="number" key={n} data-label={READINGS[n]}>
           {text}
         </td>
       ))}

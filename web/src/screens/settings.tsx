@@ -1,17 +1,24 @@
+// The settings of the cluster by topic, each with its value in force and where that comes from.
 import { useState } from "preact/hooks";
-import { get, may, type Problem, type Setting } from "../api";
-import { Contents, Problems, problemsOf, useLoad } from "../parts/loading";
+import { get, may, type SettingAuthor, type SettingInForce, type SettingTopics } from "../api";
+import { Contents, Problems, useAction, useLoad } from "../parts/loading";
 import { isConfirmed } from "../parts/question";
+import { time } from "../parts/revision";
+import { Field, linesFor, valueOf } from "../parts/setting_field";
+import { link } from "../route";
 import { change } from "../settings";
 import { t } from "../texts";
-import { readNumber } from "../typed";
+
+const LINES_MAX = 8;
 
 export function Settings() {
-  const found = useLoad(() => get<{ settings: Setting[] }>("/v1/settings"), []);
+  const found = useLoad(() => get<SettingTopics>("/v1/setting-topics"), []);
+  // Finding them can take a while, so they come after the settings.
+  const authors = useLoad(async () => found.value && get<{ authors: SettingAuthor[] }>("/v1/setting-authors"), [found.value]).value?.authors;
   const [search, setSearch] = useState("");
   const [isChangedOnly, setChangedOnly] = useState(false);
-  const isShown = ({ name, description, value, default: usual }: Setting) =>
-    `${name} ${description}`.toLowerCase().includes(search.toLowerCase()) && !(isChangedOnly && isSame(value, usual));
+  const isShown = ({ form, origin }: SettingInForce) =>
+    `${form.name} ${form.title} ${form.description}`.toLowerCase().includes(search.trim().toLowerCase()) && !(isChangedOnly && origin === "default");
   return (
     <section class="screen">
       <header>
@@ -23,67 +30,87 @@ export function Settings() {
       </header>
       <div class="scroll">
         <Contents of={found}>
-          {({ settings }) => settings.filter(isShown).map((setting) => <Row key={setting.name} of={setting} onChanged={found.reload} />)}
+          {({ node, topics }) => (
+            // What the filter leaves out is only hidden, so that it keeps what was typed.
+            <div class="topics">
+              <nav aria-label={t.parts}>
+                {topics.map(({ title, settings }, n) => (
+                  <button key={title} class="quiet" hidden={!settings.some(isShown)} onClick={() => document.getElementById(`topic-${n}`)?.focus()}>
+                    {title}
+                  </button>
+                ))}
+              </nav>
+              <div>
+                {topics.map(({ title, settings }, n) => (
+                  <section key={title} hidden={!settings.some(isShown)}>
+                    <h2 id={`topic-${n}`} tabIndex={-1} onFocus={(event) => event.currentTarget.scrollIntoView()}>{title}</h2>
+                    <div class="card">
+                      {settings.map((each) => (
+                        <Row key={each.form.name} of={each} node={node} author={authors?.find(({ name }) => name === each.form.name)} isHidden={!isShown(each)} onChanged={found.reload} />
+                      ))}
+                    </div>
+                  </section>
+                ))}
+                {!topics.some(({ settings }) => settings.some(isShown)) && <p class="empty">{t.nothingFound}</p>}
+              </div>
+            </div>
+          )}
         </Contents>
       </div>
     </section>
   );
 }
 
-const isSame = (one: unknown, other: unknown) => JSON.stringify(one) === JSON.stringify(other);
-
-function Row({ of: setting, onChanged }: { of: Setting; onChanged: () => void }) {
-  const { name, value, default: usual, description, overridden } = setting;
-  const [problems, setProblems] = useState<Problem[]>([]);
-  const [text, setText] = useState<string>();
-  const save = async (changed: unknown) => {
-    try {
-      await change(name, value, changed);
-      setProblems([]);
-      setText(undefined);
-      onChanged();
-    } catch (error) {
-      setProblems(problemsOf(error));
-    }
-  };
-  const isText = typeof usual === "string" && typeof value === "string";
-  const shown = text ?? (isText ? value : JSON.stringify(value));
+function Row(props: { of: SettingInForce; node: string; author?: SettingAuthor | undefined; isHidden: boolean; onChanged: () => void }) {
+  const { form, value, origin, place, screen } = props.of;
+  const { problems, isBusy, run } = useAction();
+  // *before* is what the user saw: a change that somebody else makes meanwhile is not overwritten.
+  const [edit, setEdit] = useState<{ before: unknown; draft: unknown }>();
+  const save = (before: unknown, after: () => unknown) =>
+    run(async () => {
+      await change(form.name, before, after()).finally(props.onChanged);
+      setEdit(undefined);
+    });
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
-    if (isText) return void save(shown);
-    if (typeof usual === "number") return void save(readNumber(shown, name));
-    try {
-      void save(JSON.parse(shown));
-    } catch {
-      void save(shown);
-    }
+    if (edit) void save(edit.before, () => valueOf(form, edit.draft));
   };
+  const take = (draft: unknown) => (form.kind === "switch" ? save(value, () => draft) : setEdit({ before: edit ? edit.before : value, draft }));
+  const usual = linesFor(form.default).join(", ");
+  const lines = linesFor(value);
   const reset = async () => {
-    const question = { title: t.settings.resetSure(name), lines: [t.settings.resetMeans(JSON.stringify(value), JSON.stringify(usual))], yes: t.settings.reset };
-    if (typeof value !== "object" || value === null || (await isConfirmed(question))) await save(null);
+    const question = { title: t.settings.resetSure(form.title), lines: [t.settings.resetMeans(lines.join(", "), usual)], yes: t.settings.reset };
+    if (typeof value !== "object" || (await isConfirmed(question))) await save(value, () => null);
   };
-  const isFixed = !may("settings") || overridden;
+  const isOpen = may("settings") && !place && !screen;
   return (
-    <article class={`setting ${isSame(value, usual) ? "" : "changed"}`}>
+    <article class={`setting from-${origin}`} hidden={props.isHidden}>
       <div>
-        <b>{name}</b>
-        <p class="dim">{description.split("`").map((part, n) => (n % 2 ? <code key={n}>{part}</code> : part))}</p>
-        {overridden && <p class="badge">{t.settings.overridden}</p>}
+        <b>{form.title}</b> <code class="dim">{form.name}</code>
+        <p class="dim">{form.description.split("`").map((part, n) => (n % 2 ? <code key={n}>{part}</code> : part))}</p>
       </div>
-      {typeof value === "boolean" ? (
-        <input type="checkbox" aria-label={name} checked={value} disabled={isFixed} onChange={(event) => save(event.currentTarget.checked)} />
-      ) : (
-        <form onSubmit={submit}>
-          <input aria-label={name} value={shown} disabled={isFixed} onInput={(event) => setText(event.currentTarget.value)} />
-          {text !== undefined && <button class="main">{t.save}</button>}
-        </form>
-      )}
-      {!isSame(value, usual) && !isFixed && (
-        <button class="quiet" onClick={reset} title={`${t.settings.default}: ${JSON.stringify(usual)}`}>
-          {t.settings.reset}
-        </button>
-      )}
-      <Problems of={problems} />
+      <form onSubmit={submit}>
+        {isOpen ? (
+          <Field form={form} label={`${form.title} (${form.name})`} draft={edit ? edit.draft : value} onInput={take} />
+        ) : (
+          <ul>
+            {lines.slice(0, LINES_MAX).map((line, n) => <li key={n}>{line} {form.unit}</li>)}
+            {lines.length > LINES_MAX && <li class="dim">{t.settings.more(lines.length - LINES_MAX)}</li>}
+          </ul>
+        )}
+        {edit && (
+          <div class="tools">
+            <button class="main" disabled={isBusy}>{t.save}</button>
+            <button type="button" onClick={() => run(async () => setEdit(undefined))}>{t.cancel}</button>
+          </div>
+        )}
+        <p class="origin">
+          {origin === "default" ? t.settings.default : origin === "cluster" ? t.settings.byCluster(props.author?.actor, props.author && time(props.author.at_ms)) : t.settings.byNode(origin, place, props.node)}
+          {origin === "cluster" && isOpen && <button type="button" class="quiet" title={`${t.settings.default}: ${usual}`} onClick={reset}>{t.settings.reset}</button>}
+          {screen && <a href={link(...screen.split("/"))}>{t.settings.open((t.screens as Record<string, string>)[screen.split("/")[0]!] ?? screen)}</a>}
+        </p>
+        <Problems of={problems} />
+      </form>
     </article>
   );
 }

@@ -2,6 +2,7 @@ import { useEffect, useState } from "preact/hooks";
 import { get, may, readsAll, type Zone, type Zones as Page, type Status } from "../api";
 import { changes } from "../live";
 import { DeletedZones } from "../parts/deleted_zones";
+import { ImportZones } from "../parts/import_zones";
 import { List, usePages } from "../parts/list";
 import { Contents, useLoad } from "../parts/loading";
 import { NewZone } from "../parts/new_zone";
@@ -26,6 +27,7 @@ export function OwnZones() {
 export function Zones() {
   const [search, setSearch] = useState("");
   const [isNew, setNew] = useState(false);
+  const [isImporting, setImporting] = useState(false);
   const [isDeleted, setDeleted] = useState(false);
   const status = useLoad(async () => (readsAll() ? get<Status>("/v1/status") : undefined), [changes.value[0]?.revision]).value;
   return (
@@ -37,6 +39,7 @@ export function Zones() {
         <button class="quiet" aria-pressed={isDeleted} onClick={() => setDeleted(!isDeleted)}>
           {t.zones.deleted}
         </button>
+        {may("create") && <button class="quiet" onClick={() => setImporting(true)}>{t.imports.open}</button>}
         {may("settings") && !knownViews.value.length && <a href={link("views")}>{t.screens.views}</a>}
         {may("create") && (
           <button class="main" onClick={() => setNew(true)}>
@@ -44,7 +47,8 @@ export function Zones() {
           </button>
         )}
       </header>
-      {isDeleted ? <DeletedZones search={search} /> : <AllZones search={search} />}
+      {isDeleted ? <DeletedZones search={search} /> : <AllZones key={isImporting} search={search} />}
+      {isImporting && <ImportZones onClose={() => setImporting(false)} />}
       {isNew && <NewZone onClose={() => setNew(false)} />}
     </section>
   );
