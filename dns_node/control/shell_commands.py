@@ -24,10 +24,11 @@ ADDRESS: Final = "ADDRESS"
 
 @dataclass(frozen=True, slots=True)
 class Restoring:
-    """The steps of a restore: *verify* the backup, *restore* it once the node has stopped, and
-    *finish* when the node runs again."""
+    """The steps of a restore: *verify* the backup; once the node has stopped, *set_aside* its data
+    and *restore* the backup; *finish* when the node runs again."""
 
     verify: str
+    set_aside: str
     restore: str
     finish: str
 
@@ -48,11 +49,11 @@ def restore_commands(launch: Launch, backup: Path) -> Restoring:
         join(["flock", "--verbose", "-n", str(data / LOCK_NAME), "mv", "-T", str(data), str(old)]),
         join(["mkdir", "-m", "700", str(data)]),
         join(["chown", f"--reference={old}", str(data)]),
-        f"{program} restore {quote(str(moved))} --key {KEY_FILE} {options}",
     )
     return Restoring(
         f"{program} backup verify {quote(str(backup))} --key {KEY_FILE}",
         " &&\n".join(steps),
+        f"{program} restore {quote(str(moved))} --key {KEY_FILE} {options}",
         f"{program} ctl {options} SETTINGS quiet false &&\n"
         + export_command(launch, f"cluster-key-after-{backup.stem}.json"),
     )
@@ -95,7 +96,8 @@ def join_command(launch: Launch, members: Iterable[Member], node: str, token: st
 
 
 def _free_addresses(host: str, first: int, taken: set[int]) -> Iterator[Address]:
-    for port in (*range(first, 65536), *range(1025, min(first, 65536))):
+    # Not the next port: that one may have gone out with the next id.
+    for port in (*range(first, 65536, 7), *range(1025, min(first, 65536), 7)):
         if port not in taken and _is_free(address := Address(host, port)):
             yield address
 

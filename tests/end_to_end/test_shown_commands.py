@@ -68,11 +68,11 @@ def test_a_backup_is_restored_by_its_commands(served: Served) -> None:
     cluster.done(0, "REPLACE", "www.a.test", "300", "A", "192.0.2.66")
     assert served.run(commands["verify"]) == 0
 
-    assert served.run(commands["restore"]) != 0, "the node still runs"
+    assert served.run(commands["set_aside"]) != 0, "the node still runs"
     assert [each.name for each in cluster.data_dir(0).parent.iterdir()] == ["node-0"]
 
     cluster.down(0)
-    assert served.run(commands["restore"]) == 0
+    assert served.run(commands["set_aside"]) == served.run(commands["restore"]) == 0
     cluster.start_all(zones=False)
     assert cluster.values(0, "www.a.test") == ["192.0.2.1"]
     assert served.run(commands["finish"]) == 0

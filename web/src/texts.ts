@@ -153,7 +153,8 @@ export const t = {
     restoreMeans: "This replaces the whole cluster; later changes are lost. For a mistake in one zone, use its history instead. Run the commands on the machine of this node, in the directory that has the exported cluster-key.json.",
     steps: [
       "Check that the backup is intact, and that the key fits:",
-      "Stop all nodes. Then set this node’s data aside, and restore the backup:",
+      "Stop all nodes. This page then stops working, so leave it open. Set this node’s data aside:",
+      "Restore the backup:",
       "Start this node as usual. Start the others with empty data directories; on other machines, they need a token from “Add a node”.",
       "Let the new cluster talk to other servers, and export its new key:",
     ],

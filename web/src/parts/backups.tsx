@@ -111,7 +111,7 @@ function KeyReminder({ of: { key_exported, export_command } }: { of: BackupList 
 }
 
 function RestoreSteps({ of: { name, commands }, onClose }: { of: Backup; onClose: () => void }) {
-  const texts = [commands?.verify, commands?.restore, undefined, commands?.finish];
+  const texts = [commands?.verify, commands?.set_aside, commands?.restore, undefined, commands?.finish];
   return (
     <Dialog title={t.backups.restoring(name)} onClose={onClose} isWide>
       <p class="dim">{t.backups.restoreMeans}</p>
