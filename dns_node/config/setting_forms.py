@@ -20,7 +20,8 @@ _KINDS: dict[Any, Kind] = {bool: "switch", int: "number", float: "number"}
 
 class Form(Struct):
     """How a value is entered.  A `list` has texts, `numbers` has numbers, `lists` is an object of
-    lists, and `entries` is a list of objects whose keys are the *parts*."""
+    lists, and `entries` is a list of objects whose keys are the *parts*.  Other objects are
+    `json`."""
 
     name: str
     title: str

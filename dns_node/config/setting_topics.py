@@ -22,7 +22,8 @@ TOPICS: Final = (
     Topic("Block and filter names", "recursion.policy"),
     Topic("Tune the cache", "recursion.cache"),
     Topic("Work with other servers", "transfers backends directadmin quiet"),
-    Topic("Back up and monitor", "backups alarms logging statistics"),
+    Topic("Back up and monitor", "backups alarms logging"),
+    Topic("Let people log in", "openid"),
     Topic("Run the cluster", "workers members identity"),
     Topic("Withstand floods", "rate_limit cookies recursion.limits"),
     Topic("Set limits", "limits kv"),
@@ -30,6 +31,8 @@ TOPICS: Final = (
 
 SCREENS: Final = {
     "views": "views",
+    "openid.provider": "access",
+    "openid.groups": "access",
     "recursion.policy.block_lists": "resolver",
     "recursion.policy.allowed_names": "resolver",
 }
@@ -99,6 +102,9 @@ TITLES: Final = {
     "backups.keep": "Backups to keep",
     "alarms.webhook": "Webhook for alarms",
     "logging.level": "Log level",
+    "logging.top_lists": "Keep top clients and names",
+    "openid.provider": "Identity provider",
+    "openid.groups": "Roles of its groups",
     "workers": "Worker processes",
     "members.edge_absence_s_max": "When absent edges are forgotten",
     "identity.version": "Version shown to clients",
@@ -138,7 +144,7 @@ UNITS: Final = {
     "s": "seconds", "ms": "milliseconds", "h": "hours", "d": "days", "mib": "MiB", "kib": "KiB",
     "octets": "octets", "percent": "%",
 }  # fmt: skip
-_ABBREVIATIONS: Final = {"dns", "id", "oidc", "tcp", "tls", "ttl", "udp", "url"}
+_ABBREVIATIONS: Final = {"dns", "id", "tcp", "tls", "ttl", "udp", "url"}
 
 
 def find_topic(name: str) -> tuple[int, int, str]:
