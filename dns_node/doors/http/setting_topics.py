@@ -46,7 +46,7 @@ class SettingTopics(Struct):
 
 
 class SettingAuthor(Struct):
-    """Who last changed the setting *name*, and when (Unix time in ms)."""
+    """The account that last changed the setting *name*, and when (Unix time in ms)."""
 
     name: str
     actor: str
