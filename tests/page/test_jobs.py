@@ -268,5 +268,5 @@ def test_make_a_backup(person, finish):
     assert " key export " in person.page.locator(".backing-up aside pre").inner_text()
     person.click("How to restore")
     assert (
-        download.value.suggested_filename in person.page.locator("dialog pre").nth(1).inner_text()
+        download.value.suggested_filename in person.page.locator("dialog pre").nth(2).inner_text()
     )
