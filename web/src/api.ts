@@ -42,6 +42,7 @@ export type Explained = Schemas["Explanation"];
 export type Pool = Schemas["Pool"];
 export type PoolMember = Schemas["PoolMember"];
 export type PoolState = Schemas["PoolState"];
+export type TriedServers = Schemas["TriedServers"];
 export type Query = Schemas["Query"];
 export type Anchor = Schemas["Anchor"];
 export type Problem = { detail: string; pointer?: string; cure?: string };

@@ -1,13 +1,15 @@
 // Why a name is answered as it is for a client, and the ways to let it through or to block it.
 import { useState } from "preact/hooks";
 import { get, may, type Explained } from "../api";
-import { allow, readLists } from "../settings";
+import { allow, block as blockForAll, BY_HAND, readLists } from "../settings";
 import { t } from "../texts";
 import { allowInView, blockInView, knownViews, listOf, VIEWS, type View } from "../views";
 import { Contents, Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
 
 const BY_POLICY = /^policy: rule /;
+/** Block lists apply only to names that are resolved. */
+const BY_RESOLVER = /^cost: /;
 
 /** *client* is an address, or the name of a view.  *view* is the one that its query had. */
 type Asked = { name: string; type?: string; client?: string; view?: string | null | undefined };
@@ -28,15 +30,15 @@ export function Explanation(asked: Asked) {
       {({ lines, view, blocked_by: list }) => (
         <>
           {list && <p class="warning">{t.views.blockedBy(list)}</p>}
+          {may("settings") && <Remedies key={`${name} ${client}`} name={name} view={view} isBlocked={Boolean(list) || lines.some((line) => BY_POLICY.test(line))} isResolved={lines.some((line) => BY_RESOLVER.test(line))} />}
           <pre class="explanation">{lines.join("\n")}</pre>
-          {may("settings") && <Remedies key={`${name} ${client}`} name={name} view={view} isBlocked={Boolean(list) || lines.some((line) => BY_POLICY.test(line))} />}
         </>
       )}
     </Contents>
   );
 }
 
-function Remedies({ name, view, isBlocked }: { name: string; view: string | null | undefined; isBlocked: boolean }) {
+function Remedies({ name, view, isBlocked, isResolved }: { name: string; view: string | null | undefined; isBlocked: boolean; isResolved: boolean }) {
   const [told, setTold] = useState("");
   const { problems, isBusy, run } = useAction();
   const button = (label: string, action: () => Promise<string>) => (
@@ -52,13 +54,16 @@ function Remedies({ name, view, isBlocked }: { name: string; view: string | null
     return t.views.blocked(name, listOf(view));
   };
   if (told) return <p role="status">{told}</p>;
-  if (!view && !isBlocked) return null;
+  if (!isBlocked && !isResolved) return null;
   return (
     <>
       <div class="tools">
         {view && isBlocked && button(t.views.allow(view), () => allowInView(view, name, 1).then(() => t.views.allowed(name, view)))}
         {isBlocked && button(view ? t.views.allowAll : t.activity.allowHour, () => allow(name, 1).then(() => t.activity.allowed(name)))}
+        {view && isBlocked && button(t.queries.allowIn(view), () => allowInView(view, name, 0).then(() => t.queries.allowed(name, view)))}
+        {isBlocked && button(view ? t.queries.allowAll : t.queries.allow, () => allow(name, 0).then(() => t.queries.allowed(name)))}
         {view && !isBlocked && button(t.views.block(view), () => block(view))}
+        {!isBlocked && button(t.queries.block, () => blockForAll(name).then(() => t.queries.blocked(name, BY_HAND, knownViews.value.length > 0)))}
       </div>
       <Problems of={problems} />
     </>

@@ -3,16 +3,15 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ApiError } from "../api";
 import { t } from "../texts";
-import { changeViews, locate, placed, type Route, type View } from "../views";
+import { changeViews, locate, placed, type View } from "../views";
 import { Dialog } from "./dialog";
 import { Problems, useAction } from "./loading";
+import { readRoutes, Routes, wordsOf } from "./routes";
 
 const LISTS = ["networks", "countries", "continents", "keys", "zones", "allowed_names", "block_lists", "upstreams"] as const;
 type ListKey = (typeof LISTS)[number];
 /** A view may have these of its own, also empty, or leave them to the cluster. */
 const OPTIONAL = ["block_lists", "upstreams", "routes"] as const;
-
-const wordsOf = (text: string) => text.split(/[\s,]+/).filter(Boolean);
 
 /** Return the view that *form* describes, without what is as usual. */
 function readView(form: FormData): View {
@@ -24,13 +23,7 @@ function readView(form: FormData): View {
     if (entries.length || form.has(`own ${key}`)) view[key] = entries;
   }
   if (form.get("recursion")) view.recursion = form.get("recursion") === "yes";
-  if (form.has("own routes")) {
-    const [suffixes = [], servers = [], ways = []] = ["suffix", "servers", "way"].map((key) => form.getAll(key).map(String));
-    view.routes = suffixes.flatMap((suffix, n): Route[] => {
-      const [kind = "", tls] = ways[n]!.split(" ");
-      return suffix || servers[n] ? [{ suffix: suffix.trim(), servers: wordsOf(servers[n]!), kind, tls: Boolean(tls) }] : [];
-    });
-  }
+  if (form.has("own routes")) view.routes = readRoutes(form);
   return view;
 }
 
@@ -42,7 +35,6 @@ export function ViewEditor({ view, views, lists, onClose }: { view: View | undef
   // The button is far below most fields.
   useEffect(() => document.querySelector<HTMLElement>(".pairs [aria-invalid=true]")?.focus(), [found]);
   const [own, setOwn] = useState<string[]>(OPTIONAL.filter((key) => view?.[key]));
-  const [routes, setRoutes] = useState<(Route | undefined)[]>(view?.routes?.length ? view.routes : [undefined]);
   const others = views.filter(({ name }) => name !== view?.name);
   const next = view && views[views.findIndex(({ name }) => name === view.name) + 1]?.name;
 
@@ -113,12 +105,8 @@ export function ViewEditor({ view, views, lists, onClose }: { view: View | undef
         {optional("upstreams", lines("upstreams"))}
         {optional("routes", (
           <>
-            {routes.map((route, n) => (
-              <RouteFields key={n} route={route} />
-            ))}
+            <Routes of={view?.routes?.length ? view.routes : [undefined]} />
             <Problems of={at("routes")} />
-            <button type="button" class="quiet" onClick={() => setRoutes([...routes, undefined])}>+ {t.views.route.another}</button>
-            <small>{t.views.route.help}</small>
           </>
         ))}
         <div class="whole">
@@ -127,29 +115,5 @@ export function ViewEditor({ view, views, lists, onClose }: { view: View | undef
         </div>
       </form>
     </Dialog>
-  );
-}
-
-function RouteFields({ route }: { route: Route | undefined }) {
-  const way = `${route?.kind ?? "forward"}${route?.tls ? " tls" : ""}`;
-  return (
-    <div class="fields">
-      <label>
-        {t.views.route.suffix}
-        <input name="suffix" placeholder="corp.example" autocapitalize="none" defaultValue={route?.suffix ?? ""} />
-      </label>
-      <label>
-        {t.views.route.servers}
-        <input name="servers" placeholder="10.0.0.53 10.0.1.53" autocapitalize="none" defaultValue={route?.servers.join(" ") ?? ""} />
-      </label>
-      <label>
-        {t.views.route.way}
-        <select name="way">
-          {Object.entries(t.views.route.ways).map(([value, label]) => (
-            <option key={value} value={value} selected={value === way}>{label}</option>
-          ))}
-        </select>
-      </label>
-    </div>
   );
 }

@@ -5,12 +5,14 @@ import { Progress } from "../parts/backups";
 import { Contents, Problems, useAction, useLoad } from "../parts/loading";
 import { isConfirmed } from "../parts/question";
 import { describe, preview } from "../preview";
+import { link } from "../route";
 import { addEntry, ALLOWED, allow, LISTS, readLists, removeEntry } from "../settings";
 import { t } from "../texts";
+import { knownViews } from "../views";
 
 const HOURS: Record<string, number> = { [t.blocking.forever]: 0, [t.blocking.hour]: 1, [t.blocking.day]: 24 };
 const LOADING_MS = 2000;
-/** The policy zone that is made from the exceptions. */
+/** The policy zone that is made from the exceptions; those of views are below it. */
 const EXCEPTIONS = "allowed-names.";
 
 async function load() {
@@ -19,7 +21,7 @@ async function load() {
     get<{ zones: PolicyZone[] }>("/v1/resolver/policy"),
   ]);
   const rows = lists.map((list) => ({ list, zone: zones.find(({ url, name }) => url === list || name === `${list}.`) }));
-  const others = zones.filter((zone) => zone.name !== EXCEPTIONS && !rows.some((row) => row.zone === zone));
+  const others = zones.filter((zone) => !`.${zone.name}`.endsWith(`.${EXCEPTIONS}`) && !rows.some((row) => row.zone === zone));
   return { allowed, rows: [...rows, ...others.map((zone) => ({ list: "", zone }))] };
 }
 
@@ -70,6 +72,7 @@ export function Blocking() {
           <h2>{t.blocking.lists}</h2>
           <Problems of={problems} />
           <Lists of={rows} onRemove={remove} />
+          <p class="dim">{t.blocking.scope} <a href={link("views")}>{t.screens.views}</a>.</p>
           {may("settings") && (
             <div class="tools">
               <Form label={t.blocking.url} button={t.blocking.add} hint="https://lists.example/hosts.txt" onSubmit={({ text }) => change(() => addEntry(LISTS, text))} />
@@ -99,14 +102,17 @@ export function Blocking() {
 
 type ListRow = { list: string; zone: PolicyZone | undefined };
 
-/** The lists with what they do; one without a name is set by the configuration. */
+/** The lists with what they do; one without a name is set by the configuration, or by a view. */
 function Lists(props: { of: ListRow[]; onRemove: (row: ListRow) => void }) {
+  const hasViews = knownViews.value.length > 0;
   if (!props.of.length) return <p class="dim">{t.blocking.none}</p>;
   return (
-    <table>
+    <table class="block-lists">
       <thead>
         <tr>
           <th>{t.blocking.list}</th>
+          <th>{t.blocking.state}</th>
+          {hasViews && <th>{t.blocking.clients}</th>}
           <th class="number">{t.blocking.rules}</th>
           <th class="number">{t.blocking.hits}</th>
           <th><span class="only-read">{t.actions}</span></th>
@@ -116,10 +122,12 @@ function Lists(props: { of: ListRow[]; onRemove: (row: ListRow) => void }) {
         {props.of.map(({ list, zone }) => (
           <tr key={list || zone?.name}>
             <td>
-              {list || zone?.name}
+              {list || zone?.url || zone?.name}
               {zone?.left_out ? <div class="dim">{t.blocking.leftOut(zone.left_out, zone.example ?? "")}</div> : null}
             </td>
-            <td class="number">{zone && zone.serial !== null ? zone.rules.toLocaleString("en") : t.blocking.waiting}</td>
+            <td><State of={zone} /></td>
+            {hasViews && <td>{zone && <a href={link("views")}>{t.blocking.users(zone.is_default, zone.views)}</a>}</td>}
+            <td class="number">{zone && zone.serial !== null ? zone.rules.toLocaleString("en") : "–"}</td>
             <td class="number">{Object.values(zone?.hits ?? {}).reduce((sum, number) => sum + number, 0).toLocaleString("en")}</td>
             <td class="number">
               {list && may("settings") && (
@@ -132,6 +140,19 @@ function Lists(props: { of: ListRow[]; onRemove: (row: ListRow) => void }) {
         ))}
       </tbody>
     </table>
+  );
+}
+
+/** Whether the node that was asked follows a list, and why it can't update it. */
+function State({ of: zone }: { of: PolicyZone | undefined }) {
+  const isLoaded = zone && zone.serial !== null;
+  const state = zone?.problem ? (isLoaded ? "stale" : "failed") : isLoaded ? "active" : "waiting";
+  return (
+    <>
+      <span class={`badge ${zone?.problem ? "warning" : isLoaded ? "come" : ""}`}>{t.blocking[state]}</span>{" "}
+      {isLoaded && zone.loaded && <small>{t.blocking.loaded(new Date(zone.loaded * 1000).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "short" }))}</small>}
+      {zone?.problem && <div class="warning">{zone.problem.replace(`${zone.url}: `, "")}</div>}
+    </>
   );
 }
 

@@ -2,6 +2,7 @@ import { get, readsAll, type Upstream } from "../api";
 import { Cache } from "../parts/cache";
 import { Contents, useLoad } from "../parts/loading";
 import { TrustAnchors } from "../parts/trust_anchors";
+import { Upstreams } from "../parts/upstreams";
 import { Blocking } from "./blocking";
 import { t } from "../texts";
 
@@ -12,6 +13,8 @@ export function Resolver() {
       <header>
         <h1>{t.resolver.title}</h1>
       </header>
+      {readsAll() && <Upstreams />}
+      {readsAll() && <Blocking />}
       <Cache />
       <h2>{t.resolver.servers}</h2>
       <Contents of={servers}>
@@ -45,7 +48,6 @@ export function Resolver() {
           )
         }
       </Contents>
-      {readsAll() && <Blocking />}
       <TrustAnchors />
     </section>
   );

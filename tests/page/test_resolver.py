@@ -1,0 +1,109 @@
+"""The resolver on the web page: its upstreams, its block lists, and the queries of its clients."""
+
+import socketserver
+import subprocess
+import threading
+from collections.abc import Iterator
+
+import dns.message
+import dns.query
+import dns.rrset
+import pytest
+
+from tests.end_to_end import dns_client
+from tests.end_to_end.cluster import ROOT, Cluster
+from tests.end_to_end.ports import free_ports
+from tests.end_to_end.waiting import eventually
+from tests.page.browser import Ask, Person
+
+pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
+
+
+class Upstream(socketserver.BaseRequestHandler):
+    """Answers every name with its own address."""
+
+    def handle(self) -> None:
+        octets, socket = self.request
+        reply = dns.message.make_response(dns.message.from_wire(octets), recursion_available=True)
+        if reply.question[0].rdtype == 1:
+            name, address = reply.question[0].name, socket.getsockname()[0]
+            reply.answer = [dns.rrset.from_text(name, 300, "IN", "A", address)]
+        socket.sendto(reply.to_wire(), self.client_address)
+
+
+@pytest.fixture(scope="module")
+def upstreams() -> Iterator[list[str]]:
+    """Two servers that answer, and one that is silent."""
+    servers = [socketserver.UDPServer((f"127.0.0.{n}", 0), Upstream) for n in (1, 2, 3)]
+    for server in servers[:2]:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+    yield ["{}:{}".format(*server.server_address) for server in servers]
+    for server in servers[:2]:
+        server.shutdown()
+    for server in servers:
+        server.server_close()
+
+
+@pytest.fixture(scope="module")
+def cluster(
+    tmp_path_factory: pytest.TempPathFactory, upstreams: list[str]
+) -> Iterator[tuple[Cluster, list[int]]]:
+    """One node that writes a query log."""
+    subprocess.run([ROOT / "scripts" / "build-page"], check=True)
+    folder, ports = tmp_path_factory.mktemp("resolver"), free_ports(1)
+    recursion = {"mode": "forwarding", "upstreams": upstreams[:1], "fallback": False}
+    settings = {
+        "recursion": recursion | {"validation": False},
+        "access": {"recursion": ["127.0.0.0/8"]},
+        "logging": {"query_log": str(folder / "queries")},
+    }
+    http = {0: {"http_loc": f"127.0.0.1:{ports[0]}"}}
+    cluster = Cluster(folder, 1, settings=settings, node_settings=http)
+    try:
+        yield cluster.start_all(zones=False), ports
+    finally:
+        cluster.stop()
+
+
+def wait_answer(person: Person, name: str, *addresses: str) -> None:
+    def is_answered() -> bool:
+        query = dns.message.make_query(name, "A")
+        reply = dns.query.udp(query, "127.0.0.1", 2, person.cluster.ports[0])
+        return dns_client.values(reply) == list(addresses)
+
+    eventually(is_answered, 30, f"{addresses} for {name}", ignore=dns_client.NOT_YET)
+
+
+def test_servers_are_tried_before_they_are_saved(person: Person, upstreams: list[str]) -> None:
+    page = person.page
+    person.open("resolver")
+    page.get_by_label("How names are resolved").select_option("forwarding")
+    page.get_by_label("Upstreams, one address per line").fill(f"{upstreams[0]}\n{upstreams[2]}")
+    person.click("+ Add a route")
+    page.get_by_label("Domain", exact=True).first.fill("corp.example.net")
+    page.locator("[name=servers]").fill(upstreams[1])
+    person.click("Try them")
+    page.wait_for_selector(".trial")
+    assert page.locator(".trial .badge").all_inner_texts() == ["works", "fails", "works"]
+    wait_answer(person, "before.corp.example.net", "127.0.0.1")
+    person.click("Save")
+    wait_answer(person, "before.corp.example.net", "127.0.0.2")
+    assert upstreams[2] in person.cluster.done(0, "SETTINGS", "recursion.upstreams").out
+
+
+def test_a_past_query_is_found_blocked_and_allowed_again(person: Person, api: Ask) -> None:
+    def open_newest(filters: str) -> None:
+        eventually(lambda: api("GET", f"/v1/queries?{filters}")["queries"], 20, "the line")
+        person.open("activity", f"queries?{filters}")
+        person.click(person.page.locator(".query-row", has_text="shop.example.net").first)
+
+    wait_answer(person, "shop.example.net", "127.0.0.1")
+    open_newest("since=2020-01-01T00:00Z&name=shop&client=127.0.0.1")
+    person.click("Block for everybody")
+    wait_answer(person, "shop.example.net")
+    person.open("resolver")
+    person.page.locator("tr", has_text="by-hand.rpz").get_by_text("active").wait_for()
+    open_newest("since=2020-01-01T00:00Z&result=blocked")
+    assert "by-hand.rpz" in person.page.locator(".opened b").first.inner_text()
+    person.click("Always allow")
+    wait_answer(person, "shop.example.net", "127.0.0.1")

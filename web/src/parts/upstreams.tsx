@@ -1,0 +1,114 @@
+// Where the resolver asks: the mode, upstreams and routes, which can be tried before they are saved.
+import { useState } from "preact/hooks";
+import { ApiError, ask, get, may, type Setting, type TriedServers } from "../api";
+import { changeAll } from "../settings";
+import { t } from "../texts";
+import type { Route } from "../views";
+import { Contents, Problems, useAction, useLoad } from "./loading";
+import { readRoutes, Routes, wordsOf } from "./routes";
+
+type Values = { mode: string; upstreams: string[]; upstream_tls: boolean; fallback: boolean; routes: Route[] };
+type Key = keyof Values;
+const KEYS: Key[] = ["mode", "upstreams", "upstream_tls", "fallback", "routes"];
+
+async function load() {
+  const { settings } = await get<{ settings: Setting[] }>("/v1/settings");
+  const find = (key: Key) => settings.find(({ name }) => name === `recursion.${key}`);
+  const values = Object.fromEntries(KEYS.map((key) => [key, find(key)?.value])) as Values;
+  return { values, fixed: KEYS.filter((key) => find(key)?.overridden) };
+}
+
+export function Upstreams() {
+  const found = useLoad(load, []);
+  const [isSaved, setSaved] = useState(false);
+  const note = (isNow: boolean) => {
+    setSaved(isNow);
+    if (isNow) found.reload();
+  };
+  return (
+    <section>
+      <h2>{t.upstreams.title}</h2>
+      <Contents of={found}>{(value) => <Fields key={JSON.stringify(value)} {...value} isSaved={isSaved} note={note} />}</Contents>
+    </section>
+  );
+}
+
+function Fields({ values, fixed, isSaved, note }: { values: Values; fixed: Key[]; isSaved: boolean; note: (isSaved: boolean) => void }) {
+  const [mode, setMode] = useState(values.mode);
+  const [tried, setTried] = useState<TriedServers>();
+  const { problems, isBusy, run } = useAction();
+  const hasUpstreams = mode !== "recursive";
+  const submit = (event: SubmitEvent) => {
+    event.preventDefault();
+    const form = new FormData(event.target as HTMLFormElement);
+    const edited = { ...values, mode, routes: readRoutes(form) };
+    if (hasUpstreams) Object.assign(edited, { upstreams: wordsOf(String(form.get("upstreams"))), upstream_tls: form.has("tls"), fallback: form.has("fallback") });
+    const { upstreams, upstream_tls, routes } = edited;
+    const tryThem = async () => {
+      setTried(undefined);
+      setTried(await ask<TriedServers>("POST", "/v1/resolver/trials", { upstreams: hasUpstreams ? upstreams : [], upstream_tls, routes }));
+    };
+    const save = async () => {
+      const changed = KEYS.filter((key) => JSON.stringify(edited[key]) !== JSON.stringify(values[key]));
+      try {
+        if (changed.length) await changeAll(changed.map((key) => [`recursion.${key}`, values[key], edited[key]]));
+      } catch (error) {
+        if (JSON.stringify((await load()).values) === JSON.stringify(values)) throw error;
+        throw new ApiError(409, [{ detail: t.upstreams.overtaken }]);
+      }
+      note(true);
+    };
+    void run(event.submitter?.id === "try" ? tryThem : save);
+  };
+  const forget = () => {
+    setTried(undefined);
+    note(false);
+  };
+  return (
+    <form class="card upstreams" onSubmit={submit} onInput={forget}>
+      {fixed.length > 0 && <p class="warning">{t.upstreams.fixed(fixed.map((key) => `recursion.${key}`).join(", "))}</p>}
+      <fieldset disabled={!may("settings")}>
+        <label>
+          {t.upstreams.mode}
+          <select onInput={(event) => setMode(event.currentTarget.value)} value={mode}>
+            {Object.entries(t.upstreams.modes).map(([value, label]) => (
+              <option key={value} value={value}>{label}</option>
+            ))}
+          </select>
+        </label>
+        <div class="whole" hidden={!hasUpstreams}>
+          <label>
+            {t.upstreams.list}
+            <textarea name="upstreams" rows={3} spellcheck={false} autocapitalize="none" placeholder={t.upstreams.hint} defaultValue={values.upstreams.join("\n")} />
+          </label>
+          <label><input type="checkbox" name="tls" defaultChecked={values.upstream_tls} /> {t.upstreams.tls}</label>
+          <label><input type="checkbox" name="fallback" defaultChecked={values.fallback} /> {t.upstreams.fallback}</label>
+        </div>
+        <div class="whole">
+          <h3>{t.upstreams.routes}</h3>
+          <Routes of={values.routes} />
+        </div>
+      </fieldset>
+      <Problems of={problems} />
+      {tried && (
+        <div role="status">
+          <p class="dim">{tried.servers.length ? t.upstreams.tried(tried.node) : t.upstreams.nothing}</p>
+          {tried.servers.map(({ server, suffix, works, text, time_ms }, n) => (
+            <p class="trial" key={n}>
+              <span class={`badge ${works ? "come" : "warning"}`}>{works ? t.upstreams.works : t.upstreams.fails}</span>
+              <code>{server} {suffix && `(${suffix})`}</code>
+              <span>{text} {time_ms > 0 && <span class="dim">{t.duration(time_ms * 1000)}</span>}</span>
+            </p>
+          ))}
+        </div>
+      )}
+      {may("settings") && (
+        <div class="tools">
+          <button id="try" disabled={isBusy}>{t.upstreams.try}</button>
+          <button class="main" disabled={isBusy}>{t.save}</button>
+          {isSaved && <span role="status">{t.upstreams.saved}</span>}
+        </div>
+      )}
+    </form>
+  );
+}
