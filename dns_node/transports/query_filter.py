@@ -11,7 +11,7 @@ BLOCKED: Final = "blocked"
 
 
 class LoggedQuery(Struct, gc=False):
-    """What readers use of a line of the query log.  Lines of older releases lack some fields."""
+    """The fields that readers use of a log line.  Lines of older releases lack some fields."""
 
     time: str
     client: str

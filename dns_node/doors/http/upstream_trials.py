@@ -39,7 +39,7 @@ class TriedServer(Struct):
 
 
 class TriedServers(Struct):
-    """What this *node* found; other nodes may reach other servers."""
+    """The results from this *node*; other nodes may reach other servers."""
 
     node: str
     servers: list[TriedServer]
