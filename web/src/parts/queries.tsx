@@ -128,6 +128,10 @@ function Log({ filters }: { filters: Filters }) {
       ))}
     </div>
   );
+  const togglePause = () => {
+    setPaused(isWatching);
+    setOpened(undefined);
+  };
   const shownProblems = liveProblems.length ? liveProblems : problems;
   return (
     <>
@@ -138,7 +142,7 @@ function Log({ filters }: { filters: Filters }) {
             <h2>{t.queries.now}</h2>
             <span class="dim">{opened ? t.queries.held : live && t.queries.sample(live.node)}</span>
             <label class="pause">
-              <input type="checkbox" checked={isPaused} onChange={(event) => setPaused(event.currentTarget.checked)} /> {t.activity.paused}
+              <input type="checkbox" checked={!isWatching} onChange={togglePause} /> {t.activity.paused}
             </label>
           </header>
           {live?.queries.length ? rows(live.queries) : !shownProblems.length && <p class="empty">{live || !isWatching ? t.activity.noQueries : t.loading}</p>}
