@@ -28,8 +28,11 @@ from dns_node.dns.zone.view import View
 NAMED_MAX: Final = 20
 """How many new zones of one change are looked at one by one."""
 
-_FOR_EXAMPLES: Final = frozenset(map(parse_name, ("example.com.", "example.net.", "example.org.")))
-"""These exist, but nobody needs them (RFC 2606 section 3)."""
+_UNMISSED: Final = frozenset(
+    map(parse_name, ("example.com.", "example.net.", "example.org.", "rpz."))
+)
+"""The domains for examples exist, but nobody needs them (RFC 2606 section 3).  Block lists are kept
+below `rpz.`, which only seems to exist behind an upstream that answers for every name."""
 
 
 class Existence(Enum):
@@ -90,12 +93,12 @@ def find_new_zones(view: View, operations: Sequence[Operation], *, is_name_only:
     for each in find_additions(operations):
         if view.enclosing_zone(each.owner) is None:
             apex = each.owner if is_name_only else candidate_apex(each.owner)
-            if _FOR_EXAMPLES.isdisjoint(ancestors(apex)):
+            if _UNMISSED.isdisjoint(ancestors(apex)):
                 added.setdefault(apex, each)
     named = (
         zone.apex
         for zone in find_named(operations)
-        if view.zone(zone.apex) is None and _FOR_EXAMPLES.isdisjoint(ancestors(zone.apex))
+        if view.zone(zone.apex) is None and _UNMISSED.isdisjoint(ancestors(zone.apex))
     )
     some = tuple(islice(named, NAMED_MAX + 1))
     return NewZones(added, some if len(some) <= NAMED_MAX else ())
