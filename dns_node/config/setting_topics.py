@@ -33,6 +33,9 @@ SCREENS: Final = {
     "views": "views",
     "openid.provider": "access",
     "openid.groups": "access",
+    "recursion.mode": "resolver",
+    "recursion.upstreams": "resolver",
+    "recursion.routes": "resolver",
     "recursion.policy.block_lists": "resolver",
     "recursion.policy.allowed_names": "resolver",
 }

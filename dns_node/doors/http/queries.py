@@ -59,15 +59,12 @@ class Queries(Struct):
     next: str | None = None
 
 
-class Filter(Struct, forbid_unknown_fields=True):
+class Filter(QueryFilter, frozen=True, forbid_unknown_fields=True):
     """Only the queries of this *view*, from this *client* (an address or a network), with this text
     in their *name*, or with this *result* (`blocked`, or an rcode such as `nxdomain`).  With
     *stored*, *since*, *until* (RFC 3339) or *after*, they come from the query log's files."""
 
-    view: str | None = None
-    client: str | None = None
     name: Annotated[str, Meta(max_length=1024)] | None = None
-    result: str | None = None
     stored: bool = False
     since: str | None = None
     until: str | None = None

@@ -83,9 +83,7 @@ def judge(candidate: Candidate, event: Event) -> tuple[bool, str]:
     if isinstance(event, Failed):
         if event.is_timeout:
             return False, f"No reply within {TIMEOUT_S:.0f} seconds."
-        if "certificate" in event.reason or "hostname" in event.reason:
-            return False, f"Its certificate is not valid for {candidate.server.tls_name}."
-        return False, f"No reply: {event.reason}."
+        return False, _describe_failure(candidate, event.reason)
     try:
         reply = parse_response(event.octets)
     except WireError:
@@ -106,3 +104,16 @@ def judge(candidate: Candidate, event: Event) -> tuple[bool, str]:
     if candidate.needs_signatures and not is_signed and not reply.flags & TC:
         return False, "It answers without DNSSEC signatures, which recursion.validation needs."
     return True, f"It answers that {name} does not exist." if reply.rcode else "It answers."
+
+
+def _describe_failure(candidate: Candidate, reason: str) -> str:
+    """Return a sentence for the *reason* that OpenSSL, Twisted or the system gives."""
+    if "certificate required" in reason:
+        return "It wants a client certificate, which the node does not send."
+    if candidate.server.tls_name and ("certificate" in reason or "hostname" in reason):
+        return f"Its certificate is not trusted, or not valid for {candidate.server.tls_name}."
+    if "refused" in reason:
+        return "Nothing listens on this port."
+    if candidate.is_tls and any(word in reason for word in ("ssl", "closed", "lost")):
+        return "No reply over TLS. Check that it offers DNS over TLS on this port, usually 853."
+    return f"No reply: {reason}."

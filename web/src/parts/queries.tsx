@@ -146,6 +146,11 @@ function Log({ filters }: { filters: Filters }) {
             </label>
           </header>
           {live?.queries.length ? rows(live.queries) : !shownProblems.length && <p class="empty">{live || !isWatching ? t.activity.noQueries : t.loading}</p>}
+          {live?.queries.length === KEPT && (
+            <p class="dim">
+              {t.queries.newest(KEPT)} {stored && <a href={queriesLink({ ...filters, until: live.queries.at(-1)!.time })}>{t.queries.before}</a>}
+            </p>
+          )}
         </>
       )}
       {(stored || noFile) && (
