@@ -37,7 +37,7 @@ EDITS = {
     ],
     "cluster/operations/command.py": [
         ("import DeleteKey, PutKey\n", "import DeleteKey, PutKey, RenameKey\n"),
-        ("| PutKey | DeleteKey\n", "| PutKey | DeleteKey | RenameKey\n"),
+        ("| PutKey | DeleteKey", "| PutKey | DeleteKey | RenameKey"),
     ],
     "doors/console/requests.py": [
         ("import DeleteKey, PutKey\n", "import DeleteKey, PutKey, RenameKey\n"),

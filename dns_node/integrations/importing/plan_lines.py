@@ -51,7 +51,7 @@ def _adding_lines(scope: str, owner: WireName, rrsets: Iterable[RRset]) -> Itera
 def pool_line(name: str, pool: Pool) -> str:
     """Return the line that makes *pool* at *name*.  It states all, since the rest would stay."""
     words = [
-        f"{m.address} weight={m.weight} priority={m.priority} place="
+        f"{m.address} weight={m.weight or 'none'} priority={m.priority} place="
         + ("auto" if m.locate else "none")
         for m in pool.members
     ]
