@@ -105,17 +105,20 @@ fill_the_shared_cache() {
     configure '.recursion.shared_cache.wait_ms = 100' # This machine does other things too.
     resolve_for_the_office
     soon is_sharing $(entries)
-    local before=$(entries)
-    answers 192.0.2.1 www.iana.org
-    soon has_more_entries $before
+    soon answers 192.0.2.1 www.iana.org
+    soon is_shared '\198\51\100\80' # Its address, as a string of Lua.
     systemctl stop dns-node
     find /var/lib/dns-node -name 'cache*' -prune -exec rm -r {} +
     systemctl start dns-node
     soon is_sharing $(entries)
 }
-entries() { redis-cli -h 192.0.2.10 -a the-password --no-auth-warning dbsize; }
-has_more_entries() { [ $(entries) -gt $1 ]; }
-is_sharing() { answers 192.0.2.1 host$((++hosts)) && has_more_entries $1; }
+redis() { redis-cli -h 192.0.2.10 -a the-password --no-auth-warning "$@"; }
+entries() { redis dbsize; }
+is_sharing() { answers 192.0.2.1 host$((++hosts)) && [ $(entries) -gt $1 ]; }
+is_shared() {
+    redis eval "for _, key in ipairs(redis.call('keys', '*')) do
+        if redis.call('get', key):find('$1', 1, true) then return 1 end end" 0 | grep 1
+}
 
 start_mariadb() {
     echo 127.0.0.1 db1.example.com >>/etc/hosts
