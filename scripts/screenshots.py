@@ -31,7 +31,7 @@ LOOKS: dict[str, dict[str, Any]] = {
     "zoom": {"viewport": {"width": 640, "height": 400}, "device_scale_factor": 2},
     "docs": {"viewport": {"width": 1000, "height": 520}},
 }
-DATA = {"none": (0, 0), "little": (2, 5), "much": (2000, 1000)}
+DATA = {"none": (0, 0), "little": (2, 5), "much": (600, 1000)}
 """How many zones there are, and how many records the largest one has."""
 SETTLED = (
     "() => document.querySelector('main')?.innerText"
