@@ -4,9 +4,16 @@ import asyncio
 import io
 from contextlib import closing
 
+import dns.message
+import dns.rrset
 import pytest
 from msgspec.structs import replace
 
+from dns_node.dns.answer import respond
+from dns_node.dns.wire.messages import parse
+from dns_node.transfers.service.current_views import CurrentViews
+from dns_node.transfers.service.messages import RelayedRequest
+from dns_node.transfers.service.outgoing import OutgoingTransfers
 from tests.doors.fake_node import FakeNode
 from tests.doors.http.conftest import Client
 from tests.doors.programs import ZONES, Program
@@ -51,6 +58,39 @@ def revision(client):
     assert (status, made["zones"]) == (200, [])  # Secondary servers have nothing to fetch.
     assert comments(client) == WRITTEN
     return made["revision"]
+
+
+def served(node, folder, name, rrtype):
+    """Return the octets of the replies to a query; an IXFR asks for what came after serial 1."""
+    query = dns.message.make_query(name, rrtype, id=1)
+    if not rrtype.endswith("XFR"):
+        with node.store.view() as view:
+            return respond.respond(query.to_wire(), view, respond.Client("192.0.2.9", 53), 0).octets
+    if rrtype == "IXFR":
+        query.authority = [dns.rrset.from_text(f"{name}.", 0, "IN", "SOA", ". . 1 1 1 1 1")]
+    transfers = OutgoingTransfers(node.store, str(folder), CurrentViews(folder))
+
+    async def transfer():
+        request = RelayedRequest("192.0.2.9", 53, "tcp", query.to_wire())
+        return b"".join([reply async for reply in transfers.answer(request, parse(request.octets))])
+
+    try:
+        return asyncio.run(transfer())
+    finally:
+        transfers.stop()
+
+
+@pytest.mark.parametrize(
+    "question", ["new.a.test TXT", "new.a.test ANY", "a.test AXFR", "a.test IXFR"]
+)
+def test_comments_stay_out_of_answers_and_transfers(node, client, revision, tmp_path, question):
+    add = {"do": "add", "name": "new.a.test", "type": "TXT", "records": ['"public"']}
+    assert change(client, add, comment("private", "new.a.test", "TXT"))[0] == 200
+    octets = served(node, tmp_path, *question.split())
+    assert b"public" in octets
+    assert b"private" not in octets
+    assert change(client, comment("", "new.a.test", "TXT"), comment(""))[0] == 200
+    assert served(node, tmp_path, *question.split()) == octets
 
 
 def test_powerdns_sees_and_changes_the_same_comments(node, client, revision):
