@@ -207,6 +207,10 @@ class PageCluster:
             "POOL api.bakery-north.example 192.0.2.101 192.0.2.102",
         )
 
+    def sign(self, zone: str) -> None:
+        """Sign *zone*, once the cluster has its keys: seconds after the first start."""
+        until(lambda: _first(self.console.run(f"DNSSEC {zone} on")))
+
     def run(self, *lines: str) -> None:
         """Run lines of the console; AssertionError unless each succeeds."""
         for line in lines:

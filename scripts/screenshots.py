@@ -16,11 +16,13 @@ sys.path.insert(0, str(Path(__file__).parent))
 from page_cluster import PageCluster, browser  # noqa: E402
 
 ZONE = "zones/bakery-north.example."
+SIGNED = "bakery-south.example"
 SCREENS = {
     "home": "home", "zones": "zones", "new-zone": "zones", "search": "zones", "zone": ZONE,
     "editor": ZONE, "text": f"{ZONE}/text", "history": f"{ZONE}/history",
-    "past": f"{ZONE}/history/2", "zone-settings": f"{ZONE}/settings", "views": "views",
-    "pools": "pools", "activity": "activity", "queries": "activity/queries",
+    "past": f"{ZONE}/history/2", "unsigned": f"{ZONE}/dnssec", "dnssec": f"zones/{SIGNED}./dnssec",
+    "zone-settings": f"{ZONE}/settings", "views": "views", "pools": "pools",
+    "activity": "activity", "queries": "activity/queries", "query": "activity/queries",
     "resolver": "resolver", "cluster": "cluster", "access": "access", "new-account": "access",
     "settings": "settings", "login": "",
 }  # fmt: skip
@@ -29,7 +31,7 @@ LOOKS: dict[str, dict[str, Any]] = {
     "390": {"viewport": {"width": 390, "height": 844}, "is_mobile": True},
     "320": {"viewport": {"width": 320, "height": 568}, "is_mobile": True},
     "zoom": {"viewport": {"width": 640, "height": 400}, "device_scale_factor": 2},
-    "docs": {"viewport": {"width": 1000, "height": 520}},
+    "docs": {"viewport": {"width": 1120, "height": 600}},
 }
 DATA = {"none": (0, 0), "little": (2, 5), "much": (600, 1000)}
 """How many zones there are, and how many records the largest one has."""
@@ -57,6 +59,9 @@ def prepare(page: Any, screen: str) -> None:
         case "editor":
             page.locator(".record-row", has_text="192.0.2.45").click()
             page.get_by_label("IPv4 address").fill("192.0.2.46")
+        case "query":
+            page.locator(".query-row", has_text="ads.shop").first.click()
+            page.wait_for_function(SETTLED)
         case "login":
             page.context.clear_cookies()
             page.reload()
@@ -112,9 +117,12 @@ def save_small(page: Any, path: Path) -> None:
 def take_with(data: str, folder: Path, looks: list[str], screens: list[str]) -> list[str]:
     """Take the pictures of a new cluster with so much *data*; return the flaws."""
     zones, records = DATA[data]
-    there = [each for each in screens if zones or not SCREENS[each].startswith(ZONE)]
+    needing_data = {"query"} | {each for each in SCREENS if SCREENS[each].startswith("zones/")}
+    there = [each for each in screens if zones or each not in needing_data]
     cluster = PageCluster(zones, records, has_past=data == "much")
     try:
+        if zones:
+            cluster.sign(SIGNED)
         if data == "much":
             cluster.add_views_and_pool()
         return [f"{data}/{flaw}" for flaw in take(cluster.link(), folder / data, looks, there)]
