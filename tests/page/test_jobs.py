@@ -210,7 +210,7 @@ def test_make_a_key_for_another_nameserver(person, finish):
 
 
 def test_sign_a_zone(person, finish):
-    person.open("zones", "a.test.", "dnssec")
+    person.open("zones", "a.test.")
     person.click("Sign this zone")
     shown = person.page.locator("section pre")
     eventually(lambda: shown.count() == 1, 10, "the DS record")
@@ -219,7 +219,7 @@ def test_sign_a_zone(person, finish):
     person.click("Copy: Digest")
     person.page.get_by_text("Copied").wait_for()
     assert person.page.evaluate("navigator.clipboard.readText()") == shown.inner_text().split()[-1]
-    finish("sign a zone, and copy its DS", 2, "DNSSEC tab")
+    finish("sign a zone, and copy its DS", 2, "zone")
 
 
 def test_get_the_line_that_adds_a_node(person, finish):

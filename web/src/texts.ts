@@ -11,6 +11,7 @@ function octets(number: number): string {
 }
 
 function duration(us: number): string {
+  if (us >= 1_000_000) return `${(us / 1_000_000).toLocaleString("en", { maximumFractionDigits: 1 })} s`;
   return us < 1000 ? `${us} µs` : `${(us / 1000).toLocaleString("en", { maximumFractionDigits: 1 })} ms`;
 }
 
@@ -85,24 +86,26 @@ export const t = {
     silent: (id: string) => `Node ${id} does not answer, so its traffic is missing here.`, noQueries: "No queries were recorded in this time.",
     clients: "Top clients", names: "Top names", blockedNames: "Top blocked names", upstreams: "Slowest upstreams", none: "None in this time.",
     noReply: "no reply", lost: (share: string) => `, ${share} lost`,
-    sampled: "These lists are estimated from a sample of the queries.", noNames: "The statistics keep no names or clients.",
+    sampled: "These lists are estimated from a sample of the queries.", willList: "The top clients and names will be listed here.", noNames: "The statistics keep no names or clients.",
     stopKeeping: "Keep no names or clients", keep: "Keep names and clients", forgetSure: "Keep no names or clients?", forget: "Delete them",
     forgetHelp: "All nodes delete the names and clients in their statistics. The charts stay, and so does a query log that you have set up.",
     attention: "Needs attention", recent: "Last changes",
-    noChanges: "No changes yet.",
-    first: "Three steps to begin", steps: ["Create a zone", "Add a record", "Ask for it"],
+    noChanges: "No changes yet. Each change will be listed here, with Undo.",
+    first: "Three steps to begin", steps: ["Create a zone", "Add a record", "Ask for it:"],
   },
   zones: {
     title: "Zones", new: "New zone", name: "Name", records: "Records", serial: "Serial", changed: "Last change", filter: "Filter by name",
-    empty: "There are no zones yet.", noneOfYours: "There is no zone that you may see.", none: "No zone has this in its name.", file: "Zone file (optional)", fileHint: "Paste or drop a zone file", drop: "Delete zone",
+    empty: "There are no zones yet.", begin: "Click “New zone” to create one, or “Import” to load your zone files.", noneOfYours: "There is no zone that you may see.", none: "No zone has this in its name.", file: "Zone file (optional)", fileHint: "Paste or drop a zone file", drop: "Delete zone",
     dropSure: (name: string) => `Delete the zone ${name.replace(/(?<=.)\.$/, "")}?`,
+    exportHelp: "Save the records and their comments in a file that other name servers can read too.",
+    dropHelp: "Stop serving this zone on all nodes. You can restore it under “Deleted zones” while the history has it.",
     export: "Download the zone file", chooseFile: "Choose a zone file", template: "Template",
     signed: "signed", servers: "Name servers", serversHelp: "The names under which others reach your nodes, one per line, as you give them to your registrar. The next zone starts with the same.",
     deleted: "Deleted zones", deletedAt: "Deleted", restore: "Restore", noDeleted: "No deleted zone can be restored.",
   },
   zone: {
     records: "Records", text: "Text", history: "History", dnssec: "DNSSEC", settings: "Settings", name: "Name", ttl: "TTL", type: "Type", data: "Data",
-    comment: "Comment", commentHint: "For you and your colleagues; DNS clients never see it",
+    comment: "Comment", commentHint: "DNS clients never see it",
     filter: "Filter by name, type or value", paste: "Paste lines", pasteHere: "A name, or whole lines of a zone file", pasteHint: "www 300 A 192.0.2.1\nmail A 192.0.2.2\n@ MX 10 mail",
     addRecord: "Add record", newName: "New name", another: "Another value", ptr: (name: string) => `Also add the PTR record ${name}`,
     soa: "The SOA record stays as it is: it can’t be changed here.",
@@ -110,7 +113,7 @@ export const t = {
     textHelp: "All records, as in a zone file. Change them here, and publish the difference. You can use $ORIGIN, $TTL and brackets.",
   },
   signing: {
-    no: "This zone is not signed.", elsewhere: "This zone was signed elsewhere, and is served as it is.",
+    no: "This zone is not signed. Signatures let resolvers detect forged answers. After you sign it, you get a DS record for your registrar.", elsewhere: "This zone was signed elsewhere, and is served as it is.",
     here: "This zone is signed. Give this DS record to your registrar, or add it to the parent zone:",
     early: (time: string) => `This zone is signed, but resolvers may have cached unsigned answers. Wait${time && ` until ${time}`} before you give this DS record to your registrar:`,
     ending: "The signatures end when the parent zone and all caches have no DS record for this zone.", keep: "Keep the signatures",

@@ -58,7 +58,7 @@ export function Chart(props: { label: string; points: Point[]; step: number; ser
         {series.length > 1 && points.some(({ missing }) => missing.length) && <small class="key away">{t.home.away}</small>}
       </header>
       <div class="scale" aria-hidden="true">
-        {[most, most / 2, 0].map((value) => <small key={value}>{unit(value)}</small>)}
+        {[most, most / 2, 0].map((value) => <small key={value}>{value ? unit(value) : 0}</small>)}
       </div>
       <div
         class="plot" role="group" aria-label={label} tabIndex={0} onKeyDown={move} onBlur={() => choose(-1)}

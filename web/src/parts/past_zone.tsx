@@ -60,9 +60,11 @@ export function PastZone({ zone, at }: { zone: string; at: string }) {
             <Problems of={problems} />
             {!rrsets.length && !others.length && <p class="dim">{t.past.same}</p>}
             {next && <p class="dim">{t.past.many(SHOWN_MAX)}</p>}
-            {rrsets.map((difference) => (
-              <Difference key={difference.name + difference.type} since={difference} />
-            ))}
+            {rrsets.length > 0 && (
+              <div class="card">
+                {rrsets.map((difference) => <Difference key={difference.name + difference.type} since={difference} />)}
+              </div>
+            )}
             {others.length > 0 && (
               <div class="revision">
                 <RecordLines lines={others} />

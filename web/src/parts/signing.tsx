@@ -2,6 +2,7 @@
 import { useState } from "preact/hooks";
 import { ask, get, may, type Changed, type Signing } from "../api";
 import { changes } from "../live";
+import { open } from "../route";
 import { t } from "../texts";
 import { Contents, Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
@@ -10,6 +11,8 @@ import { time } from "./revision";
 /** The names that registrars' forms give the numbers (IANA's DNSSEC registries). */
 const ALGORITHMS: Record<string, string> = { 8: "RSA/SHA-256", 13: "ECDSA P-256 with SHA-256", 15: "Ed25519" };
 const DIGESTS: Record<string, string> = { 2: "SHA-256", 4: "SHA-384" };
+
+const pathOf = (zone: string) => `/v1/zones/${encodeURIComponent(zone)}/dnssec`;
 
 function Copy({ text, what }: { text: string; what?: string }) {
   const [copied, setCopied] = useState("");
@@ -61,8 +64,23 @@ function ForRegistrar({ ds, dnskey }: { ds: string; dnskey: string | null | unde
   );
 }
 
+/** Signs the zone, and opens the tab with its DS record. */
+export function SignButton({ zone }: { zone: string }) {
+  const { problems, isBusy, run } = useAction();
+  const sign = async () => {
+    await ask<Changed>("POST", `${pathOf(zone)}?wait=all`, { order: "on" });
+    open("zones", zone, "dnssec");
+  };
+  return (
+    <>
+      <button class="quiet" disabled={isBusy} onClick={() => run(sign)}>{t.signing.on}</button>
+      <Problems of={problems} />
+    </>
+  );
+}
+
 export function ZoneSigning({ zone }: { zone: string }) {
-  const path = `/v1/zones/${encodeURIComponent(zone)}/dnssec`;
+  const path = pathOf(zone);
   const loaded = useLoad(() => get<Signing>(path), [zone, changes.value[0]?.revision]);
   const { problems, isBusy, run } = useAction();
   const order = (word: "on" | "roll" | "step" | "zonemd" | "no-zonemd" | "off") => {

@@ -7,7 +7,7 @@ import { link, open, queriesLink, route } from "../route";
 import { change } from "../settings";
 import { t } from "../texts";
 import { Chart, type Series } from "./chart";
-import { Contents, Problems, useAction, useLoad } from "./loading";
+import { Contents, Empty, Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
 
 type History = Found["history"];
@@ -59,7 +59,7 @@ export function Traffic({ children }: { children: ComponentChildren }) {
               {silent.length < history.nodes.length && (
                 <>
                   <Figures sum={history.sum} rate={(rates?.["queries_udp"] ?? 0) + (rates?.["queries_tcp"] ?? 0)} />
-                  {history.sum.queries ? <Charts of={history} /> : <p class="empty">{t.home.noQueries}</p>}
+                  {history.sum.queries ? <Charts of={history} /> : <Empty>{t.home.noQueries}</Empty>}
                   <TopLists of={history} reload={found.reload} />
                 </>
               )}
@@ -141,7 +141,7 @@ function TopLists({ of: { top, nodes, sum }, reload }: { of: History; reload: ()
         </div>
       )}
       <p class="dim">
-        {keeps ? t.home.sampled : t.home.noNames}{" "}
+        {keeps ? (sum.queries ? t.home.sampled : t.home.willList) : t.home.noNames}{" "}
         {may("settings") && <button class="quiet" disabled={isBusy} onClick={() => run(turn)}>{keeps ? t.home.stopKeeping : t.home.keep}</button>}
       </p>
       <Problems of={problems} />

@@ -1,6 +1,6 @@
 import { get, may, type Revisions, type Status, type Zones } from "../api";
 import { alarms, changes } from "../live";
-import { Contents, useLoad } from "../parts/loading";
+import { Contents, Empty, useLoad } from "../parts/loading";
 import { LINES, RevisionRow } from "../parts/revision";
 import { Traffic } from "../parts/traffic";
 import { link } from "../route";
@@ -35,7 +35,7 @@ export function Home() {
       </Traffic>
       <h2>{t.home.recent}</h2>
       <Contents of={found}>
-        {({ history }) => (history.length ? history.map((revision) => <RevisionRow key={revision.revision} of={revision} />) : <p class="dim">{t.home.noChanges}</p>)}
+        {({ history }) => (history.length ? history.map((revision) => <RevisionRow key={revision.revision} of={revision} />) : <Empty>{t.home.noChanges}</Empty>)}
       </Contents>
     </div>
   );

@@ -8,7 +8,7 @@ import { PastForm, PastZone } from "../parts/past_zone";
 import { Changes } from "../parts/revision";
 import { isConfirmed } from "../parts/question";
 import { RecordTable } from "../parts/record_table";
-import { ZoneSigning } from "../parts/signing";
+import { SignButton, ZoneSigning } from "../parts/signing";
 import { describe } from "../preview";
 import { readZoneText } from "../records";
 import { link, open, route } from "../route";
@@ -34,6 +34,7 @@ export function ZoneScreen({ name }: { name: string }) {
               {t.count(found.records, "record")} · {t.zones.serial} {found.serial}
             </span>
             {found.signed && <span class="badge signed">{t.zones.signed}</span>}
+            {tab === "records" && !view && !found.signed && may("apex", found.name) && <SignButton key={found.name} zone={found.name} />}
             {found.private_to && <span class="badge">{t.views.privateTo(found.private_to.join(", "))}</span>}
             {tab === "records" && <ViewChoice zone={found} view={view} />}
             <nav class="tabs" aria-label={t.parts}>
@@ -146,14 +147,18 @@ function ZoneSettings({ zone }: { zone: string }) {
     });
   return (
     <div class="settings">
-      <div class="tools">
+      <div class="card action">
+        <p>{t.zones.exportHelp}</p>
         <button onClick={() => run(() => download(`${path}/file`, `${zone}zone`))}>{t.zones.export}</button>
-        {may("drop", zone) && (
+      </div>
+      {may("drop", zone) && (
+        <div class="card action">
+          <p>{t.zones.dropHelp}</p>
           <button class="danger" onClick={drop}>
             {t.zones.drop}
           </button>
-        )}
-      </div>
+        </div>
+      )}
       <Problems of={problems} />
     </div>
   );

@@ -31,7 +31,7 @@ export function Zones() {
   const [isDeleted, setDeleted] = useState(false);
   const status = useLoad(async () => (readsAll() ? get<Status>("/v1/status") : undefined), [changes.value[0]?.revision]).value;
   return (
-    <section class="screen">
+    <section class="screen zones">
       <header>
         <h1>{t.zones.title}</h1>
         {status && <span class="dim">{status.zones.toLocaleString("en")}</span>}
@@ -69,7 +69,7 @@ function AllZones({ search }: { search: string }) {
         <span>{t.zones.serial}</span>
         <Head label={t.zones.changed} is={sort === "changed"} onClick={() => setSort("changed")} />
       </div>
-      <List pages={pages} label={t.zones.title} empty={search ? t.zones.none : readsAll() ? t.zones.empty : t.zones.noneOfYours} row={(zone) => <Row key={zone.name} zone={zone} />} />
+      <List pages={pages} label={t.zones.title} empty={search ? t.zones.none : `${readsAll() ? t.zones.empty : t.zones.noneOfYours} ${may("create") ? t.zones.begin : ""}`} row={(zone) => <Row key={zone.name} zone={zone} />} />
     </>
   );
 }
