@@ -24,14 +24,15 @@ SCREENS = {
     "zone-settings": f"{ZONE}/settings", "views": "views", "pools": "pools",
     "activity": "activity", "queries": "activity/queries", "query": "activity/queries",
     "resolver": "resolver", "cluster": "cluster", "access": "access", "new-account": "access",
-    "settings": "settings", "login": "",
+    "new-node": "cluster", "import": "zones", "pending": ZONE, "settings": "settings", "login": "",
 }  # fmt: skip
 LOOKS: dict[str, dict[str, Any]] = {
     "1280": {"viewport": {"width": 1280, "height": 800}},
+    "1000": {"viewport": {"width": 1000, "height": 700}},
     "390": {"viewport": {"width": 390, "height": 844}, "is_mobile": True},
     "320": {"viewport": {"width": 320, "height": 568}, "is_mobile": True},
     "zoom": {"viewport": {"width": 640, "height": 400}, "device_scale_factor": 2},
-    "docs": {"viewport": {"width": 1120, "height": 600}},
+    "docs": {"viewport": {"width": 1240, "height": 710}},
 }
 DATA = {"none": (0, 0), "little": (2, 5), "much": (600, 1000)}
 """How many zones there are, and how many records the largest one has."""
@@ -51,11 +52,17 @@ HEIGHT_MAX_PX = 2400
 def prepare(page: Any, screen: str) -> None:
     """Open what *screen* shows in front of its address.  Nothing is published."""
     match screen:
-        case "new-zone" | "new-account":
+        case "new-zone" | "new-account" | "new-node":
             page.locator(".screen > header > .main").click()
         case "search":
             page.keyboard.press("/")
             page.locator("dialog .big").fill("bakery-north")
+        case "import":
+            page.get_by_role("button", name="Import").click()
+        case "pending":
+            prepare(page, "editor")
+            page.keyboard.press("Escape")
+            page.locator(".tray [aria-expanded]").click()
         case "editor":
             page.locator(".record-row", has_text="192.0.2.45").click()
             page.get_by_label("IPv4 address").fill("192.0.2.46")
@@ -139,10 +146,12 @@ def main() -> int:
     parser.add_argument("--looks", nargs="+", choices=LOOKS, default=["1280", "390"])
     parser.add_argument("--screens", nargs="+", choices=SCREENS, default=list(SCREENS))
     options = parser.parse_args()
-    wanted = options.folder, options.looks, options.screens
     if options.link:
-        flaws = take(options.link, *wanted)
+        # That screen makes a token for joining the cluster.
+        screens = [each for each in options.screens if each != "new-node"]
+        flaws = take(options.link, options.folder, options.looks, screens)
     else:
+        wanted = options.folder, options.looks, options.screens
         flaws = [flaw for data in options.data for flaw in take_with(data, *wanted)]
     print("\n".join([*flaws, f"the pictures are in {options.folder}"]))
     return 1 if flaws else 0
