@@ -126,9 +126,9 @@ function Lists(props: { of: ListRow[]; onRemove: (row: ListRow) => void }) {
               {zone?.left_out ? <div class="dim">{t.blocking.leftOut(zone.left_out, zone.example ?? "")}</div> : null}
             </td>
             <td><State of={zone} /></td>
-            {hasViews && <td>{zone && <a href={link("views")}>{t.blocking.users(zone.is_default, zone.views)}</a>}</td>}
-            <td class="number">{zone && zone.serial !== null ? zone.rules.toLocaleString("en") : "–"}</td>
-            <td class="number">{Object.values(zone?.hits ?? {}).reduce((sum, number) => sum + number, 0).toLocaleString("en")}</td>
+            {hasViews && <td data-label={t.blocking.clients}>{zone && <a href={link("views")}>{t.blocking.users(zone.is_default, zone.views)}</a>}</td>}
+            <td class="number" data-label={t.blocking.rules}>{zone && zone.serial !== null ? zone.rules.toLocaleString("en") : "–"}</td>
+            <td class="number" data-label={t.blocking.hits}>{Object.values(zone?.hits ?? {}).reduce((sum, number) => sum + number, 0).toLocaleString("en")}</td>
             <td class="number">
               {list && may("settings") && (
                 <button class="quiet" aria-label={`${t.remove} ${list}`} onClick={() => props.onRemove({ list, zone })}>
