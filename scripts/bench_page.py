@@ -80,9 +80,9 @@ def measure(link: str, seconds: float) -> list[tuple[str, str]]:
     with browser() as chromium:
         context = chromium.new_context()
         page = context.new_page()
-        page.on("dialog", lambda dialog: dialog.accept())  # It asks before it logs in.
         page.goto(link)
-        page.wait_for_selector(".bar")
+        page.get_by_role("button", name="Log in as").click()
+        page.wait_for_selector(".bar nav")
         state = context.storage_state()
         # In turn: other programs on this machine slow both down alike.
         addresses = (base, f"{base}health/live")

@@ -81,8 +81,8 @@ def take(link: str, folder: Path, looks: list[str], screens: list[str]) -> list[
     flaws: list[str] = []
     with browser() as chromium:
         page = chromium.new_page()
-        page.on("dialog", lambda dialog: dialog.accept())  # It asks before it logs in.
         page.goto(link)
+        page.get_by_role("button", name="Log in as").click()
         page.wait_for_selector(".bar nav")
         state = page.context.storage_state()
         page.close()

@@ -41,14 +41,14 @@ class Person:
         self.clicks = 0
         self.faults: list[str] = []
         self.page.on("pageerror", lambda error: self.faults.append(str(error)))
-        self.page.on("dialog", lambda dialog: dialog.accept())
         self.log_in()
 
     def log_in(self) -> None:
         """Open the link that LOGIN prints."""
         words = [self.account] if self.account else []
         self.page.goto(self.cluster.done(self.node, "LOGIN", *words).lines[0])
-        self.page.wait_for_selector(".bar")
+        self.page.get_by_role("button", name=f"Log in as {self.account or 'admin'}").click()
+        self.page.wait_for_selector(".bar nav")
 
     def open(self, *parts: str) -> None:
         """Go to a screen."""

@@ -171,11 +171,13 @@ def test_a_login_link_lets_somebody_else_in_as_themselves(person: Person, browse
     person.page.get_by_label("Role").select_option("Viewer")
     person.click("Create with a login link")
     link = person.page.locator("dialog pre").inner_text()
-    other, asked = browser.new_page(), []
-    other.on("dialog", lambda dialog: (asked.append(dialog.message), dialog.accept()))
+    other = browser.new_page()
     other.goto(link)
-    other.get_by_role("button", name="anna").wait_for()
-    assert asked == ["You are about to log in as anna."]
+    other.get_by_role("button", name="Cancel").click()
+    assert not other.context.cookies()
+    other.goto(link)
+    other.get_by_role("button", name="Log in as anna").click()
+    other.get_by_role("button", name="anna", exact=True).wait_for()
     assert not other.get_by_role("button", name="New zone").count()
     other.close()
 

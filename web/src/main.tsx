@@ -4,7 +4,7 @@ import { ask, begin, findMe, linkProblems, may, me, readsAll } from "./api";
 import { alarms, follow, isConnected, stop } from "./live";
 import { problemsOf } from "./parts/loading";
 import { Login } from "./parts/login";
-import { OpenQuestion } from "./parts/question";
+import { OpenQuestion, isConfirmed } from "./parts/question";
 import { Search, isSearching } from "./parts/search";
 import { Tray } from "./parts/tray";
 import { knownPools } from "./pools";
@@ -65,7 +65,7 @@ function isUseful(name: Name): boolean {
 function App() {
   // What index.html shows already.
   if (me.value === undefined) return <header class="bar"><a href="#/" class="brand">dns-node</a></header>;
-  if (me.value === null) return <Login />;
+  if (me.value === null) return <><Login /><OpenQuestion /></>;
   const current = shownScreen();
   return (
     <>
@@ -144,10 +144,11 @@ async function followLink(): Promise<boolean> {
   if (name !== "login" || !code) return false;
   history.replaceState(null, "", "/");
   route.value = [];
-  await findMe().catch(() => undefined);
+  await findMe().catch(() => (me.value ??= null));
   // A link from somebody else must not decide silently in whose name you work.
   const account = code.split("_")[0] ?? "";
-  if (me.value?.name !== account && !confirm(t.login.follow(account, me.value?.name))) return true;
+  const question = { title: t.login.title, lines: [t.login.follow(account, me.value?.name)], yes: t.login.as(account), isHarmless: true };
+  if (me.value?.name !== account && !(await isConfirmed(question))) return true;
   await begin("POST", "/v1/session/link", { link: code }).catch((error) => {
     linkProblems.value = problemsOf(error);
   });

@@ -58,7 +58,7 @@ export const t = {
     submit: "Log in", help: "No password yet? Run this where a node runs, and open the link:",
     with: (label: string) => `Log in with ${label}`, local: "Or with an account of this cluster:",
     refused: (why: string) => `The identity provider did not log you in: ${why}`,
-    account: "YOUR-ACCOUNT", logOut: "Log out",
+    account: "YOUR-ACCOUNT", logOut: "Log out", as: (name: string) => `Log in as ${name}`,
     follow: (then: string, now?: string) =>
       now ? `You are logged in as ${now}. Log in as ${then} instead?` : `You are about to log in as ${then}.`,
   },

@@ -4,7 +4,7 @@ import { t } from "../texts";
 import { Dialog } from "./dialog";
 import { RecordLines } from "./record_lines";
 
-export type Question = { title: string; lines: string[]; yes: string };
+export type Question = { title: string; lines: string[]; yes: string; isHarmless?: boolean };
 
 const asked = signal<(Question & { answer: (isMeant: boolean) => void }) | null>(null);
 
@@ -38,7 +38,7 @@ export function OpenQuestion() {
         </div>
       )}
       <div class="tools answers">
-        <button class="danger" onClick={() => question.answer(true)}>
+        <button class={question.isHarmless ? "main" : "danger"} onClick={() => question.answer(true)}>
           {question.yes}
         </button>
         <button autofocus onClick={() => question.answer(false)}>
