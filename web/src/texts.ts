@@ -204,7 +204,7 @@ export const t = {
     removeMeans: (rules: number) => `Its ${count(rules, "rule")} will no longer block anything.`,
     leftOut: (rules: number, example: string) => `${count(rules, "line")} left out, such as ${example}`,
     replaceSure: (list: string) => `Replace the list ${list}?`, replace: "Replace the list",
-    forever: "for good", hour: "for an hour", day: "for a day", none: "Nothing is blocked yet.", noAllowed: "No exceptions.",
+    forever: "always", hour: "for an hour", day: "for a day", none: "Nothing is blocked yet.", noAllowed: "No exceptions.",
   },
   views: {
     help: "A view is a group of clients with its own records, zones or block lists. A client has the first view that fits.",
