@@ -198,7 +198,7 @@ export const t = {
   blocking: {
     state: "State", active: "active", stale: "not updated", failed: "failed", loaded: (time: string) => `loaded ${time}`,
     clients: "Applies to", users: (isDefault = true, views: string[] = []) => [...(isDefault ? ["clients in no view"] : []), ...views].join(", "),
-    scope: "States and matches are those of this node. To give a group of clients its own lists, open",
+    ofNode: "States and matches are those of this node.", scope: "To give a group of clients its own lists, open",
     lists: "Block lists", list: "List", rules: "Rules", hits: "Matches", waiting: "not loaded yet", howLong: "How long", add: "Add list", url: "Web address or policy zone", upload: "Upload a list", allowed: "Never blocked", allow: "Allow", name: "Name",
     removeSure: (list: string) => `Remove the list ${list}?`,
     removeMeans: (rules: number) => `Its ${count(rules, "rule")} will no longer block anything.`,

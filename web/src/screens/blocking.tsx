@@ -72,7 +72,7 @@ export function Blocking() {
           <h2>{t.blocking.lists}</h2>
           <Problems of={problems} />
           <Lists of={rows} onRemove={remove} />
-          <p class="dim">{t.blocking.scope} <a href={link("views")}>{t.screens.views}</a>.</p>
+          <p class="dim">{rows.length > 0 && t.blocking.ofNode} {t.blocking.scope} <a href={link("views")}>{t.screens.views}</a>.</p>
           {may("settings") && (
             <div class="tools">
               <Form label={t.blocking.url} button={t.blocking.add} hint="https://lists.example/hosts.txt" onSubmit={({ text }) => change(() => addEntry(LISTS, text))} />
