@@ -49,6 +49,18 @@ ALL = SETTINGS | {QUIET.name: QUIET} | LIVE
 """Everything that can be set for the whole cluster."""
 
 
+def find_own_keys(section: Any = General, path: str = "") -> Iterator[tuple[str, str]]:
+    """Yield the general keys that can't be set for the whole cluster, with their descriptions."""
+    for field in dataclasses.fields(section):
+        here, about = f"{path}{field.name}", field.metadata
+        if here in ALL:
+            continue
+        if about["default"] == {} and dataclasses.is_dataclass(field.type):
+            yield from find_own_keys(field.type, f"{here}.")
+        else:
+            yield here, about["document"]
+
+
 def find_setting(name: str) -> ClusterSetting:
     """Return the setting called *name*; for an unknown name, raise InputError with the most similar
     one."""

@@ -119,8 +119,12 @@ def _find_extended_error(reply: bytes) -> str | None:
     value = edns.options.get(dns.edns.OptionType.EDE, b"") if edns else b""
     if len(value) < 2:
         return None
-    name = dns.edns.EDECode.to_text(dns.edns.EDECode.make(int.from_bytes(value[:2])))
-    text = value[2:202].decode(errors="replace")
+    return extended_error_text(int.from_bytes(value[:2]), value[2:202].decode(errors="replace"))
+
+
+def extended_error_text(code: int, text: str) -> str:
+    """Return an extended error (RFC 8914) in words: the name of *code*, and its extra *text*."""
+    name = dns.edns.EDECode.to_text(dns.edns.EDECode.make(code))
     return name.replace("_", " ").lower() + f" ({text})" * bool(text)
 
 

@@ -48,7 +48,8 @@ def test_change_one_address(person, finish):
     search(person, "www.a.test")
     person.click(person.page.locator("dialog .result a").first)
     person.click(person.row("www", "A"))
-    person.page.get_by_label("IPv4 address").fill("192.0.2.30")
+    person.page.locator(".editor input:focus").wait_for()
+    person.page.keyboard.type("192.0.2.30")
     person.click("Publish")
     assert "Live on 3 of 3 nodes in" in person.wait_live()
     assert person.cluster.values(1, "www.a.test") == ["192.0.2.30"]
@@ -114,7 +115,7 @@ def test_import_a_zone_file(person, finish):
 def test_import_several_zone_files_after_a_report(person, finish):
     zone = "$TTL 60\n{} SOA ns a 7 1 1 1 1\n@ NS ns\nns A {}\n"
     texts = {
-        "db.one.test": zone.format("@", "192.0.2.53"),
+        "db.one.test": zone.format("@", "192.0.2.53 ; frontend"),
         "export.txt": "$ORIGIN two.test.\n" + zone.format("two.test.", "192.0.2.54"),
         "broken.test.zone": zone.format("@", "192.0.2"),
         "a.test.zone": zone.format("@", "192.0.2.55"),
@@ -127,6 +128,7 @@ def test_import_several_zone_files_after_a_report(person, finish):
     ])  # fmt: skip
     person.page.locator(".imports .refused").nth(1).wait_for()
     assert person.cluster.values(0, "ns.one.test") == []
+    assert person.page.locator(".imports .ready", has_text="comments").count() == 1
     person.click("Publish 2 zones")
     person.page.locator(".imports .done").nth(1).wait_for()
     found = [
@@ -134,6 +136,34 @@ def test_import_several_zone_files_after_a_report(person, finish):
     ]
     assert found == [["192.0.2.53"], ["192.0.2.54"], ["192.0.2.1"]]
     finish("import zone files, with a report", 4)
+    person.open("zones", "one.test.", "history")
+    person.page.get_by_text("zone one.test. created").wait_for()
+    assert "uploads/" not in person.page.locator("main").inner_text()
+
+
+def test_settings_find_a_key_of_the_nodes_own_file_but_do_not_set_it(person):
+    person.open("settings")
+    person.page.get_by_label("Filter settings").fill("query_log")
+    found = person.page.locator(".setting:visible", has_text="logging.query_log").first
+    assert "node 0" in found.inner_text() and not found.locator("input").count()
+
+
+def test_nsec_records_are_shown_only_on_request(person, api):
+    person.cluster.done(0, "ADD", "www.sealed.test", "300", "A", "192.0.2.1")
+    api("POST", "/v1/zones/sealed.test/dnssec?wait=all", {"order": "on"})
+    person.open("zones", "sealed.test.")
+    person.row("www", "A").wait_for()
+    assert not person.row("www", "NSEC").count()
+    person.page.get_by_label("Show NSEC records").check()
+    person.row("www", "NSEC").wait_for()
+
+
+def test_an_account_is_edited_with_the_role_that_it_has(person, api):
+    api("PUT", "/v1/accounts/keeper", {"rules": ["allow read, update on a.test"]})
+    person.open("access")
+    person.click("Edit keeper")
+    assert person.page.locator("dialog select").input_value() == "Records of one zone"
+    assert person.page.get_by_placeholder("example.com").input_value() == "a.test"
 
 
 def test_change_settings_without_writing_json(person, api):
@@ -170,6 +200,13 @@ def test_explain_a_name(person, finish):
     person.click("Explain how www.a.test is answered")
     person.page.wait_for_selector(".explanation")
     finish("why is this name answered like this?", 2)
+
+
+def test_enter_explains_why_a_name_of_no_zone_fails(person, finish):
+    search(person, "www.elsewhere.org")
+    person.page.keyboard.press("Enter")
+    assert "upstreams" in person.page.locator("dialog .failure").inner_text()
+    finish("why does this name not resolve?", 2)
 
 
 def test_replace_an_address_in_many_zones(person, finish):
@@ -253,15 +290,20 @@ def test_allow_and_forget_the_name_of_a_query(person, finish):
     person.click("Allow for 1 hour")
     person.page.get_by_text("bad.example. is not blocked for an hour").wait_for()
     finish("allow a blocked name for an hour", 2, "queries")
+    assert not person.page.locator(".opened .warning").count()
     person.click("Remove from the cache")
     person.page.get_by_text("removed.").wait_for()
+    person.open("resolver")
+    assert "Z" not in person.page.locator(".entries li", has_text="bad.example until").inner_text()
 
 
 def test_make_a_backup(person, finish):
-    person.open("cluster")
     person.click("Make a backup")
+    made = person.page.locator(".home [role=status] a")
+    made.wait_for()
+    finish("make a backup", 1, "home")
+    made.click()
     person.page.get_by_role("button", name="Download").first.wait_for()
-    finish("make a backup", 1, "cluster")
     with person.page.expect_download() as download:
         person.click("Download")
     assert download.value.path().read_bytes()[-88:].startswith(b"dns-node backup\n")

@@ -212,7 +212,7 @@ def test_a_list_blocks_the_tablet_but_not_the_parents_and_both_see_why(
     person.click("Allow for 1 hour in children")
     wait_blocked(TABLET, is_blocked=False)
     assert "parents" in open_query(person, PARENT, "games.example").inner_text()
-    assert "parents" in opened.inner_text() and not opened.locator(".warning").count()
+    assert "parents" in opened.inner_text() and not opened.locator("p.warning").count()
     person.click("Block in parents")
     person.answer()
     wait_blocked(PARENT, is_blocked=True)

@@ -32,6 +32,14 @@ export const FIELDS: Record<string, Field[]> = {
 /** Types of which a name has one record (RFC 1034 section 3.6.2, RFC 6672 section 2.4). */
 export const SINGLE = ["CNAME", "DNAME"];
 
+const OF_SIGNER = ["RRSIG", "NSEC", "NSEC3", "NSEC3PARAM"];
+
+/** Return whether records of *type* only come with signing, and the *search* does not name the type. */
+export const isClutter = (type: string, search: string) => OF_SIGNER.includes(type) && !search.toUpperCase().split(/\s+/).includes(type);
+
+/** Return whether a zone file has comments that an import leaves out: all but those that exports write. */
+export const hasRemarks = (text: string) => /^(?!; comment ).*;/m.test(text.replace(/"(?:[^"\\\n]|\\.)*"|\\./g, ""));
+
 /** Split data into the values of its fields; the last one takes the rest. */
 export function split(type: string, data: string): string[] {
   const fields = FIELDS[type] ?? [{ label: "Data", hint: "" }];

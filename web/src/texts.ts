@@ -107,7 +107,8 @@ export const t = {
     records: "Records", text: "Text", history: "History", dnssec: "DNSSEC", settings: "Settings", name: "Name", ttl: "TTL", type: "Type", data: "Data",
     comment: "Comment", commentHint: "DNS clients never see it",
     filter: "Filter by name, type or value", paste: "Paste lines", pasteHere: "A name, or whole lines of a zone file", pasteHint: "www 300 A 192.0.2.1\nmail A 192.0.2.2\n@ MX 10 mail",
-    addRecord: "Add record", newName: "New name", another: "Another value", ptr: (name: string) => `Also add the PTR record ${name}`,
+    addRecord: "Add record", newName: "New name, or paste lines", another: "Another value", ptr: (name: string) => `Also add the PTR record ${name}`,
+    signatures: "Show NSEC records", withSignatures: (number: number) => `${count(number, "record")} including DNSSEC`,
     soa: "The SOA record stays as it is: it can’t be changed here.",
     empty: "No records match.", noTtl: "Enter the TTL in seconds, or as a time such as 1h or 1d12h.",
     textHelp: "All records, as in a zone file. Change them here, and publish the difference. You can use $ORIGIN, $TTL and brackets.",
@@ -132,6 +133,7 @@ export const t = {
   },
   activity: {
     allowHour: "Allow for 1 hour", flush: "Remove from the cache", allowed: (name: string) => `${name} is not blocked for an hour.`,
+    uploaded: (zone: string, mode: string) => `zone ${zone} ${mode === "new" ? "created" : mode === "forgotten" ? "detached from its imported file" : mode === "undo" ? "set back" : "imported"}`,
     undoSure: (revision: number) => `Undo revision ${revision}?`,
     title: "Activity", none: "There are no changes yet.", undone: "Undone.", changes: "Changes", queries: "Queries", noQueries: "No queries at the moment.", paused: "Pause",
   },
@@ -148,7 +150,7 @@ export const t = {
   },
   backups: {
     title: "Backups", help: "A backup has everything: zones, history, settings and accounts. These are on this node.", none: "There are no backups on this node yet.",
-    make: "Make a backup", made: "Made", revision: "Revision", size: "Size", damaged: (name: string) => `${name} is damaged`,
+    make: "Make a backup", done: "The backup is on this node.", show: "Download it under “Cluster”", made: "Made", revision: "Revision", size: "Size", damaged: (name: string) => `${name} is damaged`,
     deleteSure: (name: string) => `Delete the backup ${name}?`, forGood: "A deleted backup can’t be restored.",
     export: "Export the cluster key.", exportWhy: "If all nodes are lost, you need it to restore accounts, DNSSEC keys and other secrets.",
     exportHow: "Run this on the machine of this node, and keep the file and its passphrase elsewhere:", exportElsewhere: "An administrator can do this on a voter.",
@@ -166,6 +168,7 @@ export const t = {
     open: "Import", title: "Import zone files", drop: "Drop zone files here. Nothing changes until you publish.", zoneOf: (file: string) => `Zone of ${file}`,
     states: { trying: "Checking …", ready: "Ready", refused: "Can’t be imported", done: "Published" },
     publish: (zones: number) => (zones ? `Publish ${count(zones, "zone")}` : "Publish"),
+    remarks: "The comments after “;” are not imported. You can add comments to the records afterwards.",
     whole: "To take over a whole server with its keys and settings, run dns-node import on a node.",
   },
   resolver: {
@@ -204,7 +207,7 @@ export const t = {
     removeMeans: (rules: number) => `Its ${count(rules, "rule")} will no longer block anything.`,
     leftOut: (rules: number, example: string) => `${count(rules, "line")} left out, such as ${example}`,
     replaceSure: (list: string) => `Replace the list ${list}?`, replace: "Replace the list",
-    forever: "always", hour: "for an hour", day: "for a day", none: "Nothing is blocked yet.", noAllowed: "No exceptions.",
+    ended: (time: string) => `(ended ${time})`, forever: "always", hour: "for an hour", day: "for a day", none: "Nothing is blocked yet.", noAllowed: "No exceptions.",
   },
   views: {
     help: "A view is a group of clients with its own records, zones or block lists. A client has the first view that fits.",
@@ -283,7 +286,7 @@ export const t = {
   access: {
     title: "Access", name: "Name", rules: "Rules", rulesHint: "one per line", new: "New account", role: "Role", logsInWith: "Logs in with",
     roles: { certificates: "Certificates of one zone", zone: "Records of one zone", zoneViewer: "Read one zone", server: "Another nameserver (transfers of a zone)", viewer: "Viewer", operator: "Operator", administrator: "Administrator", custom: "Rules of your own" },
-    newToken: "New token", forProgram: "Create with a token", forPerson: "Create with a login link", forServer: "Create with a TSIG key", link: "Login link",
+    newToken: "New token", newKey: "New TSIG key", forProgram: "Create with a token", forPerson: "Create with a login link", forServer: "Create with a TSIG key", link: "Login link",
     linkHelp: (name: string, minutes: number) => `This link lets ${name} in, once, within ${minutes} minutes. A password can be set after that.`,
     token: "Token", tokenHelp: "Copy the token now: it is shown only once. Programs send it in the header “Authorization: Bearer TOKEN”.",
     tsig: "TSIG key", tsigHelp: "Copy the key now: it is shown only once. The other server’s configuration needs it.",
@@ -312,6 +315,9 @@ export const t = {
     byNode: (origin: string, place: string, node: string) => `Fixed on node ${node} by the ${origin === "environment" ? "environment variable" : origin} ${place}`,
     open: (screen: string) => `Open ${screen}`, more: (number: number) => `and ${number.toLocaleString("en")} more`, on: "on", off: "off", none: "none", notSet: "not set",
     perLine: "One per line", add: "Add an entry", name: "Name", items: "Items", keptPassword: "unchanged", ownNames: "Each entry needs a name of its own.",
+    own: "In each node’s own configuration",
+    ownWhere: (node: string, file: string, isGiven: boolean) =>
+      `${isGiven ? "Set" : "Not set"} on node ${node}. This page can’t change it: ${file ? `edit ${file} on that machine` : "start the node with a configuration file that has this key"}.`,
     resetSure: (name: string) => `Restore the default of “${name}”?`, resetMeans: (now: string, usual: string) => `${now} becomes ${usual}.`,
   },
 };

@@ -119,12 +119,17 @@ def _with_reasons(call: Call, rows: list[LoggedQuery]) -> list[Query]:
     ]  # fmt: skip
 
 
+def failure_text(rcode: str, extended_error: str | None) -> str:
+    """Return a sentence that says why a query got *rcode* instead of an answer."""
+    what = _FAILURES.get(rcode, f"The node answered {rcode}")
+    return f"{what}: {extended_error.rstrip('.')}." if extended_error else f"{what}."
+
+
 def _reason(row: LoggedQuery, lists: dict[str, str]) -> str:
     if row.blocked_by:
         return f"Blocked by the list {lists.get(row.blocked_by, row.blocked_by).rstrip('.')}."
     if row.rcode not in ("NOERROR", "NXDOMAIN"):
-        what = _FAILURES.get(row.rcode, f"The node answered {row.rcode}")
-        return f"{what}: {row.extended_error.rstrip('.')}." if row.extended_error else f"{what}."
+        return failure_text(row.rcode, row.extended_error)
     if row.rcode == "NXDOMAIN":
         what = "The name does not exist"
     elif row.answers:

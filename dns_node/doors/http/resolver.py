@@ -22,10 +22,15 @@ from dns_node.doors.console.resolver_verbs import (
 )
 from dns_node.doors.http.endpoint import Call, Endpoint
 from dns_node.doors.http.problems import HttpError
+from dns_node.doors.http.queries import failure_text
 from dns_node.resolver.service.policy_settings import list_name
 from dns_node.resolver.service.policy_tables import policy_directory, read_state
+from dns_node.transports.query_log import extended_error_text
 
 RIGHT = Need("resolver")
+
+_NOT_VALID = range(6, 13)
+"""The extended errors from DNSSEC Bogus to NSEC Missing (RFC 8914 sections 4.7 to 4.13)."""
 
 
 class Question(Struct, forbid_unknown_fields=True):
@@ -42,12 +47,15 @@ class Question(Struct, forbid_unknown_fields=True):
 class Explanation(Struct):
     """How the question is answered: one step per line.  The client is in the *view* (null: in
     none) for the reason *view_reason*.  *blocked_by* is the block list that replaces the answer, as
-    the settings name it, or the policy zone."""
+    the settings name it, or the policy zone.  If the question fails or is refused, *failure* says
+    why in a sentence, and *cure* what may help."""
 
     lines: list[str]
     view: str | None = None
     view_reason: str | None = None
     blocked_by: str | None = None
+    failure: str | None = None
+    cure: str | None = None
 
 
 class Flush(Struct, forbid_unknown_fields=True):
@@ -157,7 +165,22 @@ async def explain(call: Call) -> Explanation:
         reply.get("view"),
         reply.get("view_reason"),
         reply.get("blocked_by"),
+        *(_in_words(*reply["failure"]) if reply.get("failure") else (None, None)),
     )
+
+
+def _in_words(rcode: str, errors: list[tuple[int, str]]) -> tuple[str, str]:
+    """Return why a question has failed, and what may help."""
+    failure = failure_text(rcode, extended_error_text(*errors[0]) if errors else None)
+    if any(code in _NOT_VALID for code, _ in errors):
+        return failure, (
+            "DNSSEC validation failed. If only this domain fails, its signatures are broken: add "
+            "it to recursion.negative_trust_anchors. If all names fail, use upstreams that pass "
+            "signatures on, or turn off recursion.validation."
+        )
+    if rcode == "REFUSED":
+        return failure, "Check that access.query, access.recursion and the views admit this client."
+    return failure, "Check that this node can reach its upstreams, or the servers of the domain."
 
 
 async def flush(call: Call) -> Flushed:

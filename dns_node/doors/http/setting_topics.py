@@ -7,9 +7,9 @@ from msgspec import Struct
 
 from dns_node.config.cluster_settings import PRIVATE
 from dns_node.config.setting_forms import Form, form_of
-from dns_node.config.setting_origin import find_override
+from dns_node.config.setting_origin import config_path, find_override
 from dns_node.config.setting_topics import SCREENS, find_topic
-from dns_node.config.shared_settings import ALL
+from dns_node.config.shared_settings import ALL, find_own_keys, is_in_file
 from dns_node.control.access.rules import Need
 from dns_node.control.reading import SettingState, list_settings
 from dns_node.control.slices import Slices
@@ -38,11 +38,22 @@ class SettingTopic(Struct):
     settings: list[SettingInForce]
 
 
+class OwnKey(Struct):
+    """A key that each node has only in its own configuration; *given*: this node sets it."""
+
+    name: str
+    description: str
+    given: bool
+
+
 class SettingTopics(Struct):
-    """All settings of the cluster, as they are in force on *node*."""
+    """All settings of the cluster, as they are in force on *node*.  The *own_keys* belong in its
+    configuration *file* ('' if it has none)."""
 
     node: str
     topics: list[SettingTopic]
+    own_keys: list[OwnKey]
+    file: str
 
 
 class SettingAuthor(Struct):
@@ -70,7 +81,10 @@ async def list_topics(call: Call) -> SettingTopics:
     for state in sorted(states, key=lambda state: find_topic(state.setting.name)):
         title = find_topic(state.setting.name)[2]
         topics.setdefault(title, []).append(_in_force(call, state, may_see_all))
-    return SettingTopics(call.api.node_id, [SettingTopic(*each) for each in topics.items()])
+    launch = call.api.launch
+    own = [OwnKey(name, text, is_in_file(launch.settings, name)) for name, text in find_own_keys()]
+    found = [SettingTopic(*each) for each in topics.items()]
+    return SettingTopics(call.api.node_id, found, own, config_path(launch))
 
 
 def _in_force(call: Call, state: SettingState, may_see_all: bool) -> SettingInForce:

@@ -41,12 +41,15 @@ if TYPE_CHECKING:
 LINES_MAX: Final = 300
 LINE_OCTETS_MAX: Final = 180
 
+_Failure = tuple[str, list[tuple[int, str]]]
+"""The rcode, and the code and the text of each extended error."""
+
 
 def explain(
     resolving: "Resolving", message: dict[str, Any], answer: Callable[[dict[str, Any]], None]
 ) -> None:
     """Resolve what *message* names (name, type, is_fresh, and from or view) and tell how; *answer*
-    gets the lines, the view with its reason, and the list that blocks."""
+    gets the lines, the view with its reason, the list that blocks, and the failure."""
     qname, qtype = parse_name(str(message["name"])), int(message["type"])
     settings, reader = resolving.answering.settings, resolving.answering.reader
     view_name = message.get("view")
@@ -73,15 +76,22 @@ def explain(
     finally:
         reader.reset()
 
-    def tell(blocked_by: str | None = None) -> None:
-        answer({"lines": list(map(_short, lines[:LINES_MAX])), "blocked_by": blocked_by, **about})
+    def tell(blocked_by: str | None, failure: _Failure | None) -> None:
+        shown = list(map(_short, lines[:LINES_MAX]))
+        answer({"lines": shown, "blocked_by": blocked_by, "failure": failure, **about})
 
     if not isinstance(ours, Recurse):
-        tell()
+        tell(None, _failure(ours.octets[3] & 15, []))
         return
     assert resolving.pipelines is not None, "the client may have names resolved"
     pipeline, question = resolving.pipelines.by_view[client.view_name], Question(ours.name, qtype)
     _Telling(pipeline, question, asking, lines, bool(message.get("is_fresh")), tell).begin()
+
+
+def _failure(rcode: int, errors: list[tuple[int, str]]) -> _Failure | None:
+    if rcode not in (dns.rcode.SERVFAIL, REFUSED):
+        return None
+    return dns.rcode.to_text(dns.rcode.Rcode.make(rcode)), errors
 
 
 def _respond(view: View, asking: Asking, qname: bytes, qtype: int) -> Reply | Recurse:
@@ -140,7 +150,7 @@ class _Telling:
         asking: Asking,
         lines: list[str],
         is_fresh: bool,
-        tell: Callable[[str | None], None],
+        tell: Callable[[str | None, _Failure | None], None],
     ):
         self._pipeline = pipeline
         self._question = question
@@ -175,7 +185,11 @@ class _Telling:
                 route = name_text(resolver.delegations.route(self._question)).removesuffix(".")
                 lost = [one for one in resolver.server_sets.find_lost() if one.route == route]
                 self._lines += [f"cause: {self._named(one)}" for one in lost]
-            self._tell(blocked_by)
+            failure = None
+            if isinstance(step, Answered) and blocked_by is None:
+                errors = [(int(each.code), _short(each.text)) for each in step.outcome.errors]
+                failure = _failure(step.outcome.rcode, errors)
+            self._tell(blocked_by, failure)
             return
         resolution: Resolution | None = None
 

@@ -18,19 +18,27 @@ const RULES: Record<string, string> = {
   [roles.custom]: "",
 };
 
+/** Return the role that has exactly these *rules*, and its zone. */
+function roleOf(rules: string[]): [role: string, zone: string] {
+  const zone = / on ([^\s,]+)/.exec(rules[0] ?? "")?.[1] ?? "";
+  const role = Object.keys(RULES).find((each) => RULES[each]?.replace("ZONE", () => zone) === rules.join("\n"));
+  return [role ?? roles.custom, zone];
+}
+
 type Secret = { title: string; help: string; text: string };
 
 type Props = { of?: Account; onClose: () => void; onEdit: (account: Account) => void };
 
 export function AccountDialog({ of: account, onClose, onEdit }: Props) {
-  const [role, setRole] = useState(account ? roles.custom : roles.certificates);
+  const [firstRole, firstZone] = account ? roleOf(account.rules) : [roles.certificates, ""];
+  const [role, setRole] = useState(firstRole);
   const [rules, setRules] = useState(account?.rules.join("\n") ?? "");
   const [typed, setTyped] = useState(account?.name ?? "");
   const name = typed.trim().toLowerCase();
   // Somebody else's account of this name must not be replaced; the one that was made here may be.
   const [own, setOwn] = useState(account?.name);
   const [existing, setExisting] = useState<Account>();
-  const [zone, setZone] = useState("");
+  const [zone, setZone] = useState(firstZone);
   const [secret, setSecret] = useState<Secret>();
   const { problems, isBusy, run } = useAction();
   const wanted = RULES[role] || rules;
@@ -60,7 +68,7 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
     if (!account?.has_token || (await isConfirmed(question))) await save(true);
   };
   const share = async () => {
-    const question = { title: t.access.newKeySure(name), lines: [t.access.newKeyMeans], yes: t.access.forServer };
+    const question = { title: t.access.newKeySure(name), lines: [t.access.newKeyMeans], yes: t.access.newKey };
     if (account?.has_tsig && !(await isConfirmed(question))) return;
     const { tsig } = await put<{ tsig: string }>({ tsig: "" });
     const [algorithm, key, text] = tsig.split(":");
@@ -74,7 +82,8 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
     event.preventDefault();
     const isForPerson = event.submitter?.id === "person";
     void run(async () => {
-      if (role === roles.server) return share();
+      // Saving the rules of another nameserver must not replace its key.
+      if (role === roles.server && !(account?.has_tsig && firstRole === role)) return share();
       await save(!account && !isForPerson);
       if (isForPerson) await invite();
       else if (account) onClose();
@@ -128,6 +137,7 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
             <button type="button" disabled={isBusy} onClick={() => run(renew)}>
               {t.access.newToken}
             </button>
+            {account.has_tsig && <button type="button" disabled={isBusy} onClick={() => run(share)}>{t.access.newKey}</button>}
           </div>
         ) : (
           <div class="tools">

@@ -1,6 +1,7 @@
 // The backups that this node keeps.
 import { useEffect, useState } from "preact/hooks";
 import { ask, askLong, download, get, may, type Backup, type BackupList, type Job } from "../api";
+import { link } from "../route";
 import { t } from "../texts";
 import { Command } from "./command";
 import { Dialog } from "./dialog";
@@ -85,6 +86,26 @@ export function Backups() {
       </Contents>
       {restored && <RestoreSteps of={restored} onClose={() => setRestored(undefined)} />}
     </section>
+  );
+}
+
+/** Makes a backup from another screen, and leads to it. */
+export function BackupButton() {
+  const { problems, isBusy, run } = useAction();
+  const [isMade, setMade] = useState(false);
+  const make = async () => {
+    setMade(false);
+    await askLong("POST", "/v1/backups", undefined, () => undefined);
+    setMade(true);
+  };
+  return (
+    <>
+      <div class="tools">
+        <button disabled={isBusy} onClick={() => run(make)}>{t.backups.make}</button>
+        <span role="status">{isMade && <>{t.backups.done} <a href={link("cluster")}>{t.backups.show}</a></>}</span>
+      </div>
+      <Problems of={problems} />
+    </>
   );
 }
 

@@ -20,17 +20,22 @@ async function explain({ name, type, client = "", view }: Asked): Promise<Explai
   return view && view !== found.view && !found.blocked_by ? explain({ name, type, client: view }) : found;
 }
 
-export function Explanation(asked: Asked) {
-  const { name, type, client } = asked;
-  const found = useLoad(() => explain(asked), [name, type, client]);
-  // What is still there after an error is about another client.
+export const Explanation = (asked: Asked) => <Steps key={`${asked.name} ${asked.type} ${asked.client}`} {...asked} />;
+
+function Steps(asked: Asked) {
+  const { name } = asked;
+  const found = useLoad(() => explain(asked), []);
+  const [told, setTold] = useState("");
+  // Once the name is allowed or blocked, the explanation is out of date.
+  if (told) return <p role="status">{told}</p>;
   if (found.problems.length) return <Problems of={found.problems} />;
   return (
     <Contents of={found}>
-      {({ lines, view, blocked_by: list }) => (
+      {({ lines, view, blocked_by: list, failure, cure }) => (
         <>
           {list && <p class="warning">{t.views.blockedBy(list)}</p>}
-          {may("settings") && <Remedies key={`${name} ${client}`} name={name} view={view} isBlocked={Boolean(list) || lines.some((line) => BY_POLICY.test(line))} isResolved={lines.some((line) => BY_RESOLVER.test(line))} />}
+          {failure && <p class="failure"><b class="warning">{failure}</b> {cure}</p>}
+          {may("settings") && <Remedies onDone={setTold} name={name} view={view} isBlocked={Boolean(list) || lines.some((line) => BY_POLICY.test(line))} isResolved={lines.some((line) => BY_RESOLVER.test(line))} />}
           <pre class="explanation">{lines.join("\n")}</pre>
         </>
       )}
@@ -38,11 +43,10 @@ export function Explanation(asked: Asked) {
   );
 }
 
-function Remedies({ name, view, isBlocked, isResolved }: { name: string; view: string | null | undefined; isBlocked: boolean; isResolved: boolean }) {
-  const [told, setTold] = useState("");
+function Remedies({ name, view, isBlocked, isResolved, onDone }: { name: string; view: string | null | undefined; isBlocked: boolean; isResolved: boolean; onDone: (told: string) => void }) {
   const { problems, isBusy, run } = useAction();
   const button = (label: string, action: () => Promise<string>) => (
-    <button disabled={isBusy} onClick={() => run(async () => setTold(await action()))}>
+    <button disabled={isBusy} onClick={() => run(async () => onDone(await action()))}>
       {label}
     </button>
   );
@@ -53,7 +57,6 @@ function Remedies({ name, view, isBlocked, isResolved }: { name: string; view: s
     await blockInView(view, name);
     return t.views.blocked(name, listOf(view));
   };
-  if (told) return <p role="status">{told}</p>;
   if (!isBlocked && !isResolved) return null;
   return (
     <>

@@ -1,6 +1,7 @@
 // Makes zones of zone files: each is tried out first, and no zone is replaced.
 import { useState } from "preact/hooks";
 import { askLong, ONLY_NEW, sentence, type Changed } from "../api";
+import { hasRemarks } from "../records";
 import { link } from "../route";
 import { t } from "../texts";
 import { Dialog } from "./dialog";
@@ -9,6 +10,8 @@ import { problemsOf, useAction } from "./loading";
 type Item = { file: File; zone: string; state: "trying" | "ready" | "refused" | "done"; records?: number | undefined; lines: string[] };
 
 const HEAD_OCTETS = 65_536;
+/** So much of a file is searched for comments. */
+const REMARKS_OCTETS = 4 << 20;
 const LINES_MAX = 10;
 
 /** Return the zone that a file is for: by its SOA record and the $ORIGIN before that, or by its name. */
@@ -25,7 +28,8 @@ async function load(item: Item, isTrial: boolean): Promise<Item> {
   const path = `/v1/zones/${encodeURIComponent(item.zone)}/file?${isTrial ? "dry_run=true" : "wait=all"}`;
   try {
     const { extent, notes = [] } = await askLong<Changed>("PUT", path, item.file, () => undefined, ONLY_NEW);
-    return { ...item, state: isTrial ? "ready" : "done", records: extent?.records_created, lines: notes };
+    const remarks = hasRemarks(await item.file.slice(0, REMARKS_OCTETS).text()) ? [t.imports.remarks] : [];
+    return { ...item, state: isTrial ? "ready" : "done", records: extent?.records_created, lines: [...remarks, ...notes] };
   } catch (error) {
     return { ...item, state: "refused", lines: problemsOf(error).map(sentence) };
   }

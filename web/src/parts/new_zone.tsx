@@ -2,6 +2,7 @@
 import { useState } from "preact/hooks";
 import { ask, get, readsAll, type Changed, type NameServers, type Setting } from "../api";
 import { open } from "../route";
+import { hasRemarks } from "../records";
 import { t } from "../texts";
 import { Dialog } from "./dialog";
 import { Problems, useAction, useLoad } from "./loading";
@@ -70,6 +71,7 @@ export function NewZone({ onClose }: { onClose: () => void }) {
           {t.zones.file}
           <textarea rows={file ? 10 : 3} value={file} placeholder={t.zones.fileHint} onInput={(event) => setFile(event.currentTarget.value)} />
         </label>
+        {hasRemarks(file) && <small class="dim">{t.imports.remarks}</small>}
         <input type="file" aria-label={t.zones.chooseFile} onChange={(event) => take(event.currentTarget.files?.[0])} />
         <Problems of={problems} />
         <button class="main" disabled={isBusy}>

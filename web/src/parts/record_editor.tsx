@@ -109,7 +109,9 @@ function Fields(props: Props & { base: Records | null }) {
   const box = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
     // Browsers follow autofocus only once per page.
-    box.current?.querySelector<HTMLElement>("[autofocus]")?.focus({ preventScroll: true });
+    const field = box.current?.querySelector<HTMLInputElement>("[autofocus]");
+    field?.focus({ preventScroll: true });
+    field?.select();
     box.current?.scrollIntoView({ block: "nearest" });
   }, []);
   return (

@@ -2,7 +2,7 @@
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { get, may, type RecordSets } from "../api";
 import { TYPES } from "../record_types";
-import { absolute, gather, readLines, readZoneText, relative, type Line } from "../records";
+import { absolute, gather, isClutter, readLines, readZoneText, relative, type Line } from "../records";
 import { link } from "../route";
 import { t } from "../texts";
 import { addRecords, find, isSame, keyOf, latest, pending, read, recordsIn, served, settle, WHOLE_NAME, type Pending, type Place, type Records } from "../tray";
@@ -19,7 +19,8 @@ const keyOfRow = ({ place }: Row) => keyOf(place);
 /** A zone, and the view in which it is shown. */
 type Scope = { zone: string; view: string | undefined };
 
-export function RecordTable({ zone, view, version, filter }: Scope & { version: string; filter: string }) {
+export function RecordTable({ zone, view, version, filter, isSigned }: Scope & { version: string; filter: string; isSigned: boolean }) {
+  const [hasSignatures, setSignatures] = useState(false);
   const [isDifferences, setDifferences] = useState(false);
   const [search, setSearch] = useState(filter);
   const [opened, setOpened] = useState("");
@@ -30,7 +31,10 @@ export function RecordTable({ zone, view, version, filter }: Scope & { version: 
   wanted.current = search;
   const pages = usePages<Row>(async (after) => {
     const path = `/v1/zones/${encodeURIComponent(zone)}/rrsets`;
-    const load = (after?: string) => get<RecordSets>(path, { search, after, limit: 500, view, differences: isDifferences ? "true" : undefined });
+    const load = async (after?: string) => {
+      const found = await get<RecordSets>(path, { search, after, limit: 500, view, differences: isDifferences ? "true" : undefined });
+      return { ...found, rrsets: found.rrsets.filter(({ type }) => hasSignatures || !isSigned || !isClutter(type, search)) };
+    };
     let page = await load(after);
     // The node looks at so many names per request.
     while (!page.rrsets.length && page.next && wanted.current === search) page = await load(page.next);
@@ -38,7 +42,7 @@ export function RecordTable({ zone, view, version, filter }: Scope & { version: 
     latest.value = {};
     const rows = rrsets.map((each) => ({ place: { zone, view, name: each.name, type: each.type }, there: recordsIn(each), comment: each.comment, views: each.views, pool: each.pool }));
     return { rows, next: next ?? null };
-  }, [zone, view, search, version, isDifferences]);
+  }, [zone, view, search, version, isDifferences, isSigned, hasSignatures]);
   const known = useMemo(() => new Set(pages.rows.map(keyOfRow)), [pages.rows]);
   const added = Object.values({ ...latest.value, ...pending.value }).filter(
     (change) => change.zone === zone && change.view === view && !known.has(keyOf(change)) && hasWords(change, search),
@@ -60,6 +64,11 @@ export function RecordTable({ zone, view, version, filter }: Scope & { version: 
         {view && (
           <label>
             <input type="checkbox" checked={isDifferences} onChange={() => setDifferences(!isDifferences)} /> {t.views.differences}
+          </label>
+        )}
+        {isSigned && (
+          <label>
+            <input type="checkbox" checked={hasSignatures} onChange={() => setSignatures(!hasSignatures)} /> {t.zone.signatures}
           </label>
         )}
         {may("update", zone) && <AddRecord zone={zone} view={view} onFound={(row) => open(keyOfRow(row), { ...row, turn: (growing?.turn ?? 0) + 1 })} />}

@@ -42,6 +42,10 @@ export function Changes({ zone }: { zone?: string }) {
   );
 }
 
+/** The history names an uploaded zone by a temporary file of the node, which means nothing to people. */
+const UPLOAD = /^zone file .*\buploads\/[0-9a-f]{32}\/zone of node \S+ for (\S+): (\S+)$/;
+const inWords = (line: string) => line.replace(UPLOAD, (_, zone: string, mode: string) => t.activity.uploaded(zone, mode));
+
 function mayUndo({ zones, text }: Revision): boolean {
   const has = (kind: string) => text.some((line) => line.trimStart().startsWith(`${kind} `));
   if (!zones.length) return has("setting") ? may("settings") : has("key") && may("keys");
@@ -89,7 +93,7 @@ export function RevisionRow({ of: revision, zone }: { of: Revision; zone?: strin
           </button>
         )}
       </header>
-      <RecordLines lines={lines.map((line) => line.trim())} />
+      <RecordLines lines={lines.map((line) => inWords(line.trim()))} />
       {revision.text.length > SHOWN && !whole && (
         <button class="quiet" onClick={() => showAll().catch((error) => setProblems(problemsOf(error)))}>
           {t.more}

@@ -1,7 +1,8 @@
 // One search for zones, names, addresses and contents, and for why a name is answered as it is.
 import { batch, signal } from "@preact/signals";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { get, may, type Problem, type RecordSet, type RecordSets, type Zones } from "../api";
+import { isClutter } from "../records";
 import { link } from "../route";
 import { t } from "../texts";
 import { keyOf, pending, put, type Pending } from "../tray";
@@ -39,7 +40,7 @@ async function* search(text: string): AsyncGenerator<Found> {
     do {
       const page: RecordSets = await get("/v1/records", { view, search: text, differences: view && "true", after, limit: 500 });
       for (const rrset of page.rrsets) {
-        if (rrset.type !== "SOA" && rrset.type !== "RRSIG" && rrset.state !== "hidden") records.set(keyOf({ ...rrset, view }), { ...rrset, view });
+        if (rrset.type !== "SOA" && !isClutter(rrset.type, text) && rrset.state !== "hidden") records.set(keyOf({ ...rrset, view }), { ...rrset, view });
       }
       after = page.next ?? undefined;
       yield { ...NOTHING, zones, records: sorted() };
@@ -48,8 +49,9 @@ async function* search(text: string): AsyncGenerator<Found> {
   yield { ...NOTHING, zones, records: sorted(), isDone: true };
 }
 
-function useSearch(text: string): Found {
-  const [found, setFound] = useState(NOTHING);
+/** Return what was found so far, and for which *text*: for a moment, that is the one before. */
+function useSearch(text: string): Found & { text?: string } {
+  const [found, setFound] = useState<Found & { text?: string }>(NOTHING);
   useEffect(() => {
     let isCurrent = true;
     setFound(NOTHING);
@@ -58,10 +60,10 @@ function useSearch(text: string): Found {
       if (!isCurrent) return;
       for await (const each of search(text)) {
         if (!isCurrent) return;
-        setFound(each);
+        setFound({ ...each, text });
       }
     };
-    run().catch((error) => isCurrent && setFound({ ...NOTHING, isDone: true, problems: problemsOf(error) }));
+    run().catch((error) => isCurrent && setFound({ ...NOTHING, text, isDone: true, problems: problemsOf(error) }));
     return () => {
       isCurrent = false;
     };
@@ -88,8 +90,14 @@ export function Search() {
   const found = useSearch(wanted);
   // Enter may come before the results do.
   const [isEntered, setEntered] = useState(false);
+  const explaining = useRef<HTMLFormElement>(null);
   useEffect(() => {
-    if (isEntered) document.querySelector<HTMLElement>(LINKS)?.click();
+    if (!isEntered || found.text !== wanted) return;
+    const first = document.querySelector<HTMLElement>(LINKS);
+    if (first) return first.click();
+    if (!found.isDone) return;
+    setEntered(false);
+    explaining.current?.requestSubmit();
   }, [isEntered, found]);
   useEffect(() => {
     addEventListener("keydown", move);
@@ -116,6 +124,7 @@ export function Search() {
       />
       {NAME.test(wanted) && may("resolver") && (
         <form
+          ref={explaining}
           class="row-form"
           onSubmit={(event) => {
             event.preventDefault();

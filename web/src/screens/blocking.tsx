@@ -7,6 +7,7 @@ import { isConfirmed } from "../parts/question";
 import { describe, preview } from "../preview";
 import { link } from "../route";
 import { addEntry, ALLOWED, allow, LISTS, readLists, removeEntry } from "../settings";
+import { time } from "../parts/revision";
 import { t } from "../texts";
 import { knownViews } from "../views";
 
@@ -156,13 +157,20 @@ function State({ of: zone }: { of: PolicyZone | undefined }) {
   );
 }
 
+/** Return an exception with its end in local time. */
+function inWords(entry: string): string {
+  const [name, end = ""] = entry.split(" until ");
+  const ms = Date.parse(end);
+  return isNaN(ms) ? entry : `${name} ${ms > Date.now() ? t.until(time(ms)) : t.blocking.ended(time(ms))}`;
+}
+
 function Entries(props: { of: string[]; empty: string; onRemove: (entry: string) => void }) {
   if (!props.of.length) return <p class="dim">{props.empty}</p>;
   return (
     <ul class="entries">
       {props.of.map((entry) => (
         <li key={entry}>
-          <span>{entry}</span>
+          <span>{inWords(entry)}</span>
           {may("settings") && (
             <button class="quiet" aria-label={`${t.remove} ${entry}`} onClick={() => props.onRemove(entry)}>
               ✕

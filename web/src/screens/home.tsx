@@ -1,5 +1,6 @@
 import { get, may, type Revisions, type Status, type Zones } from "../api";
 import { alarms, changes } from "../live";
+import { BackupButton } from "../parts/backups";
 import { Contents, Empty, useLoad } from "../parts/loading";
 import { LINES, RevisionRow } from "../parts/revision";
 import { Traffic } from "../parts/traffic";
@@ -34,6 +35,7 @@ export function Home() {
         {found.value?.isEmpty && <FirstSteps port={found.value.port} />}
       </Traffic>
       <h2>{t.home.recent}</h2>
+      {may("all") && found.value?.isEmpty === false && <BackupButton />}
       <Contents of={found}>
         {({ history }) => (history.length ? history.map((revision) => <RevisionRow key={revision.revision} of={revision} />) : <Empty>{t.home.noChanges}</Empty>)}
       </Contents>

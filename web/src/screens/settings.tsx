@@ -17,8 +17,9 @@ export function Settings() {
   const authors = useLoad(async () => found.value && get<{ authors: SettingAuthor[] }>("/v1/setting-authors"), [found.value]).value?.authors;
   const [search, setSearch] = useState("");
   const [isChangedOnly, setChangedOnly] = useState(false);
-  const isShown = ({ form, origin }: SettingInForce) =>
-    `${form.name} ${form.title} ${form.description}`.toLowerCase().includes(search.trim().toLowerCase()) && !(isChangedOnly && origin === "default");
+  const fits = (name: string, text: string) => `${name} ${name.replaceAll("_", " ")} ${text}`.toLowerCase().includes(search.trim().toLowerCase());
+  const isShown = ({ form, origin }: SettingInForce) => fits(form.name, `${form.title} ${form.description}`) && !(isChangedOnly && origin === "default");
+  const ownKeys = (search.trim() && found.value?.own_keys.filter(({ name, description, given }) => fits(name, description) && (given || !isChangedOnly))) || [];
   return (
     <section class="screen">
       <header>
@@ -30,7 +31,7 @@ export function Settings() {
       </header>
       <div class="scroll">
         <Contents of={found}>
-          {({ node, topics }) => (
+          {({ node, topics, file }) => (
             // What the filter leaves out is only hidden, so that it keeps what was typed.
             <div class="topics">
               <nav aria-label={t.parts}>
@@ -51,7 +52,23 @@ export function Settings() {
                     </div>
                   </section>
                 ))}
-                {!topics.some(({ settings }) => settings.some(isShown)) && <p class="empty">{t.nothingFound}</p>}
+                {ownKeys.length > 0 && (
+                  <section>
+                    <h2>{t.settings.own}</h2>
+                    <div class="card">
+                      {ownKeys.map(({ name, description, given }) => (
+                        <article class={`setting from-${given ? "file" : "default"}`} key={name}>
+                          <div>
+                            <code>{name}</code>
+                            <Description text={description} />
+                          </div>
+                          <p class="origin">{t.settings.ownWhere(node, file, given)}</p>
+                        </article>
+                      ))}
+                    </div>
+                  </section>
+                )}
+                {!ownKeys.length && !topics.some(({ settings }) => settings.some(isShown)) && <p class="empty">{t.nothingFound}</p>}
               </div>
             </div>
           )}
@@ -60,6 +77,8 @@ export function Settings() {
     </section>
   );
 }
+
+const Description = ({ text }: { text: string }) => <p class="dim">{text.split("`").map((part, n) => (n % 2 ? <code key={n}>{part}</code> : part))}</p>;
 
 function Row(props: { of: SettingInForce; node: string; author?: SettingAuthor | undefined; isHidden: boolean; onChanged: () => void }) {
   const { form, value, origin, place, screen } = props.of;
@@ -87,7 +106,7 @@ function Row(props: { of: SettingInForce; node: string; author?: SettingAuthor |
     <article class={`setting from-${origin}`} hidden={props.isHidden}>
       <div>
         <b>{form.title}</b> <code class="dim">{form.name}</code>
-        <p class="dim">{form.description.split("`").map((part, n) => (n % 2 ? <code key={n}>{part}</code> : part))}</p>
+        <Description text={form.description} />
       </div>
       <form onSubmit={submit}>
         {isOpen ? (

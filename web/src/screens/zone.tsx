@@ -31,7 +31,7 @@ export function ZoneScreen({ name }: { name: string }) {
           <header>
             <h1>{found.name}</h1>
             <span class="dim">
-              {t.count(found.records, "record")} · {t.zones.serial} {found.serial}
+              {found.signed ? t.zone.withSignatures(found.records) : t.count(found.records, "record")} · {t.zones.serial} {found.serial}
             </span>
             {found.signed && <span class="badge signed">{t.zones.signed}</span>}
             {tab === "records" && !view && !found.signed && may("apex", found.name) && <SignButton key={found.name} zone={found.name} />}
@@ -45,7 +45,7 @@ export function ZoneScreen({ name }: { name: string }) {
               ))}
             </nav>
           </header>
-          {tab === "records" && <RecordTable key={`${view}/${filter}`} zone={found.name} view={view} version={`${found.serial} ${lastChange(found.name)}`} filter={filter} />}
+          {tab === "records" && <RecordTable key={`${view}/${filter}`} zone={found.name} view={view} version={`${found.serial} ${lastChange(found.name)}`} filter={filter} isSigned={Boolean(found.signed)} />}
           {tab === "text" && <ZoneText zone={found.name} serial={found.serial} />}
           {tab === "history" && <History zone={found.name} at={filter} />}
           {tab === "dnssec" && <ZoneSigning zone={found.name} />}
