@@ -1,7 +1,8 @@
 """Changes per second of dns-node and of etcd, three nodes each; ``scripts/bench-changes`` runs it.
 
 Both get the same keys and values by HTTP from the same clients, each of which waits for its answer
-before it sends the next one.  Only one of the two clusters runs at a time, and both sync to disk.
+before it sends the next one.  They ask the leader.  The two clusters run in turn, new ones in
+each round, and both sync to disk.  The figures are the medians of the rounds.
 The processor time of all three nodes together says more than the rate while other programs run.
 
 With ``--records``, the clients change an unsigned and a signed zone of dns-node instead.
@@ -12,6 +13,7 @@ import asyncio
 import base64
 import json
 import shutil
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -19,6 +21,7 @@ import time
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
+from typing import NamedTuple
 from urllib.request import urlopen
 
 sys.path[:0] = [str(Path(__file__).parent), str(Path(__file__).parent / "bench")]
@@ -29,11 +32,24 @@ from real_cluster import NODES, BenchCluster, NodeControl, free_ports, until  # 
 CLIENTS = (1, 8, 64, 500)
 VALUE = "v" * 100
 
-WARM_UP_CLIENTS, WARM_UP_S = 16, 3.0
+WARM_UP_CLIENTS, WARM_UP_S = 16, 2.0
 """Not measured: a node that has just started is still loading what it needs only then."""
 
 Request = Callable[[str], bytes]
 """Composes the request that sets a key."""
+
+
+class Figures(NamedTuple):
+    """Of one run; *spent_ms* is the processor time of all nodes for one change."""
+
+    rate: float
+    p50_ms: float
+    p99_ms: float
+    spent_ms: float
+
+
+Results = dict[str, dict[int, Figures]]
+"""By what was measured, and by the number of clients."""
 
 
 def compose(line: str, headers: str, body: dict[str, str]) -> bytes:
@@ -80,24 +96,33 @@ def _spent_s(nodes: list[int]) -> float:
     return machine.processor_time([pid for node in nodes for pid in machine.family(node)]).all_s
 
 
-def measure(port: int, request: Request, wanted: argparse.Namespace, nodes: list[int]) -> None:
-    """Print a line for each number of clients; *nodes* are the processes of the cluster."""
+def measure(
+    port: int, request: Request, wanted: argparse.Namespace, nodes: list[int]
+) -> dict[int, Figures]:
+    """Return the figures for each number of clients; *nodes* are the processes of the cluster."""
     seconds = wanted.seconds
     asyncio.run(_load(port, request, WARM_UP_CLIENTS, WARM_UP_S))
+    found = {}
     for clients in wanted.clients:
         before_s = _spent_s(nodes)
         times_s = asyncio.run(_load(port, request, clients, seconds))
         spent_ms = (_spent_s(nodes) - before_s) * 1000 / len(times_s)
         times_s.sort()
         p50_ms, p99_ms = (times_s[int(len(times_s) * part)] * 1000 for part in (0.5, 0.99))
-        rate = len(times_s) / seconds
-        print(
-            f"  {clients:3} clients  {rate:6,.0f}/s  p50 {p50_ms:.1f} ms  p99 {p99_ms:.1f} ms  "
-            f"processor time {spent_ms:.2f} ms each"
-        )
+        found[clients] = Figures(len(times_s) / seconds, p50_ms, p99_ms, spent_ms)
+    return found
 
 
-def measure_etcd(directory: Path, wanted: argparse.Namespace) -> None:
+def _find_etcd_leader(ports: list[int]) -> int:
+    for port in ports:
+        with urlopen(f"http://127.0.0.1:{port}/v3/maintenance/status", b"{}", 5) as reply:
+            status = json.load(reply)
+        if status.get("leader") == status["header"]["member_id"]:
+            return port
+    raise ValueError("no leader yet")
+
+
+def measure_etcd(directory: Path, wanted: argparse.Namespace) -> Results:
     """Start three nodes of etcd and measure them."""
     ports = free_ports(6)
     peers = ",".join(f"{n}=http://127.0.0.1:{ports[n + 3]}" for n in range(3))
@@ -118,12 +143,8 @@ def measure_etcd(directory: Path, wanted: argparse.Namespace) -> None:
             body = {"key": base64.b64encode(key.encode()).decode(), "value": value}
             return compose("POST /v3/kv/put", "", body)
 
-        def is_there() -> None:
-            urlopen(f"http://127.0.0.1:{ports[0]}/v3/kv/put", b'{"key": "a2V5"}', 5).close()
-
-        until(is_there)
-        print("etcd")
-        measure(ports[0], request, wanted, [each.pid for each in running])
+        leader = until(lambda: _find_etcd_leader(ports[:3]))
+        return {"etcd": measure(leader, request, wanted, [each.pid for each in running])}
     finally:
         for each in running:
             each.kill()
@@ -144,7 +165,7 @@ def _make_zones(talk: NodeControl) -> None:
         until(run)  # A new cluster has no keys at first.
 
 
-def measure_dns_node(directory: Path, wanted: argparse.Namespace) -> None:
+def measure_dns_node(directory: Path, wanted: argparse.Namespace) -> Results:
     """Start three nodes and measure the leader."""
     cluster = BenchCluster(directory, {})
     try:
@@ -160,31 +181,42 @@ def measure_dns_node(directory: Path, wanted: argparse.Namespace) -> None:
                 f"dns-node, {zone}": partial(_compose_record, zone=zone, headers=headers)
                 for zone in ("unsigned.bench", "signed.bench")
             }
-        for what, request in requests.items():
-            print(what)
-            measure(cluster.http_ports[leader], request, wanted, nodes)
+        port = cluster.http_ports[leader]
+        return {what: measure(port, request, wanted, nodes) for what, request in requests.items()}
     finally:
         cluster.stop()
+
+
+def _print_medians(rounds: list[Results]) -> None:
+    for what, runs in rounds[0].items():
+        print(what)
+        for clients in runs:
+            columns = zip(*(each[what][clients] for each in rounds), strict=True)
+            rate, p50_ms, p99_ms, spent_ms = map(statistics.median, columns)
+            print(
+                f"  {clients:3} clients  {rate:6,.0f}/s  p50 {p50_ms:.2f} ms  p99 {p99_ms:.1f} ms  "
+                f"processor time {spent_ms:.2f} ms each"
+            )
 
 
 def main() -> int:
     """Run the command line."""
     parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
-    parser.add_argument("--seconds", type=float, default=5.0, help="for each number of clients")
+    parser.add_argument("--seconds", type=float, default=4.0, help="for each number of clients")
     parser.add_argument("--clients", type=int, nargs="+", default=CLIENTS, help="how many")
     parser.add_argument("--records", action="store_true", help="records instead of values")
+    parser.add_argument("--rounds", type=int, default=3, help="how often to measure everything")
     options = parser.parse_args()
-    directory = Path(tempfile.mkdtemp(prefix="dns-node-bench-"))
-    try:
-        measure_dns_node(directory, options)
-        if options.records:
-            return 0
-        if shutil.which("etcd"):
-            measure_etcd(directory, options)
-        else:
-            print("etcd is not installed: apt install etcd-server")
-    finally:
-        shutil.rmtree(directory)
+    has_peer = not options.records
+    if has_peer and not shutil.which("etcd"):
+        print("etcd is not installed: apt install etcd-server")
+        has_peer = False
+    rounds = []
+    for _ in range(options.rounds):
+        with tempfile.TemporaryDirectory(prefix="dns-node-bench-") as directory:
+            results = measure_dns_node(Path(directory), options)
+            rounds.append(results | (measure_etcd(Path(directory), options) if has_peer else {}))
+    _print_medians(rounds)
     return 0
 
 
