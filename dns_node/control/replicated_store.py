@@ -48,7 +48,8 @@ from dns_node.control.preparation import Circumstances, is_quick, prepare
 from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options, Request, Undo
 from dns_node.control.sealed_settings import has_passwords
 from dns_node.control.signing.large_signing import LargeSigning
-from dns_node.control.signing.zone_signing import concerns_signed_zone
+from dns_node.control.signing.zone_signing import concerns_signed_zone, find_zones
+from dns_node.control.turns import Turns
 from dns_node.control.view_guard import find_view_effects
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.dns.dnssec.signing import BadSignatureError
@@ -64,6 +65,9 @@ LOOK_S: Final = 0.05
 
 TRIES_MAX: Final = 20
 """For a change of a signed zone, which others may change at the same time."""
+TURN_WAIT_S: Final = 2.0
+"""A new change waits at most this long for others of its signed zone: if they are stuck, it must
+not wait for one deadline after the other."""
 IDS_AT_ONCE: Final = 64
 
 _ALWAYS_CHANGED: Final = Refused.because("the zone is changed all the time; try again")
@@ -105,8 +109,10 @@ class ReplicatedStore:
     ):
         self._replica, self._machine, self._settings = replica, machine, settings
         self._large_work = LargeWork()
-        self._retrying = DeferredLock()
-        """Held by the one change of a signed zone that is tried again."""
+        self._collisions = Turns(reactor)
+        """Changes that have collided with another one, or would, are made one at a time."""
+        self._signed: list[WireName] = []
+        """The zones for which this node has proposed signed rows, and awaits the outcome."""
         self._turns: WeakValueDictionary[WireName, DeferredLock] = WeakValueDictionary()
         self.large_signing = LargeSigning(self)
         self._chance = b""
@@ -216,11 +222,13 @@ class ReplicatedStore:
         self, actor: Actor, request: Request, options: Options, note_progress: NoteProgress
     ) -> Answer:
         answer: Answer = _ALWAYS_CHANGED
-        turn: DeferredLock | None = None
+        has_turn = self._would_collide(request, options) and await self._collisions.take(
+            TURN_WAIT_S
+        )
         try:
             for number in range(TRIES_MAX if options.operation is None else 1):
-                if number == 1:
-                    turn = await self._retrying.acquire()
+                if number and not has_turn:
+                    has_turn = await self._collisions.take()
                 found, is_outdated = await self._try_change(actor, request, options)
                 if isinstance(found, Edits):
                     large = found
@@ -233,9 +241,19 @@ class ReplicatedStore:
             else:
                 return answer
         finally:
-            if turn is not None:
-                turn.release()
+            if has_turn:
+                self._collisions.end()
         return await self.large_signing.change(actor, large, options, note_progress)
+
+    def _would_collide(self, request: Request, options: Options) -> bool:
+        """Return whether *request* would be signed in vain now, because another change of its zone
+        is under way."""
+        if not self._signed or not isinstance(request, Edits) or options.is_dry_run:
+            return False
+        with suppress(StoreError):
+            zones = find_zones(self.shared_view(), request.operations[:1])
+            return any(found and found[0] in self._signed for found in zones)
+        return False
 
     def find_turn(self, apex: WireName) -> DeferredLock:
         """Return the lock for doors that try changes of the zone at *apex* again by themselves."""
@@ -360,7 +378,13 @@ class ReplicatedStore:
     async def _propose(self, command: Command, options: Options) -> Answer:
         deadline_s = float(self._settings().cluster.command_timeout_s)
         is_new = options.operation is None
-        outcome = await self._replica.propose(command, deadline_s, is_new=is_new)
+        signed = [each.apex for each in command.operations if isinstance(each, PutSigned)]
+        self._signed += signed
+        try:
+            outcome = await self._replica.propose(command, deadline_s, is_new=is_new)
+        finally:
+            for apex in signed:
+                self._signed.remove(apex)
         if not isinstance(outcome, log.Applied):
             return answer_to(outcome)
         visibility = await self.wait_visible(outcome.revision, options.wait)

@@ -119,7 +119,7 @@ def test_changes_that_come_at_once_wait_for_each_other(node):
         return await propose(command, deadline_s)
 
     node.replica.propose = wait_and_propose
-    count = TRIES_MAX + 10
+    count, before = TRIES_MAX + 10, len(node.replica.commands)
     names = [parse_name(f"n{number}.example.com") for number in range(count)]
     changes = [Add(name, A, 60, (bytes(4),)) for name in names]
     answers = [ensureDeferred(node.store.change(ME, Edits((each,)))) for each in changes]
@@ -128,6 +128,7 @@ def test_changes_that_come_at_once_wait_for_each_other(node):
         for gate in gates:
             gate.callback(None)
     assert all(isinstance(each.result, Done) for each in answers)
+    assert len(node.replica.commands) - before <= count + 1, "the others were not signed in vain"
 
 
 @pytest.mark.parametrize("what", ["roll", "nsec3", "manual", "off", "on"])
