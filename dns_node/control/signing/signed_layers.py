@@ -61,7 +61,7 @@ def sign_layers(
         if plain is None or change.rows is None:
             continue
         zone_keys, apex_node = parse_keys(plain), change.rows.changed[change.apex] or {}
-        if not is_signed(apex_node) or not is_signed_by(change.apex, apex_node, zone_keys):
+        if not is_signed(apex_node) or not is_signed_by(apex_node, zone_keys):
             continue
         is_whole = change.apex in asked or name in effects.secrets
         zone = _LayeredZone(view, change, zone_keys, now_s, is_whole=is_whole)

@@ -88,6 +88,12 @@ class ZoneKeys(msgspec.Struct, frozen=True):
         """The keys that sign: all of them."""
         return [key.pair for key in self.keys]
 
+    @property
+    def published(self) -> set[bytes]:
+        """The data of the zone's DNSKEY records."""
+        shown = (key.pair.dnskey for key in self.keys if key.state not in (SIGNING, LEAVING))
+        return {*shown, *self.guests}
+
     def select(self, *states: str) -> list[SigningKey]:
         """Return the keys in *states*."""
         return [key.pair for key in self.keys if key.state in states]
@@ -168,8 +174,7 @@ def refers_only_to(apex: WireName, records: Collection[bytes], keys: Iterable[Si
 def own_rrsets(apex: WireName, keys: ZoneKeys) -> tuple[RRset, ...]:
     """Return what the apex has because the zone is signed: the keys, and the records with which a
     parent can follow them (RFC 7344)."""
-    shown = [key.pair.dnskey for key in keys.keys if key.state not in (SIGNING, LEAVING)]
-    dnskeys = RRset(DNSKEY, KEY_TTL_S, tuple(sorted({*shown, *keys.guests})))
+    dnskeys = RRset(DNSKEY, KEY_TTL_S, tuple(sorted(keys.published)))
     found = (dnskeys, *parent_rrsets(apex, keys))
     return (*found, PARAMETERS_RRSET) if keys.is_hashed else found
 

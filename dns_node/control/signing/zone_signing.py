@@ -74,16 +74,15 @@ def is_ours(view: StateView, apex: WireName, header: ZoneHeader, keys: Mapping[s
     plain = unseal(sealed, name, keys)
     if plain is None:
         return True
-    return is_signed_by(apex, node, parse_keys(plain))
+    return is_signed_by(node, parse_keys(plain))
 
 
-def is_signed_by(apex: WireName, node: Node, zone_keys: ZoneKeys) -> bool:
+def is_signed_by(node: Node, zone_keys: ZoneKeys) -> bool:
     """Return whether the signed zone with this *node* at its apex is signed with *zone_keys*."""
     # The keys outlive the zone, which may have been signed elsewhere since, even with one of them.
     # Without the others, a change made here would leave signatures that nobody can check.
-    shown = next(each for each in own_rrsets(apex, zone_keys) if each.rrtype == DNSKEY)
     is_marked = CDS in node or zone_keys.delegation == EARLY
-    return is_marked and DNSKEY in node and set(node[DNSKEY].rdatas) == set(shown.rdatas)
+    return is_marked and DNSKEY in node and set(node[DNSKEY].rdatas) == zone_keys.published
 
 
 def find_keys(view: StateView, apex: WireName, keys: Mapping[str, bytes]) -> ZoneKeys | None:
@@ -96,7 +95,7 @@ def find_keys(view: StateView, apex: WireName, keys: Mapping[str, bytes]) -> Zon
         return None
     plain = unseal(sealed, name, keys)
     found = None if plain is None else parse_keys(plain)
-    return found if found is not None and is_signed_by(apex, node, found) else None
+    return found if found is not None and is_signed_by(node, found) else None
 
 
 def knows_delegations(view: StateView) -> bool:

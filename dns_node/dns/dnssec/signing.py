@@ -2,6 +2,7 @@
 
 import hashlib
 from collections.abc import Iterable
+from functools import lru_cache
 from typing import Any, Final
 
 import msgspec
@@ -214,12 +215,19 @@ def _signed(head: bytes, owner: WireName, rrset: RRset) -> bytes:
     return b"".join(parts)
 
 
+@lru_cache(maxsize=64)
+def _load_private(octets: bytes) -> Any:
+    """Return the private key in *octets*.  Loading checks it, which for RSA takes as long as fifty
+    signatures."""
+    return load_der_private_key(octets, None)
+
+
 class _LoadedKey:
     """A key pair that is ready for use."""
 
     def __init__(self, pair: SigningKey):
         self.pair, self.name = pair, pair.name
-        self._private: Any = load_der_private_key(pair.private, None)
+        self._private: Any = _load_private(pair.private)
         self._public = ZoneKey(pair.dnskey)
 
     def checks(self, signature: bytes, data: bytes) -> bool:
