@@ -10,10 +10,12 @@ from dataclasses import dataclass
 from dns_node.cluster.operations.command import Operation, Outcome, Rejected
 from dns_node.cluster.operations.effects import Effects
 from dns_node.cluster.operations.operation import RECORDS_MIN
+from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.cluster.operations.zones import ZONES_MIN
 from dns_node.diagnostics.errors import Problem
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
+from dns_node.dns.wire.rrtypes import ANY, NS
 from dns_node.dns.zone.differences import HIDDEN, merge
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.pool_choices import POOLS
@@ -75,6 +77,18 @@ def find_loss(view: StateView, outcome: Outcome, effects: Effects) -> Loss:
 def may_remove_much(operations: Sequence[Operation]) -> bool:
     """Return whether *operations* have to be judged to know what they remove."""
     return sum(each.count_removed() for each in operations) >= RECORDS_MIN
+
+
+def removes_little(view: StateView, operations: Sequence[Operation]) -> bool:
+    """Return whether *operations* only replace or remove one RRset that is far too small for the
+    guard, so that they need not be judged."""
+    if len(operations) != 1 or not isinstance(edit := operations[0], Remove | Replace):
+        return False
+    if edit.rrtype in (ANY, NS):  # In a signed zone, a delegation removes the denials below it.
+        return False
+    found = edit.find_edited_zone(view, set())
+    rrset = ((found and view.node(found[1].zone_id, edit.owner)) or {}).get(edit.rrtype)
+    return rrset is None or len(rrset.rdatas) < RECORDS_MIN // 2
 
 
 def _losses(view: StateView, effects: Effects) -> Iterator[tuple[WireName, int, int]]:

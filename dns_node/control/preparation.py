@@ -25,7 +25,13 @@ from dns_node.control.compose import compose
 from dns_node.control.domain_guard import find_claim
 from dns_node.control.extent import find_extent
 from dns_node.control.host import Host
-from dns_node.control.mass_removal import NO_LOSS, find_loss, find_mass_removal, may_remove_much
+from dns_node.control.mass_removal import (
+    NO_LOSS,
+    find_loss,
+    find_mass_removal,
+    may_remove_much,
+    removes_little,
+)
 from dns_node.control.pools.limits import check_pools
 from dns_node.control.request import Actor, BringBack, Edits, Options, Request, Undo
 from dns_node.control.sealed_settings import seal_settings
@@ -90,9 +96,10 @@ def prepare(
     """
     actor, assumed = _as_it_is_now(view, actor)
     edits = _find_edits(view, request)
-    if view.meta().schema < ZONE_SINCE:
+    meta = view.meta()
+    if meta.schema < ZONE_SINCE:
         edits = replace(edits, operations=tuple(_without_zones(view, edits.operations)))
-    if view.meta().schema < COMMENTS_SINCE and edits.operations:
+    if meta.schema < COMMENTS_SINCE and edits.operations:
         # A zone file loads as it did before, when its comments were skipped.
         kept = (o for o in edits.operations if not (isinstance(o, PutComments) and o.is_of_file))
         edits = replace(edits, operations=tuple(kept))
@@ -111,7 +118,8 @@ def prepare(
         names = (name_text(each.owner) for each in edits.operations if isinstance(each, Remove))
         notes = tuple(f"not there: {name}" for name in names)
         return Done(view.revision(), has_changed=False, notes=notes)
-    edits = replace(edits, operations=rights.operations)
+    if rights.operations is not edits.operations:
+        edits = replace(edits, operations=rights.operations)
     now_s, percent = given.now_ms // 1000, given.settings.limits.mass_delete_percent
     if not all(each.is_small for each in edits.operations):
         if not options.is_forced and (claim := find_claim(view, edits.operations)):
@@ -136,12 +144,12 @@ def prepare(
         return tried if options.is_dry_run else edits
     operation_id = options.operation or given.operation_id
     # This node may be behind: the change is not made if rights, zones or views are others by now.
-    if assumed or rights.conditions:
-        more = (*assumed, *rights.conditions)
-        edits = replace(edits, preconditions=(*edits.preconditions, *more))
     command = compose(
         view, actor, edits, options, given.settings, given.host, given.now_ms, operation_id
     )
+    if assumed or rights.conditions:
+        conditions = (*command.preconditions, *assumed, *rights.conditions)
+        command = msgspec.structs.replace(command, preconditions=conditions)
     prepared = sign_command(view, command, given.keys, now_s)
     if isinstance(prepared, Edits):
         prepared = replace(prepared, loss=edits.loss or prepared.loss)
@@ -151,6 +159,7 @@ def prepare(
         return answer_to(prepared)
     command = sign_layers(view, prepared, given.keys, now_s)
     is_guarded = edits.loss is None and may_remove_much(edits.operations)
+    is_guarded = is_guarded and not removes_little(view, edits.operations)
     judged = None
     if options.is_dry_run or (is_guarded and not options.is_forced):
         judged = judge(view, command)
@@ -167,7 +176,7 @@ def prepare(
             effects = tuple(find_view_effects(view, history.settings))
             answer = msgspec.structs.replace(answer, extent=extent, consequences=effects)
         return answer
-    if not view.cluster_uuid():
+    if not meta.cluster_uuid:
         # The first command of all fixes the cluster and its members.
         return Refused.because(NO_CLUSTER, is_temporary=True)
     return command
