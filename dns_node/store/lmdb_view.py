@@ -30,6 +30,9 @@ TABLES = (
 
 _parse_header = lru_cache(maxsize=1024)(layout.parse_zone)
 """Each change looks for its zone several times."""
+_parse_account = lru_cache(maxsize=64)(rows.parse_account)
+_parse_member = lru_cache(maxsize=64)(rows.parse_member)
+"""Each change looks at the account and the member that make it."""
 
 
 class Tables:
@@ -378,7 +381,7 @@ class LmdbView:
     def member(self, node: str) -> rows.Member | None:
         """Return the member with this id."""
         value = self._get(b"m" + node.encode(), self._tables.members)
-        return None if value is None else rows.parse_member(value)
+        return None if value is None else _parse_member(value)
 
     def keyring(self) -> rows.Keyring | None:
         """Return the cluster's keyring, None before there is one."""
@@ -398,7 +401,7 @@ class LmdbView:
     def account(self, name: str) -> rows.AccountRow | None:
         """Return the account *name*, None when there is no such account."""
         value = self._get(b"a" + name.encode(), self._tables.secrets)
-        return None if value is None else rows.parse_account(value)
+        return None if value is None else _parse_account(value)
 
     def accounts(self) -> list[tuple[str, rows.AccountRow]]:
         """Return (name, account) of all accounts, ordered by name."""

@@ -1,10 +1,10 @@
 """A view that all questions of one moment share: it reads each row only once."""
 
-from dns_node.dns.wire.rrset import WireName
+from dns_node.dns.wire.rrset import Node, WireName
 from dns_node.dns.zone.view import ZoneHeader
 from dns_node.store.known_rows import KnownRows
 from dns_node.store.reader import LmdbReader
-from dns_node.store.rows import AccountRow
+from dns_node.store.rows import AccountRow, Meta
 
 
 class SharedReader(LmdbReader):
@@ -16,7 +16,21 @@ class SharedReader(LmdbReader):
         self._transaction = KnownRows(self._transaction)
         self._accounts: dict[str, AccountRow | None] = {}
         self._enclosing: dict[WireName, tuple[WireName, ZoneHeader] | None] = {}
+        self._nodes: dict[tuple[int, WireName], Node | None] = {}
+        self._meta: Meta | None = None
         self._key_octets: int | None = None
+
+    def meta(self) -> Meta:
+        """Return the store as a whole."""
+        if self._meta is None:
+            self._meta = super().meta()
+        return self._meta
+
+    def node(self, zone_id: int, owner: WireName) -> Node | None:
+        """Return the RRsets at *owner*, which the caller must not change."""
+        if (key := (zone_id, owner)) not in self._nodes:
+            self._nodes[key] = super().node(zone_id, owner)
+        return self._nodes[key]
 
     def account(self, name: str) -> AccountRow | None:
         """Return the account *name*, None when there is no such account."""

@@ -39,6 +39,7 @@ class _EconomicalView:
         # What every command asks; the rest goes through `__getattr__`.
         self.meta, self.member, self.setting = view.meta, view.member, view.setting
         self.zone, self.enclosing_zone = view.zone, view.enclosing_zone
+        self.account, self.value, self.values = view.account, view.value, view.values
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._view, name)

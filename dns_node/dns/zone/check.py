@@ -13,6 +13,8 @@ from dns_node.dns.wire.rdata import is_meta_type, type_text
 from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import (
     AAAA,
+    CDNSKEY,
+    CDS,
     CNAME,
     DNAME,
     DNSKEY,
@@ -46,10 +48,8 @@ ITERATIONS_VALIDATED = 50
 do."""
 
 BESIDE_CNAME = frozenset((CNAME, SIG, KEY, NXT, NSEC))
-_PLAIN = frozenset((A, AAAA, TXT))
+_PLAIN = frozenset((A, AAAA, TXT, NSEC, NSEC3, DNSKEY, CDS, CDNSKEY))
 """Types without rules of their own."""
-_USUAL_TYPES_MAX = NODE_OCTETS_MAX // RRSET_OCTETS_MAX
-"""So many RRsets are never too large together."""
 _SINGLE = {SOA: "RFC 2181 section 6.1", CNAME: "RFC 2181 section 10.1", DNAME: "RFC 6672 section 2"}
 
 
@@ -131,11 +131,11 @@ def check_node(
 
 def _is_usual(node: Node, is_apex: bool, limits: ZoneLimits) -> bool:
     """Return whether a quick look shows that *node* breaks no rule, as with nearly all."""
-    if len(node) > min(limits.types_per_name, _USUAL_TYPES_MAX):
+    if len(node) > limits.types_per_name or node_octets(node) > RRSET_OCTETS_MAX:
         return False
     for rrtype, rrset in node.items():
         count = len(rrset.rdatas)
-        if count > limits.records_per_type or _rrset_octets(rrset) > RRSET_OCTETS_MAX:
+        if count > limits.records_per_type:
             return False
         if rrtype in _PLAIN or (rrtype == SOA and is_apex and count == 1):
             continue
