@@ -180,9 +180,14 @@ async def change_account(
 def find_actor(view: LmdbReader, token: str, door: str, address: str) -> Actor | None:
     """Return who uses *token* at *door* from *address*; None when the token is not valid."""
     name, account = find_account(view, token)
-    if account is None or not hmac.compare_digest(account.token_hash, hash_of(token)):
+    if account is None or not is_token_of(account, token):
         return None
     return actor_of(name, account, door, address, account.token_hash)
+
+
+def is_token_of(account: AccountRow | None, token: str) -> bool:
+    """Return whether *account* exists and has this *token*."""
+    return account is not None and hmac.compare_digest(account.token_hash, hash_of(token))
 
 
 def find_account(view: LmdbReader, token: str) -> tuple[str, AccountRow | None]:

@@ -1,10 +1,9 @@
 """What a change needs, and whether its actor may do it."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import TypeGuard
 
-from msgspec.structs import replace
+from msgspec.structs import Struct, replace
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import Precondition
@@ -25,8 +24,7 @@ PROBLEMS_MAX = 100
 """How many refusals one request gets."""
 
 
-@dataclass(frozen=True, slots=True)
-class Judgement:
+class Judgement(Struct, frozen=True):
     """What an actor may do of a change: a problem for each operation that is forbidden (the first
     few), otherwise the *operations* to make, and the *conditions* under which this is so."""
 

@@ -80,6 +80,8 @@ class Rule:
             return False
         if self.types and need.rrtype not in self.types:
             return False
+        if not self.zones and not self.names:
+            return True
         names = self.names if need.is_key else tuple(map(_plain, self.names))
         return _is_listed(self.zones, need.zone) and _is_listed(names, need.name)
 

@@ -55,9 +55,8 @@ async def put_records(call: Call) -> Changed:
     name, rrtype = call.path["name"], call.path["type"]
     edit = messages.Replace(name, rrtype, records.records, records.ttl, view=call.query.view)
     operations = await _read(call, edit)
-    with call.api.store.view() as view:
-        where = call.name("name"), call.rrtype(), call.query.view
-        absent = absence_of(view, *where) if call.is_new_only else ()
+    where = call.name("name"), call.rrtype(), call.query.view
+    absent = absence_of(call.api.store.shared_view(), *where) if call.is_new_only else ()
     with only_new(call, f"The record set {name} {rrtype}", *absent) as conditions:
         return await make(call, Edits(operations, conditions), call.query)
 

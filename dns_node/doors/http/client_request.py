@@ -101,8 +101,6 @@ class ClientRequest:
         connection.requests[self] = None
         REQUESTS.take(self)
         self._deadline: Any = None
-        if size_octets != 0:
-            self._deadline = reactor.callLater(ARRIVAL_S, self._check_progress)
 
     # Who asks
 
@@ -133,6 +131,11 @@ class ClientRequest:
         BODIES.take(self, len(octets))
         self.content.write(octets)
         return False
+
+    def watch_arrival(self) -> None:
+        """Limit the time for the rest of the body, unless it came with the head, as most do."""
+        if not self.is_whole and not self.is_lost:
+            self._deadline = reactor.callLater(ARRIVAL_S, self._check_progress)
 
     def _check_progress(self) -> None:
         if self._size_octets - self._checked_octets < ARRIVAL_OCTETS_MIN:

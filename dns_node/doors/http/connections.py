@@ -16,7 +16,7 @@ from dns_node.doors.http.client_request import ClientRequest, Service
 from dns_node.doors.http.shares import KNOWN_WEIGHT, STRANGER_WEIGHT, greediest_first
 from dns_node.transports.http.messages import HttpResponse
 from dns_node.transports.http.server import Server, begin_server
-from dns_node.transports.sending import send_now
+from dns_node.transports.sending import send_now, write_now
 
 reactor: Any = _reactor
 
@@ -60,6 +60,8 @@ class Connection(Protocol):
     def __init__(self, factory: "Connections", network: str):
         self.factory, self.service, self._network = factory, factory.service, network
         self.requests: dict[ClientRequest, None] = {}
+        self._begun: list[ClientRequest] = []
+        """Those whose heads have just been read."""
         self.is_secure = False
         self._secured: Any = None
         self._carrier: Any = None
@@ -67,6 +69,8 @@ class Connection(Protocol):
         self._beginning = b""
         self._http: Server[ClientRequest] | None = None
         self._is_full = self._is_closing = self._is_reading = self._is_held_up = False
+        self._has_buffered = False
+        """Whether output was ever left to the reactor; `write_now` could overtake it."""
         self._waiting: dict[ClientRequest, Deferred[None]] = {}
         """Replies that wait until the client takes more."""
         self._active_s = 0.0
@@ -129,7 +133,8 @@ class Connection(Protocol):
         self, stream: int, method: bytes, target: bytes, fields: dict[bytes, bytes],
         size_octets: int | None,
     ) -> ClientRequest:  # fmt: skip
-        return ClientRequest(self, stream, method, target, fields, size_octets)
+        self._begun.append(ClientRequest(self, stream, method, target, fields, size_octets))
+        return self._begun[-1]
 
     def _take_requests(self, http: Server[ClientRequest]) -> None:
         """Have all requests answered whose turn it is."""
@@ -141,6 +146,9 @@ class Connection(Protocol):
                 request.complete()
                 self.service.serve(request)
         self._is_reading = False
+        for request in self._begun:
+            request.watch_arrival()
+        self._begun.clear()
         self.flush()
         self._close_if_over(CLOSING_S)
         is_held_up = http.unread_octets > UNREAD_OCTETS_MAX
@@ -164,10 +172,15 @@ class Connection(Protocol):
         reactor."""
         if self._is_closing or self._http is None:
             return
-        if output := self._http.take_output():
-            self._carrier.write(b"".join(output))
-            if is_urgent and not self.is_secure:
-                send_now(self.transport)
+        if not (output := self._http.take_output()):
+            return
+        self._has_buffered = self._has_buffered or not is_urgent
+        if not (self.is_secure or self._has_buffered):
+            write_now(self.transport, b"".join(output))
+            return
+        self._carrier.write(b"".join(output))
+        if is_urgent and not self.is_secure:
+            send_now(self.transport)
 
     def finish(self) -> None:
         """Go on after a reply."""

@@ -143,9 +143,13 @@ class Endpoint:
     may_create: bool = False
     parts: tuple[str, ...] = field(init=False)
     """The path, split at its slashes."""
+    _variables: tuple[str, ...] = field(init=False)
+    """For each part, the name of its variable; '' for a fixed one."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "parts", tuple(self.path.split("/")))
+        names = (part[1:-1] if part.startswith("{") else "" for part in self.parts)
+        object.__setattr__(self, "_variables", tuple(names))
 
     def match(self, parts: list[str]) -> dict[str, str] | None:
         """Return the variable parts of a path that was split at its slashes; None for another
@@ -153,9 +157,9 @@ class Endpoint:
         if len(self.parts) != len(parts):
             return None
         found = {}
-        for name, part in zip(self.parts, parts, strict=True):
-            if name.startswith("{") and part:
-                found[name[1:-1]] = part
-            elif name != part or name.startswith("{"):
+        for at, variable in enumerate(self._variables):
+            if variable and parts[at]:
+                found[variable] = parts[at]
+            elif parts[at] != self.parts[at]:
                 return None
         return found

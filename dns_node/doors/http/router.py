@@ -12,7 +12,7 @@ from urllib.parse import parse_qsl, unquote
 import msgspec
 from msgspec.structs import replace
 
-from dns_node.control.access.accounts import find_account, find_actor
+from dns_node.control.access.accounts import find_account, find_actor, is_token_of
 from dns_node.control.access.local_user import Place
 from dns_node.control.alarms import REMOVAL
 from dns_node.control.api import NodeApi
@@ -162,8 +162,9 @@ class Router:
     async def _run(self, request: HttpRequest) -> Any:
         path, _, query = request.target.partition("?")
         endpoint, parts = _find(self._endpoints, request.method, path)
-        actor, operation, session = Actor("http", address=request.address), None, ""
+        operation, session = None, ""
         if endpoint.is_open:
+            actor = Actor("http", address=request.address)
             if endpoint.body is not None:
                 self._require_membership()
             if request.is_at_loopback:
@@ -266,8 +267,8 @@ class Router:
         with suppress(DnsNodeError):
             view = self._api.store.shared_view()
             if token:
-                actor = find_actor(view, token, "http", "")
-                return "" if actor is None else actor.name
+                name, account = find_account(view, token)
+                return name if is_token_of(account, token) else ""
             for secret in find_secrets(view, headers):
                 if self._api.logins.is_open(view, secret):
                     return secret.rpartition("_")[0]

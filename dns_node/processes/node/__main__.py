@@ -10,6 +10,7 @@ import os
 import signal
 import sys
 from collections.abc import Callable, Sequence
+from functools import lru_cache
 from pathlib import Path
 from typing import Any, Final
 
@@ -224,7 +225,8 @@ class NodeProcess:
         """Return the certificate for HTTPS, and what returns the known proxies."""
         node, settings = self._launch.node, lambda: self._api.settings.http
         certificate = ServerCertificate(node.data_dir, ["localhost", *node.hosts], settings)
-        return certificate, lambda: Networks(settings().proxies)
+        parse = lru_cache(maxsize=1)(Networks)  # Every request asks.
+        return certificate, lambda: parse(settings().proxies)
 
     def _ports(self, door: str, addresses: Sequence[Address]) -> Ports:
         places = tuple((address.host, address.port) for address in addresses)
