@@ -2,6 +2,8 @@
 
 dnsperf sends the updates, each of which adds a record with a name of its own.  One server runs at a
 time.  The processor time is that of all processes of a server, and of all three nodes.
+
+With ``--signed``, dns-node and Knot DNS sign the zone: one ECDSA P-256 key, and NSEC.
 """
 
 import argparse
@@ -33,7 +35,7 @@ RATE_MAX = 20_000
 class Peer(Server):
     """A nameserver that lets 127.0.0.1 update the zone."""
 
-    def __init__(self, folder: Path, program: str):
+    def __init__(self, folder: Path, program: str, *, is_signed: bool):
         super().__init__(folder)
         self.program = program
         (self.port,) = free_ports(1)
@@ -45,7 +47,9 @@ class Peer(Server):
             "knotd": f"server:\n    listen: 127.0.0.1@{self.port}\n    rundir: {folder}\n"
             f"database:\n    storage: {folder}\n"
             "acl:\n  - id: all\n    address: 127.0.0.1\n    action: update\n"
-            f"zone:\n  - domain: {ZONE}\n    file: {path}\n    acl: all\n",
+            "policy:\n  - id: one\n    single-type-signing: on\n"
+            f"zone:\n  - domain: {ZONE}\n    file: {path}\n    acl: all\n"
+            + "    dnssec-signing: on\n    dnssec-policy: one\n" * is_signed,
             "named": f'options {{ directory "{folder}"; notify no;'
             f" listen-on port {self.port} {{ 127.0.0.1; }};"
             " listen-on-v6 { none; }; recursion no; dnssec-validation no;"
@@ -115,6 +119,8 @@ def measure_own(folder: Path, nodes: int, options: argparse.Namespace) -> None:
     try:
         cluster.start_all(zones=False)
         eventually(lambda: cluster.ctl(0, f"ADD: ns.{ZONE} A 192.0.2.1").status == 0, 60, "a zone")
+        if options.signed:
+            eventually(lambda: cluster.ctl(0, f"DNSSEC {ZONE} on").status == 0, 60, "signatures")
         eventually(lambda: _has_zone(cluster.ports[0]), 60, "the zone")
         processes = [process.pid for process in cluster.processes.values()]
         _measure(f"{nodes} node{'s'[: nodes - 1]}", cluster.ports[0], processes, folder, options)
@@ -128,12 +134,14 @@ def main() -> None:
     parser.add_argument("--seconds", type=int, default=5, help="for each number of clients")
     parser.add_argument("--clients", type=int, nargs="+", default=CLIENTS, help="how many")
     parser.add_argument("--own", action="store_true", help="leave out BIND and Knot DNS")
+    parser.add_argument("--signed", action="store_true", help="in a signed zone; without BIND")
     options = parser.parse_args()
+    peers = ("knotd",) if options.signed else ("named", "knotd")
     with tempfile.TemporaryDirectory() as name:
         measure_own(Path(name) / "three", 3, options)
         measure_own(Path(name) / "one", 1, options)
-        for program in () if options.own else ("named", "knotd"):
-            Peer(Path(name) / program, program).measure(options)
+        for program in () if options.own else peers:
+            Peer(Path(name) / program, program, is_signed=options.signed).measure(options)
 
 
 if __name__ == "__main__":
