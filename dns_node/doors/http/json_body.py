@@ -26,6 +26,8 @@ def parse_body(octets: bytes, kind: Any) -> Any:
 def _may_repeat_keys(octets: bytes) -> bool:
     """Return False if no key is repeated, faster than a search: a key that is dropped takes its
     colon with it, and only an escape can add one."""
+    if octets.count(b":") < 2:
+        return False
     if b"\\u003a" in octets or b"\\u003A" in octets:
         return True
     try:
