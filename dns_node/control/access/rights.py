@@ -3,7 +3,8 @@
 from collections.abc import Sequence
 from typing import TypeGuard
 
-from msgspec.structs import Struct, replace
+from msgspec import Struct
+from msgspec.structs import replace
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import Precondition
