@@ -178,7 +178,7 @@ def run(options: argparse.Namespace, directory: Path) -> None:
             except StartError as error:
                 groups.complain(str(error))
         for _ in range(options.rounds):
-            for load in LOADS:
+            for load in [load for load in LOADS if options.load in load]:
                 for peer in peers:
                     if peer.server.name == "dnsdist" and load.startswith("HTTPS"):
                         continue  # it sends several responses at once, and dnsperf sees only one
@@ -202,6 +202,8 @@ def main() -> int:
     parser.add_argument("--seconds", type=int, default=2, help="of each run")
     parser.add_argument("--only", default=",".join(PROGRAMS), metavar="NAME,NAME",
                         help=f"which of {', '.join(PROGRAMS)} beside dns-node")  # fmt: skip
+    parser.add_argument("--load", default="", choices=["TLS", "HTTPS", "GET", "POST"],
+                        help="measure only these rows")  # fmt: skip
     parser.add_argument("--work", default="", metavar="DIR", help="keep zones and stores there")
     options = parser.parse_args()
     with machine.workplace(options.work) as directory:
