@@ -167,6 +167,17 @@ class ZoneTransfer:
     def finish(self) -> bytes: ...
 
 def compose_digested(apex_key: bytes, rows: Sequence[tuple[bytes, bytes]]) -> bytes: ...
+def read_doh_requests(
+    octets: bytes,
+    static_fields: tuple[tuple[bytes, bytes], ...],
+    dynamic_fields: tuple[tuple[bytes, bytes], ...],
+    last_stream: int,
+    streams: int,
+    bodies_octets: int,
+) -> tuple[int, int, list[int], bytes]: ...
+def compose_doh_responses(
+    streams: Sequence[int], replies: bytes, stream_window: int, connection_window: int
+) -> tuple[list[bytes], int]: ...
 def are_sound(encoded: bytes) -> bool: ...
 def compose_rows(
     encoded: bytes, zone_ids: Sequence[int], records_per_type: int, types_per_name: int

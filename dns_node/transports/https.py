@@ -6,18 +6,18 @@ from typing import Final
 
 from dns_node.diagnostics.metrics import INDEX
 from dns_node.dns.wire.transport import HTTPS
+from dns_node.native_module import find_module
 from dns_node.transports.doh import NOT_DNS, HttpRequest, read_query, respond_with
 from dns_node.transports.framing import frame, take_message
+from dns_node.transports.http.http2 import Http2
 from dns_node.transports.http.messages import HttpResponse
 from dns_node.transports.http.server import Server, begin_server
+from dns_node.transports.plain_doh import Asked, PlainDoh
 from dns_node.transports.tcp import PENDING_MAX, TcpConnection, TcpFactory
 
 _QUERIES_TCP: Final = INDEX["queries_tcp"]
 _QUERIES_HTTPS: Final = INDEX["queries_https"]
 _REPLIES_TCP: Final = INDEX["replies_tcp"]
-
-Asked = tuple[HttpRequest, bytes]
-"""A request and the DNS message in it."""
 
 
 class HttpsConnection(TcpConnection):
@@ -28,19 +28,47 @@ class HttpsConnection(TcpConnection):
         self._http: Server[HttpRequest] | None = None
 
     def _answer_turn(self, began_s: float) -> tuple[int, bool]:
-        http = self._http
+        octets = bytes(self._buffer)
+        http = self._http = self._http or self._begin_http(octets)
         if http is None:
-            http = self._http = begin_server(bytes(self._buffer), HttpRequest)
-            if http is None:
-                return 0, False
-        http.receive(bytes(self._buffer))
+            return 0, False
         self._buffer.clear()
         done = 0
+        has_core = self.factory.answering.native is not None
+        if isinstance(http, PlainDoh) and has_core and self._may_answer:
+            consumed, streams, queries = http.take_plain(octets)
+            if streams:
+                octets, done = octets[consumed:], len(streams)
+                self._answer_plain(http, streams, queries, began_s)
+        if octets:
+            http.receive(octets)
         while self._may_answer and (requests := http.take_requests()):
             done += len(requests)
             self._answer_requests(http, requests, began_s)
         self._flush(http)
         return done, False
+
+    def _begin_http(self, beginning: bytes) -> Server[HttpRequest] | None:
+        http = begin_server(beginning, HttpRequest)
+        has_core = self.factory.answering.native is not None
+        if isinstance(http, Http2) and has_core and (native := find_module()):
+            return PlainDoh(native)
+        return http
+
+    def _answer_plain(
+        self, http: PlainDoh, streams: list[int], queries: bytes, began_s: float
+    ) -> None:
+        """Have the core answer; what is left takes the way of other requests."""
+        answering = self.factory.answering
+        answering.counters.add(_QUERIES_HTTPS, len(streams))
+        _, done, replies, end = answering.serve_stream(
+            queries, self._client, self._local, len(streams)
+        )
+        sent, sent_octets = http.respond_plainly(streams, replies)
+        if sent < len(streams):
+            asked = http.hand_up(streams, queries, sent)
+            asked = self._pass_on(http, asked, done - sent, replies[sent_octets:], end)
+            self._answer_asked(http, asked, began_s)
 
     def _answer_requests(
         self, http: Server[HttpRequest], requests: list[HttpRequest], began_s: float
@@ -52,20 +80,26 @@ class HttpsConnection(TcpConnection):
                 http.respond(request.stream, query)
             else:
                 asked.append((request, query))
-        counters = self.factory.answering.counters
-        counters.add(_QUERIES_HTTPS, len(asked))
-        while asked and self.factory.answering.native is not None:
-            asked = self._answer_some_natively(http, asked)
+        self.factory.answering.counters.add(_QUERIES_HTTPS, len(asked))
+        self._answer_asked(http, asked, began_s)
+
+    def _answer_asked(self, http: Server[HttpRequest], asked: list[Asked], began_s: float) -> None:
+        answering = self.factory.answering
+        while asked and answering.native is not None:
+            octets = b"".join([frame(query) for _, query in asked])
+            _, done, replies, end = answering.serve_stream(
+                octets, self._client, self._local, len(asked)
+            )
+            asked = self._pass_on(http, asked, done, replies, end)
         if asked:
             self._answer_all(http, asked)
-            counters.add_latency(time.perf_counter() - began_s, len(asked))
+            answering.counters.add_latency(time.perf_counter() - began_s, len(asked))
 
-    def _answer_some_natively(self, http: Server[HttpRequest], asked: list[Asked]) -> list[Asked]:
-        """Have the core answer, and the definition the first that it hands up; return the rest."""
-        octets = b"".join([frame(query) for _, query in asked])
-        _, done, replies, end = self.factory.answering.serve_stream(
-            octets, self._client, self._local, len(asked)
-        )
+    def _pass_on(
+        self, http: Server[HttpRequest], asked: list[Asked], done: int, replies: bytes, end: str
+    ) -> list[Asked]:
+        """Send the core's *replies* to the first *done* requests, and have the definition answer
+        the one that it handed up; return the rest."""
         left = bytearray(replies)
         for request, _ in asked[:done]:
             reply = take_message(left)

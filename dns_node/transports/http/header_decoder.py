@@ -3,7 +3,6 @@
 The library `hpack` takes ten times as long; its tables are used here.
 """
 
-from collections import deque
 from functools import lru_cache
 from typing import Final
 
@@ -36,7 +35,8 @@ class HeaderDecoder:
     """Decodes the blocks of one connection, in their order."""
 
     def __init__(self) -> None:
-        self._entries: deque[tuple[bytes, bytes]] = deque()
+        self.entries: Fields = ()
+        """The dynamic table, the newest field first."""
         self._octets = 0
         self._octets_max = TABLE_OCTETS_MAX
         self._known: dict[bytes, Fields] = {}
@@ -97,11 +97,11 @@ class HeaderDecoder:
             raise HeaderError("a field without an index")
         if index <= len(STATIC_FIELDS):
             return STATIC_FIELDS[index - 1]
-        return self._entries[index - len(STATIC_FIELDS) - 1]
+        return self.entries[index - len(STATIC_FIELDS) - 1]
 
     def _add(self, field: tuple[bytes, bytes]) -> None:
         self._octets += len(field[0]) + len(field[1]) + _FIELD_OCTETS
-        self._entries.appendleft(field)
+        self.entries = (field, *self.entries)
         self._evict()
 
     def _resize(self, octets_max: int) -> None:
@@ -112,7 +112,7 @@ class HeaderDecoder:
 
     def _evict(self) -> None:
         while self._octets > self._octets_max:
-            name, value = self._entries.pop()
+            (name, value), self.entries = self.entries[-1], self.entries[:-1]
             self._octets -= len(name) + len(value) + _FIELD_OCTETS
 
 

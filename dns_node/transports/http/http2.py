@@ -32,6 +32,9 @@ STREAMS_MAX: Final = 100
 BODIES_OCTETS_MAX: Final = 131_072
 """The window of the connection: bodies of requests that are not complete fit into it."""
 
+FREED_OCTETS_MAX: Final = BODIES_OCTETS_MAX // 4
+"""The window is opened again once more than this is free."""
+
 BLOCKED_OCTETS_MAX: Final = 262_144
 UNPRODUCTIVE_MAX: Final = 1000
 """Frames since the last request or part of a response; a client that sends more only keeps the node
@@ -370,7 +373,7 @@ class Http2(Generic[R]):
     def _free(self, octets: int) -> None:
         """Let the client send as much again, in large steps."""
         self._freed_octets += octets
-        if self._freed_octets > BODIES_OCTETS_MAX // 4:
+        if self._freed_octets > FREED_OCTETS_MAX:
             freed, self._freed_octets = self._freed_octets, 0
             self._output.append(_frame(_WINDOW_UPDATE, 0, 0, freed.to_bytes(4, "big")))
 

@@ -4,6 +4,7 @@
 mod cache;
 mod core;
 mod digest;
+mod doh;
 mod folder;
 mod parts;
 mod records;
@@ -41,6 +42,8 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<records::ZoneRecords>()?;
     module.add_class::<transfer::ZoneTransfer>()?;
     module.add_function(wrap_pyfunction!(digest::compose_digested, module)?)?;
+    module.add_function(wrap_pyfunction!(doh::read_doh_requests, module)?)?;
+    module.add_function(wrap_pyfunction!(doh::compose_doh_responses, module)?)?;
     module.add_function(wrap_pyfunction!(staged::are_sound, module)?)?;
     module.add_function(wrap_pyfunction!(staged::compose_rows, module)?)?;
     module.add_function(wrap_pyfunction!(staged::are_sound_pairs, module)?)?;

@@ -3,6 +3,7 @@
 //! An input is one octet that says who asks (`Circumstances`), then the query.  Over IPv4, the
 //! id of the query chooses the client's view.
 
+pub mod https;
 pub mod replies;
 pub mod signed;
 pub mod zones;
@@ -190,7 +191,11 @@ fn skip_name(reply: &[u8], start: usize) -> usize {
 }
 
 fn transport_of(who: u8) -> Transport {
-    if who & IS_TCP != 0 { Transport::Tcp } else { Transport::Udp }
+    if who & IS_TCP != 0 {
+        Transport::Tcp
+    } else {
+        Transport::Udp
+    }
 }
 
 /// Parse one input as a query; what is found lies within it.

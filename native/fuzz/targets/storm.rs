@@ -1,6 +1,6 @@
 //! `storm STORE PACK [INPUTS [SECONDS [SEED]]]`: answers every query of the pack, then mutations of
-//! them, judges as many replies of servers, and reads as many zone files, until there were so many
-//! inputs or so many seconds are over.
+//! them, judges as many replies of servers, and reads as many zone files and frames of HTTP/2,
+//! until there were so many inputs or so many seconds are over.
 //!
 //! Ends with an error at the first reply that is none that may be sent; the input is printed.
 
@@ -10,7 +10,7 @@ use std::process::exit;
 use std::time::{Duration, Instant};
 
 use dns_node_fuzz::replies::{seeds, ReplyBench};
-use dns_node_fuzz::{parse, zones, Bench};
+use dns_node_fuzz::{https, parse, zones, Bench};
 
 /// Labels and options that chance alone would seldom write.
 const WORDS: [&[u8]; 20] = [
@@ -58,7 +58,7 @@ fn main() {
     let mut judge = ReplyBench::default();
     let files = zones::seeds();
     let files: Vec<&[u8]> = files.iter().map(Vec::as_slice).collect();
-    let (mut reply, mut file) = (Vec::new(), Vec::new());
+    let (mut reply, mut file, mut frames) = (Vec::new(), Vec::new(), Vec::new());
     let (begin, mut inputs) = (Instant::now(), 0);
     while inputs < most {
         if let Some(known) = pack.get(inputs as usize) {
@@ -75,17 +75,23 @@ fn main() {
             Some(known) => file = known.to_vec(),
             None => mutate(&files, &mut chance, &mut file),
         }
+        match https::SEEDS.get(inputs as usize) {
+            Some(known) => frames = known.to_vec(),
+            None => mutate(&https::SEEDS, &mut chance, &mut frames),
+        }
         inputs += 1;
         let work = || {
             bench.answer(&input);
             parse(&input);
             judge.judge(&reply);
             zones::read_zone(&file);
+            https::read_frames(&frames);
         };
         if catch_unwind(AssertUnwindSafe(work)).is_err() {
             println!("after {inputs} inputs of seed {seed}: {}", input.escape_ascii());
             println!("and the reply {}", reply.escape_ascii());
             println!("and the zone file {}", file.escape_ascii());
+            println!("and the frames {}", frames.escape_ascii());
             exit(1);
         }
         if inputs % 4096 == 0 && begin.elapsed() > Duration::from_secs(seconds) {

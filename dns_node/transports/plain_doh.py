@@ -1,0 +1,64 @@
+"""A shortcut through HTTP/2 for the requests that clients of DNS over HTTPS usually send.
+
+The native module reads and writes their frames, and `Http2` keeps the state of the connection.  The
+outcome is the same as if `Http2` had received these frames by themselves.
+"""
+
+from typing import Any
+
+from dns_node.transports.doh import PATH, HttpRequest
+from dns_node.transports.framing import take_message
+from dns_node.transports.http.header_decoder import STATIC_FIELDS
+from dns_node.transports.http.http2 import FREED_OCTETS_MAX, STREAMS_MAX, UNPRODUCTIVE_MAX, Http2
+
+Asked = tuple[HttpRequest, bytes]
+"""A request and the DNS message in it."""
+
+
+class PlainDoh(Http2[HttpRequest]):
+    """A connection with the shortcut: `take_plain`, `respond_plainly`, and `hand_up` for the
+    requests that are left.  *native* is the module."""
+
+    def __init__(self, native: Any):
+        super().__init__(HttpRequest)
+        self._read, self._compose = native.read_doh_requests, native.compose_doh_responses
+
+    def take_plain(self, octets: bytes) -> tuple[int, list[int], bytes]:
+        """Take the plain requests that *octets* begin with, perhaps none; the rest is for
+        `receive`.  Return their size, their streams, and their queries, each behind its length."""
+        is_amid = self._buffer or self._block or self._kept_octets or not self._has_preface
+        is_behind = self._requests or self._sending
+        # A request has up to two frames.
+        if is_amid or is_behind or self.is_over or self._unproductive + 2 > UNPRODUCTIVE_MAX:
+            return 0, [], b""
+        consumed, bodies_octets, streams, queries = self._read(
+            octets, STATIC_FIELDS, self._decoder.entries, self._last,
+            STREAMS_MAX - len(self._waiting), FREED_OCTETS_MAX - self._freed_octets,
+        )  # fmt: skip
+        if streams:
+            self._last, self._unproductive = streams[-1], 0
+            self._freed_octets += bodies_octets
+        return consumed, streams, queries
+
+    def respond_plainly(self, streams: list[int], replies: bytes) -> tuple[int, int]:
+        """Send the first of *replies*, each behind its length, as far as the client has room for
+        them.  Return how many, and the octets of *replies* that they took."""
+        responses, octets = self._compose(streams, replies, self._first_window, self._window)
+        self._output += responses
+        self._window -= octets
+        count = len(responses)
+        if self._resets:
+            self._resets = max(0, self._resets - count)
+        return count, octets + 2 * count
+
+    def hand_up(self, streams: list[int], queries: bytes, first: int) -> list[Asked]:
+        """Return what `take_plain` took, from the *first* on, as requests that wait for
+        `respond`."""
+        left, asked = bytearray(queries), []
+        for place, stream in enumerate(streams):
+            query = take_message(left)
+            assert query is not None, "each stream has its query"
+            if place >= first:
+                self._waiting[stream] = 0
+                asked.append((HttpRequest(stream, b"GET", PATH, {}), query))
+        return asked
