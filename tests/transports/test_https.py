@@ -8,6 +8,9 @@ import time
 import dns.message
 import dns.query
 import dns.rcode
+import h2.connection
+import h2.events
+import hpack
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -59,6 +62,52 @@ def test_many_requests_are_answered_on_one_connection(secure_worker, certificate
             assert response.headers["Content-Type"] == TYPE["Content-Type"]
             assert dns.message.from_wire(response.read()).answer
     assert secure_worker.count()["queries_https"] == before + 50
+
+
+def test_requests_that_come_together_each_get_their_own_response(secure_worker, certificate):
+    # Zone transfers and NOTIFY are not for the native core, and a response is no query.
+    kinds = ["A", "A", "AXFR", "A", "response", "A", "NOTIFY", "A"]
+    context = trusting(certificate, protocols=("h2",))
+    before = secure_worker.count()["queries_https"]
+    client = h2.connection.H2Connection()
+    client.initiate_connection()
+    with secure(secure_worker, context, connect(secure_worker, "https")) as connection:
+        for first in range(3):  # The first turn fills the header table.
+            expected, statuses, bodies = {}, {}, {}
+            for number, kind in enumerate(kinds[first:]):
+                stream = client.get_next_available_stream_id()
+                query = dns.message.make_query(
+                    "web.example.", "AXFR" if kind == "AXFR" else "A", id=stream,
+                    flags={"response": 0x8000, "NOTIFY": 0x2000}.get(kind, 0),
+                ).to_wire()  # fmt: skip
+                ask_by_http2(client, stream, query, is_post=bool(number % 2))
+                expected[stream] = kind
+            connection.sendall(client.data_to_send())
+            while len(bodies) < len(expected):
+                octets = connection.recv(65_536)
+                assert octets
+                for event in client.receive_data(octets):
+                    if isinstance(event, h2.events.ResponseReceived):
+                        statuses[event.stream_id] = dict(event.headers)[b":status"]
+                    elif isinstance(event, h2.events.DataReceived):
+                        bodies[event.stream_id] = event.data
+            for stream, kind in expected.items():
+                assert statuses[stream] == (b"400" if kind == "response" else b"200")
+                if kind != "response":
+                    reply = dns.message.from_wire(bodies[stream])
+                    assert (reply.id, bool(reply.answer)) == (stream, kind == "A")
+    assert secure_worker.count()["queries_https"] == before + 3 * len(kinds) - 3
+
+
+def ask_by_http2(client, stream, query, *, is_post):
+    path = "/dns-query" if is_post else f"/dns-query?dns={encoded(query)}"
+    fields = [
+        (":method", "POST" if is_post else "GET"), (":scheme", "https"), (":authority", "a"),
+        hpack.NeverIndexedHeaderTuple(":path", path), ("content-type", TYPE["Content-Type"]),
+    ]  # fmt: skip
+    client.send_headers(stream, fields, end_stream=not is_post)
+    if is_post:
+        client.send_data(stream, query, end_stream=True)
 
 
 REFUSED = {
