@@ -20,17 +20,19 @@ import groups  # noqa: E402
 import machine  # noqa: E402
 import peers  # noqa: E402
 import report  # noqa: E402
+import scaling  # noqa: E402
 from measure import Generator  # noqa: E402
 
 HERE = Path(__file__).resolve().parent
 NAMES = ["echo", "nsd", "knot", "bind", "pdns", "dns-node"]
+GROUPS = [*groups.GROUPS, "workers"]
 
 
 def parse() -> argparse.Namespace:
     """Return the options."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("groups", nargs="*", metavar="GROUP",
-                        help=f"which of {', '.join(groups.GROUPS)}; without: all")  # fmt: skip
+                        help=f"which of {', '.join(GROUPS)}; without: all")  # fmt: skip
     parser.add_argument("--quick", action="store_true",
                         help="10k names; echo, NSD, Knot, dns-node; two short rounds")  # fmt: skip
     parser.add_argument("--rounds", type=int, default=3)
@@ -42,8 +44,12 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--work", default="", metavar="DIR",
                         help="keep zones, tools and loaded stores there")  # fmt: skip
     parser.add_argument("--json", default="", metavar="FILE", help="append every run to FILE")
+    parser.add_argument("--workers", type=int, default=0, metavar="N",
+                        help="the most that 'workers' tries; default: half the cores")  # fmt: skip
+    parser.add_argument("--svg", type=Path, default="workers.svg", metavar="FILE",
+                        help="where 'workers' draws its curve; default: workers.svg")  # fmt: skip
     options = parser.parse_args()
-    unknown = [name for name in options.groups if name not in groups.GROUPS]
+    unknown = [name for name in options.groups if name not in GROUPS]
     if unknown:
         parser.error(f"no such group: {', '.join(unknown)}")
     if options.quick:
@@ -92,9 +98,12 @@ def run(options: argparse.Namespace, directory: Path) -> None:
                           is_plain=options.plain_send, has_edns=options.edns)  # fmt: skip
     bench = groups.Bench(directory, generator, processors, options.rounds, names, groups.complain)
     tables, verdicts = [], []
-    for group in options.groups or list(groups.GROUPS):
-        generator.processors = [processors[1]]
-        text, rows = groups.GROUPS[group](bench)
+    for group in options.groups or GROUPS:
+        if group == "workers":
+            size = "10k" if options.quick else "1m"
+            text, rows = scaling.workers(bench, size, options.workers, options.svg)
+        else:
+            text, rows = groups.GROUPS[group](bench)
         tables.append((group, text))
         verdicts += rows
     print(f"{machine.describe()}")

@@ -1,16 +1,20 @@
 /* echo: sends every UDP datagram back, and so shows what this machine allows a server on one core.
  *
- *   echo PORT BATCH [EXTRA]   recvmmsg and sendmmsg of up to BATCH datagrams, at most 64;
- *                             with 1 recvfrom and sendto
+ *   echo PORT BATCH [EXTRA [WORKERS]]   recvmmsg and sendmmsg of up to BATCH datagrams, at most 64;
+ *                                       with 1 recvfrom and sendto
  *
- * A reply is EXTRA octets longer than its query (16: an A record), and has the QR bit set.
+ * A reply is EXTRA octets longer than its query (16: an A record), and has the QR bit set.  Each
+ * worker is a process with a socket of its own.
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <netinet/in.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #define BATCH_MAX 64
 #define SIZE_MAX_OCTETS 1500
@@ -52,7 +56,9 @@ static void echo_batch(int fd, int batch, size_t extra) {
 }
 
 int main(int argc, char **argv) {
-    if (argc < 3) { fprintf(stderr, "echo PORT BATCH [EXTRA]\n"); return 2; }
+    if (argc < 3) { fprintf(stderr, "echo PORT BATCH [EXTRA [WORKERS]]\n"); return 2; }
+    for (int others = argc > 4 ? atoi(argv[4]) - 1 : 0; others > 0; others--)
+        if (fork() == 0) { prctl(PR_SET_PDEATHSIG, SIGKILL); break; }
     int fd = socket(AF_INET, SOCK_DGRAM, 0), size = 4 << 20, one = 1;
     setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof size);
     setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &size, sizeof size);

@@ -74,7 +74,8 @@ class Bench:
         """Start one server; raises StartError."""
         if name.startswith("echo"):
             batch = int(name.partition("-")[2] or 64)
-            return peers.start_echo(self.directory, self.generator.tools, processors, batch)
+            tools = self.generator.tools
+            return peers.start_echo(self.directory, tools, processors, batch, workers)
         if name.startswith("dns-node"):
             node = OwnNode(zone, self.directory, processors, workers,
                            is_limited=name.endswith("limited"), name=name)  # fmt: skip
@@ -93,10 +94,10 @@ class Bench:
         return peers.start(name, zone, self.directory, processors, workers)
 
     def run(self, server: Server, zone: BenchZone, load: str, number: int, label: str = "",
-            rate_qps: float = 0.0, is_tcp: bool = False, count: int = 1) -> Figures:  # fmt: skip
+            rate_qps: float = 0.0, is_tcp: bool = False) -> Figures:  # fmt: skip
         """Measure once, say so, and keep the figures."""
         one = measure(self.generator, server, zone, load, number, rate_qps=rate_qps,
-                      is_tcp=is_tcp, count=count, label=label)  # fmt: skip
+                      is_tcp=is_tcp, label=label)  # fmt: skip
         self.figures.append(one)
         self.note(
             f"{one.load}, round {number + 1}: {one.server} {one.qps:,.0f}/s, p50 {one.p50_us:.0f} "
@@ -229,48 +230,6 @@ def start(bench: Bench) -> Outcome:
     return report.table(head, rows), verdicts
 
 
-def workers(bench: Bench) -> Outcome:
-    """1 to n workers, with as many generators where there are processors for both."""
-    zone = bench.zone("1m")
-    rows, verdicts = [], []
-    half = len(bench.processors) // 2
-    for count in [n for n in (1, 2, 4, 8, 14, 28, 56) if n <= max(4, half)]:
-        has_room = count <= half
-        used = bench.processors[:count] if has_room else bench.processors[:1]
-        if has_room:
-            bench.generator.processors = bench.processors[len(used) : 2 * len(used)]
-        generators = count if has_room else 1
-        with bench.servers(zone, ["echo", "dns-node"], count, ",".join(map(str, used))) as servers:
-            found = [bench.run(server, zone, "existing", number, f"{count} workers",
-                               count=generators if server.name == "dns-node" else 1)
-                     for number in range(bench.rounds) for server in servers
-                     if not (server.is_echo and has_room and count > 1)]  # fmt: skip
-            for node in servers:
-                if not isinstance(node, OwnNode):
-                    continue
-                own = [one for one in found if one.server == "dns-node"]
-                ratio = report.ratio(found, "dns-node", f"{count} workers", "echo")
-                four = machine.memory(node.workers())
-                whole = node.memory()
-                rows.append([
-                    str(count), "one each" if has_room else "all on one",
-                    f"{report.median(own, lambda one: one.qps) / 1000:.0f}k",
-                    "-" if ratio is None else f"{ratio:.2f}",
-                    f"{report.median(own, lambda one: one.user_us):.2f}",
-                    f"{report.median(own, lambda one: one.kernel_us):.2f}",
-                    f"{four.own_mib:.0f}", f"{whole.own_mib:.0f}", f"{whole.store_mib:.0f}",
-                ])  # fmt: skip
-                if count == 4:
-                    verdicts.append([
-                        "memory for 1m names, four workers", "under 150 MiB beside the store",
-                        f"workers {four.own_mib:.0f} MiB, all processes {whole.own_mib:.0f} MiB",
-                        "met" if four.own_mib < 150 else "missed",
-                    ])  # fmt: skip
-    head = ["workers", "processors", "queries/s", "to echo", "user us", "kernel us",
-            "workers' memory, MiB", "all processes', MiB", "pages of the store, MiB"]  # fmt: skip
-    return report.table(head, rows), verdicts
-
-
 def writes(bench: Bench) -> Outcome:
     """Answers while changes are applied, and while a bulk import runs, all on one processor."""
     zone = bench.zone("1m")
@@ -331,7 +290,6 @@ GROUPS: dict[str, Callable[[Bench], Outcome]] = {
     "latency": latency,
     "tcp": tcp,
     "start": start,
-    "workers": workers,
     "writes": writes,
 }
 

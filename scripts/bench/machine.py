@@ -93,6 +93,23 @@ def title(process: int) -> str:
         return ""
 
 
+def cores(processors: list[int]) -> list[list[int]]:
+    """Return *processors* grouped by the core whose threads they are."""
+    found: dict[str, list[int]] = {}
+    for number in processors:
+        siblings = Path(f"/sys/devices/system/cpu/cpu{number}/topology/thread_siblings_list")
+        core = siblings.read_text() if siblings.exists() else str(number)
+        found.setdefault(core, []).append(number)
+    return list(found.values())
+
+
+def pin(process: int, processors: list[int]) -> None:
+    """Keep all threads of *process* on *processors*."""
+    for task in os.listdir(f"/proc/{process}/task"):
+        with contextlib.suppress(ProcessLookupError):
+            os.sched_setaffinity(int(task), processors)
+
+
 def prefer(process: int) -> None:
     """Give the session of *process* priority over what else runs here, where that is allowed.
 

@@ -48,7 +48,7 @@ class Figures:
 
 @dataclass
 class Generator:
-    """The load generator, on *processors*; *ours* are servers that are no strangers."""
+    """A load generator on each of *processors*; *ours* are servers that are no strangers."""
 
     tools: Path
     processors: list[int]
@@ -58,24 +58,24 @@ class Generator:
     is_plain: bool = False
     has_edns: bool = False
     wants_dnssec: bool = False
+    must_saturate: bool = True
+    """Whether a run counts as disturbed if it leaves the server idle for a part of the time."""
     ours: list[Server] = field(default_factory=list)
 
     def run(
         self, server: Server, questions: Path, *, first_line: int = 0, rate_qps: float = 0.0,
-        is_tcp: bool = False, count: int = 1,
+        is_tcp: bool = False,
     ) -> tuple[dict[str, Any], machine.ProcessorTime, float, str]:  # fmt: skip
-        """Return (figures of the generator, the server's time, seconds, disturbance).
-
-        *count* generators run at once, each on its own processor; their counts are added up.
-        """
+        """Return (figures of all generators, the server's time, seconds, disturbance)."""
+        count = len(self.processors)
         words = [
             str(self.tools / "load"), "-p", str(server.port), "-d", str(questions), "-l",
-            str(self.seconds), "-o", str(first_line),
+            str(self.seconds),
         ]  # fmt: skip
         if is_tcp:
             words += ["-T", "-q", "512", "-c", "16"]
         else:
-            words += ["-q", str(self.window), "-c", str(self.sockets if count == 1 else 40)]
+            words += ["-q", str(self.window), "-c", str(self.sockets)]
         if rate_qps:
             words += ["-r", str(rate_qps / count)]
         words += ["-e"] * self.has_edns + ["-D"] * self.wants_dnssec
@@ -85,17 +85,19 @@ class Generator:
         before, spent, began_s = (
             machine.Moment.now(ours), machine.processor_time(family), time.perf_counter()
         )  # fmt: skip
-        running = [self._start(words, number) for number in range(count)]
+        running = [
+            self._start([*words, "-o", str(first_line + number * 7919)], processor)
+            for number, processor in enumerate(self.processors)
+        ]
         results = [self._result(process) for process in running]
         spent = machine.processor_time(family) - spent
         elapsed_s = time.perf_counter() - began_s
         after = machine.Moment.now(ours | {process.pid for process in running})
         return _sum(results), spent, elapsed_s, _disturbance(before, after)
 
-    def _start(self, words: list[str], number: int) -> subprocess.Popen[str]:
-        processor = str(self.processors[number % len(self.processors)])
+    def _start(self, words: list[str], processor: int) -> subprocess.Popen[str]:
         process = subprocess.Popen(
-            ["nice", "-n", "-20", "taskset", "-c", processor, *words], text=True,
+            ["nice", "-n", "-20", "taskset", "-c", str(processor), *words], text=True,
             stdout=subprocess.PIPE, stderr=subprocess.PIPE, start_new_session=True,
         )  # fmt: skip
         machine.prefer(process.pid)
@@ -129,19 +131,19 @@ def _disturbance(before: machine.Moment, after: machine.Moment) -> str:
 
 def measure(
     generator: Generator, server: Server, zone: BenchZone, load: str, number: int,
-    *, rate_qps: float = 0.0, is_tcp: bool = False, count: int = 1, label: str = "",
+    *, rate_qps: float = 0.0, is_tcp: bool = False, label: str = "",
 ) -> Figures:  # fmt: skip
     """Return the figures of one run, the least disturbed of up to `TRIES_MAX`."""
     for _ in range(TRIES_MAX):
         # Another place in the file each round, the same one for all servers of a round.
         got, spent, elapsed_s, disturbed = generator.run(
             server, zone.question_files[load], first_line=number * 61_813, rate_qps=rate_qps,
-            is_tcp=is_tcp, count=count,
+            is_tcp=is_tcp,
         )  # fmt: skip
         replies = max(1, got["all_received"])
         received = max(1, got["received"])
         busy = spent.all_s / (elapsed_s - 0.1)
-        if not disturbed and not rate_qps and busy < 0.8 * count:
+        if not disturbed and not rate_qps and generator.must_saturate and busy < 0.8:
             disturbed = f"the server had {busy:.0%} of its processor"
         if not disturbed:
             break

@@ -42,20 +42,29 @@ def version(name: str) -> str:
     return first[first.find("PowerDNS") :] if name == "pdns" else first
 
 
-def start(name: str, zone: BenchZone, directory: Path, processors: str, workers: int = 1) -> Server:
-    """Start the peer *name* with *zone* and return it; raises StartError when it is silent."""
+def start(
+    name: str, zone: BenchZone, directory: Path, processors: str, workers: int = 1, more: str = ""
+) -> Server:
+    """Start the peer *name* with *zone*, and *more* at the end of its configuration; return it.
+
+    Raises StartError when it is silent.
+    """
     place = make_directory(directory / f"{name}-{zone.origin}-{workers}")
     server = Server(name, machine.free_port(), processors, place)
     words = _WORDS[name](zone, place, server.port, workers)
+    with open(next(place.glob("*.conf")), "a") as file:
+        file.write(more)
     server.start(words, f"n0000005.{zone.origin}")
     return server
 
 
-def start_echo(directory: Path, tools: Path, processors: str, batch: int = 64) -> Server:
+def start_echo(
+    directory: Path, tools: Path, processors: str, batch: int = 64, workers: int = 1
+) -> Server:
     """Start the echo server, which has up to *batch* datagrams for a system call."""
     name = "echo" if batch == 64 else f"echo-{batch}"
     server = Server(name, machine.free_port(), processors, make_directory(directory / name))
-    server.start([str(tools / "echo"), str(server.port), str(batch), "16"], "x")
+    server.start([str(tools / "echo"), str(server.port), str(batch), "16", str(workers)], "x")
     return server
 
 
