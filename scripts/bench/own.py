@@ -37,6 +37,7 @@ class OwnNode(Server):
         *,
         is_limited: bool = False,
         node_settings: dict[str, Any] | None = None,
+        settings: dict[str, Any] | None = None,
         name: str = "",
     ):
         name = name or ("dns-node-limited" if is_limited else "dns-node")
@@ -44,7 +45,8 @@ class OwnNode(Server):
         self._zone = zone
         self._workers = workers
         self._is_limited = is_limited
-        self._node_settings = node_settings or {}
+        self.node_settings = node_settings or {}
+        self._settings = settings or {}
         self._data = directory / f"{name}-{zone.origin}"
         self.directory.mkdir(parents=True, exist_ok=True)
         self.load_s = 0.0
@@ -70,8 +72,8 @@ class OwnNode(Server):
         config = self.directory / f"dns-config-{self.port}.json"
         config.write_text(json.dumps({
             "nodes": {"0": {"raft_loc": f"127.0.0.1:{machine.free_port()}",
-                            "query_loc": f"127.0.0.1:{self.port}", **self._node_settings}},
-            "workers": self._workers, "data_dir": str(self._data), **limits,
+                            "query_loc": f"127.0.0.1:{self.port}", **self.node_settings}},
+            "workers": self._workers, "data_dir": str(self._data), **limits, **self._settings,
         }))  # fmt: skip
         return [sys.executable, "-P", "-m", "dns_node", "-n", "0", "-c", str(config), "-s"]
 
