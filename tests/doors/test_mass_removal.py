@@ -6,12 +6,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 from twisted.internet.defer import Deferred
 
-from dns_node.cluster.operations.records import Add, Remove
+from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.control.answer import Done
 from dns_node.control.mass_removal import Loss, find_mass_removal
 from dns_node.control.request import Edits, Options
 from dns_node.dns.wire.names import parse_name
-from dns_node.dns.wire.rrtypes import A
+from dns_node.dns.wire.rrtypes import ANY, TXT, A
 from dns_node.doors.console.options import split_options
 from dns_node.doors.console.session import Session
 from tests.doors.fake_node import ME, ask, dialog
@@ -187,3 +187,14 @@ def test_what_is_removed_by_its_data_is_counted(console: Session) -> None:
     answer = change(console, *removals)
     assert answer.needs_force and "140 of the 152" in answer.reasons[0]
     assert isinstance(change(console, *removals, is_forced=True), Done)
+
+
+def test_one_large_rrset_is_guarded_too(console: Session) -> None:
+    fill(console, 5)
+    for rrtype in (A, TXT):
+        rdatas = tuple(b"\3" + each[1:] for each in addresses(60))
+        assert isinstance(change(console, Add(owner(9), rrtype, 60, rdatas)), Done)
+    assert change(console, Remove(owner(9), ANY)).needs_force
+    assert isinstance(change(console, Replace(owner(9), A, 60, addresses(100))), Done)
+    assert change(console, Remove(owner(9), A)).needs_force
+    assert change(console, Replace(owner(9), A, 60, addresses(1, 500))).needs_force
