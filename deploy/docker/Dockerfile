@@ -37,7 +37,7 @@ ENV PATH=/opt/dns-node/bin:/usr/bin:/bin \
 USER 65532:65532
 WORKDIR /var/lib/dns-node
 VOLUME /var/lib/dns-node
-EXPOSE 53/udp 53/tcp 443/tcp 853/tcp 8080/tcp
+EXPOSE 53/udp 53/tcp 443/tcp 443/udp 853/tcp 853/udp 8080/tcp
 HEALTHCHECK --start-period=30s CMD ["dns-node", "health"]
 ENTRYPOINT ["dns-node"]
 

@@ -2,6 +2,7 @@
 
 import pwd
 from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
 
 from dns_node.config.address import Address
 from dns_node.config.nodes import NodeEntry, member_role
@@ -9,12 +10,15 @@ from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import Problem
 from dns_node.dns.wire.transport import ENCRYPTED
 
+_QUIC_KEYS: Final = [each.port_key for each in ENCRYPTED if each.is_quic]
+
 
 def check_consistency(settings: Settings) -> tuple[list[Problem], list[str]]:
     """Return every contradiction in *settings*, and advice on settings that work but may
     surprise."""
     problems = [
         *_check_query_locs(settings),
+        *_check_quic_locs(settings),
         *_check_kv_locs(settings),
         *_check_ports(settings),
         *_check_directories(settings),
@@ -33,6 +37,17 @@ def _check_query_locs(settings: Settings) -> Iterator[Problem]:
             if getattr(entry, key) and entry.role == "witness":
                 what = "a witness answers no DNS."
                 yield Problem(f"nodes.{node_id}.{key}", what, "Leave it out.")
+
+
+def _check_quic_locs(settings: Settings) -> Iterator[Problem]:
+    for node_id, entry in settings.nodes.items():
+        for key in _QUIC_KEYS:
+            if any(address.port == 53 for address in getattr(entry, key)):
+                yield Problem(
+                    f"nodes.{node_id}.{key}",
+                    "QUIC must not use port 53 (RFC 9250 section 4.1.1).",
+                    "The usual ports are 853 for quic_loc and 443 for http3_loc.",
+                )
 
 
 def _check_kv_locs(settings: Settings) -> Iterator[Problem]:
@@ -67,12 +82,20 @@ def _check_ports(settings: Settings) -> Iterator[Problem]:
     ]
     for index, (node_id, entry, key, address) in enumerate(listeners):
         for other_id, other_entry, other_key, other in listeners[:index]:
-            if _collide(address, other, _share_machine(entry, other_entry)):
+            is_shared = _protocols(key) & _protocols(other_key)
+            if is_shared and _collide(address, other, _share_machine(entry, other_entry)):
                 yield Problem(
                     f"nodes.{node_id}.{key.split()[0]}",
                     f"{address} is taken by nodes.{other_id}.{other_key.split()[0]} ({other}).",
                     "Give one of them another port.",
                 )
+
+
+def _protocols(listener: str) -> set[str]:
+    key = listener.split()[0]
+    if key == "query_loc":
+        return {"udp", "tcp"}
+    return {"udp"} if key in _QUIC_KEYS else {"tcp"}
 
 
 def _share_machine(one: NodeEntry, other: NodeEntry) -> bool:

@@ -1,4 +1,4 @@
-"""`encrypted_dns`: DNS over TLS and HTTPS."""
+"""`encrypted_dns`: DNS over TLS, HTTPS and QUIC."""
 
 from dataclasses import dataclass
 
@@ -8,7 +8,7 @@ from dns_node.config.upstream import domain_name
 
 @dataclass(frozen=True, slots=True)
 class EncryptedDns:
-    """`encrypted_dns`: DNS over TLS and HTTPS, at `tls_loc` and `https_loc` of each node."""
+    """`encrypted_dns`: what `tls_loc`, `https_loc`, `quic_loc` and `http3_loc` have in common."""
 
     certificate: str | None = setting(
         optional(file_path("a PEM file")),

@@ -74,6 +74,18 @@ class NodeEntry:
         "under `/dns-query`. An empty list switches it off.",
         [],
     )
+    quic_loc: tuple[Address, ...] = setting(
+        list_of(address(is_wildcard_allowed=True), may_be_single=True),
+        "The addresses at which the node answers DNS over QUIC (RFC 9250), usually with UDP port "
+        "853. An empty list switches it off.",
+        [],
+    )
+    http3_loc: tuple[Address, ...] = setting(
+        list_of(address(is_wildcard_allowed=True), may_be_single=True),
+        "The addresses at which the node answers DNS over HTTP/3, usually with UDP port 443, under "
+        "`/dns-query`. An empty list switches it off.",
+        [],
+    )
     kv_loc: tuple[Address, ...] = setting(
         list_of(address(is_wildcard_allowed=True), may_be_single=True),
         "The addresses of the key-value protocol (TCP). An empty list switches it off. Addresses "

@@ -216,7 +216,7 @@ class General:
         section_shape(OpenIdSection), "Logins through an identity provider.", {}
     )
     encrypted_dns: EncryptedDns = setting(
-        section_shape(EncryptedDns), "DNS over TLS and HTTPS.", {}
+        section_shape(EncryptedDns), "DNS over TLS, HTTPS and QUIC.", {}
     )
     kv: Kv = setting(section_shape(Kv), "Limits of the key-value protocol.", {})
     identity: Identity = setting(section_shape(Identity), "How a node identifies itself.", {})

@@ -70,8 +70,8 @@ def must_choose(view: StateView, settings: Settings) -> bool:
 
 
 def _is_reachable(settings: Settings, node: str) -> bool:
-    entry = settings.nodes[node]
-    places = (*entry.query_loc, *entry.tls_loc, *entry.https_loc)
+    entry = settings.node(node)
+    places = (*entry.query_loc, *(place for each in entry.encrypted.values() for place in each))
     return not all(place.is_loopback for place in places)
 
 

@@ -3,9 +3,9 @@
 import os
 import ssl
 from collections.abc import Callable, Sequence
-from typing import Final
+from typing import Any, Final
 
-from dns_node.dns.wire.transport import ENCRYPTED, Transport
+from dns_node.dns.wire.transport import Transport
 
 TICKETS: Final = 1
 """Session tickets after a handshake: clients of DNS use one at a time."""
@@ -15,22 +15,25 @@ Stamp = tuple[tuple[str, int, int], ...]
 
 
 class Certificate:
-    """Makes the TLS contexts of a worker: one for each transport in `ENCRYPTED`.
+    """Makes the TLS contexts of a worker: one for each of *transports*.  For QUIC, that is a
+    configuration of aioquic.
 
     *report* is called with what went wrong, at most once for each state of the files.  The last
     certificate that could be read stays in use.
     """
 
-    def __init__(self, report: Callable[[str, BaseException], None]):
-        self._report = report
+    def __init__(
+        self, transports: Sequence[Transport], report: Callable[[str, BaseException], None]
+    ):
+        self._transports, self._report = transports, report
         self._stamp: Stamp = ()
         self._problem = ""
-        self._contexts: dict[str, ssl.SSLContext] = {}
+        self._contexts: dict[str, Any] = {}
 
     def __bool__(self) -> bool:
         return bool(self._contexts)
 
-    def __getitem__(self, transport: str) -> ssl.SSLContext:
+    def __getitem__(self, transport: str) -> Any:
         return self._contexts[transport]
 
     def refresh(self, paths: Sequence[str], *, is_own: bool = False) -> None:
@@ -41,7 +44,7 @@ class Certificate:
             if stamp == self._stamp:
                 return
             self._stamp = stamp
-            self._contexts = {each.name: _make_context(paths, each) for each in ENCRYPTED}
+            self._contexts = {each.name: _make_context(paths, each) for each in self._transports}
             self._problem = self._problem if is_own else ""
         except (OSError, ValueError) as error:
             if str(error) != self._problem and not is_own:
@@ -49,7 +52,11 @@ class Certificate:
             self._problem = str(error)
 
 
-def _make_context(paths: Sequence[str], transport: Transport) -> ssl.SSLContext:
+def _make_context(paths: Sequence[str], transport: Transport) -> Any:
+    if transport.is_quic:
+        from dns_node.transports.quic_state import make_configuration  # aioquic is large
+
+        return make_configuration(paths, transport)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.minimum_version = ssl.TLSVersion.TLSv1_2  # RFC 9325 section 3.1.1
     # A client could have the expensive half of a handshake repeated without end.

@@ -19,6 +19,7 @@ from dns_node.transports.tcp import TcpFactory
 
 if TYPE_CHECKING:
     from dns_node.transports.certificate import Certificate
+    from dns_node.transports.quic_port import QuicPort
 
 
 def _module_of(transport: Transport) -> Any:
@@ -28,7 +29,7 @@ def _module_of(transport: Transport) -> Any:
 def load_encrypted(start: dict[str, Any]) -> None:
     """Load what the ports for encrypted DNS in a worker's *start* description need."""
     for transport in ENCRYPTED:
-        if start[transport.name]:
+        if start.get(transport.name):
             _module_of(transport)
 
 
@@ -54,6 +55,7 @@ class StreamPorts:
         self._certificate: Certificate | None = None
         self._named = EncryptedDns()
         self._ports: list[Any] = []
+        self._quic_ports: list[QuicPort] = []
 
     def apply(self, settings: WorkerSettings) -> None:
         """Use the limits, the proxies and the certificate of the worker's *settings*."""
@@ -86,7 +88,8 @@ class StreamPorts:
                 Certificate,  # the library takes long to load
             )
 
-            self._certificate = Certificate(self._report)
+            wanted = [each for each in ENCRYPTED if self._waiting[each.name]]
+            self._certificate = Certificate(wanted, self._report)
         named = [path for path in (self._named.certificate, self._named.key) if path]
         if named:
             self._certificate.refresh(named)
@@ -103,9 +106,14 @@ class StreamPorts:
         from dns_node.transports.tls import TlsFactory
 
         for transport in ENCRYPTED:
-            if self._waiting[transport.name]:
-                made = _module_of(transport).Connections
-                inner = made(self._answering, self._reactor, self.connections)
+            if not self._waiting[transport.name]:
+                continue
+            made = _module_of(transport).Connections
+            inner = made(self._answering, self._reactor, self.connections)
+            if transport.is_quic:
+                waiting, self._waiting[transport.name] = self._waiting[transport.name], []
+                self._quic_ports += [inner.listen(udp, certificate) for udp in waiting]
+            else:
                 self._listen(transport.name, TlsFactory(inner, certificate))
 
     def _listen(self, kind: str, factory: Any) -> None:
@@ -125,11 +133,15 @@ class StreamPorts:
             # Closing is not enough, since the supervisor has the socket too.
             port.socket.shutdown(socket.SHUT_RDWR)
             port.stopListening()
+        for quic in self._quic_ports:
+            quic.retire()
 
     def stop(self) -> None:
         """Take no more connections."""
         for port in self._ports:
             port.stopListening()
+        for quic in self._quic_ports:
+            quic.stop()
 
     def finish_all(self) -> None:
         """Close every connection once its replies are out."""

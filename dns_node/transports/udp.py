@@ -34,7 +34,7 @@ DATAGRAM_SIZE_OCTETS_MAX: Final = 4096
 
 _IP_PKTINFO: Final = 8
 _IPV6_PKTINFO: Final = 50
-_ANCILLARY_SIZE_OCTETS: Final = socket.CMSG_SPACE(20) + socket.CMSG_SPACE(16)
+ANCILLARY_SIZE_OCTETS: Final = socket.CMSG_SPACE(20) + socket.CMSG_SPACE(16)
 
 _SO_MEMINFO: Final = 55
 _DATAGRAM_COST_OCTETS: Final = 832
@@ -191,9 +191,9 @@ class UdpReader:
         try:
             while len(batch) < BATCH_SIZE_MAX:
                 octets, ancillary, _, peer = receive(
-                    DATAGRAM_SIZE_OCTETS_MAX, _ANCILLARY_SIZE_OCTETS
+                    DATAGRAM_SIZE_OCTETS_MAX, ANCILLARY_SIZE_OCTETS
                 )
-                batch.append((octets, peer, _reply_ancillary(ancillary)))
+                batch.append((octets, peer, reply_ancillary(ancillary)))
         except OSError:
             return batch
         return batch
@@ -246,7 +246,7 @@ class UdpReader:
         return 1
 
 
-def _reply_ancillary(ancillary: list[tuple[int, int, bytes]]) -> Ancillary:
+def reply_ancillary(ancillary: list[tuple[int, int, bytes]]) -> Ancillary:
     """Return what makes a reply leave from the address that *ancillary* says was asked."""
     for level, kind, data in ancillary:
         if level == socket.IPPROTO_IP and kind == _IP_PKTINFO:

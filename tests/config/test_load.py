@@ -135,6 +135,16 @@ def test_two_listeners_on_one_port_are_refused():
     assert problem.startswith("nodes.b.query_loc: 127.0.0.1:53 is taken by nodes.a.query_loc")
 
 
+def test_quic_shares_a_port_with_tcp_but_not_with_udp_and_never_has_53():
+    def node(**places):
+        entry = {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:5353"}
+        return {"nodes": {"a": entry | {key: f"127.0.0.1:{port}" for key, port in places.items()}}}
+
+    assert parse_settings(node(tls_loc=853, quic_loc=853, https_loc=443, http3_loc=443))
+    for wrong in (node(quic_loc=5353), node(quic_loc=53), node(quic_loc=853, http3_loc=853)):
+        assert len(problems_of(wrong)) == 1
+
+
 def test_wildcards_of_one_port_meet_on_one_machine_only():
     def cluster(host_of_b):
         return {

@@ -20,6 +20,7 @@ from tests.end_to_end.ports import free_ports
 from tests.end_to_end.primaries import SECRET
 from tests.end_to_end.waiting import eventually
 from tests.resolver.service.upstream import Upstream
+from tests.transports.quic_client import QuicClient
 from tests.transports.worker_process import framed, receive_messages
 
 KEY = dns.tsig.Key(f"DHCP_Key.{'k' * 63}.example.", SECRET)
@@ -31,7 +32,7 @@ www 60 A 192.0.2.7
 out 60 CNAME www.elsewhere.test-zone.
 text 60 TXT {"x" * 200} {"y" * 200}
 """
-TRANSPORTS = ["udp", "tcp", "tls", "https"]
+TRANSPORTS = ["udp", "tcp", "tls", "https", "quic"]
 
 
 class Asking:
@@ -40,6 +41,7 @@ class Asking:
     def __init__(self, cluster: Cluster, upstream: Upstream, tls: int, https: int):
         self.cluster, self.upstream = cluster, upstream
         self.ports = {"udp": cluster.ports[0], "tcp": cluster.ports[0], "tls": tls, "https": https}
+        self.ports["quic"] = tls
 
     def context(self, *protocols: str) -> ssl.SSLContext:
         """Return TLS settings that trust the node."""
@@ -58,6 +60,9 @@ class Asking:
             reply = http.getresponse().read()
             http.close()
             return reply
+        if transport == "quic":
+            with QuicClient(place[1]) as quic:
+                return quic.connect().reply(quic.begin(framed(octets)))
         if transport == "udp":
             with socket.socket(type=socket.SOCK_DGRAM) as client:
                 client.bind((source, 0))
@@ -96,6 +101,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Asking]:
             },
         }  # fmt: skip
         served = {0: {"tls_loc": f"127.0.0.1:{tls}", "https_loc": f"127.0.0.1:{https}"}}
+        served[0]["quic_loc"] = served[0]["tls_loc"]
         cluster = Cluster(folder / "node", 1, settings=settings, node_settings=served)
         try:
             cluster.start(0, zones=[folder / "zone"])
@@ -111,8 +117,8 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Asking]:
 
 
 def question(name: str, rrtype: str = "A", **options: Any) -> dns.message.Message:
-    """Return a query."""
-    return dns.message.make_query(name, rrtype, **options)
+    """Return a query, with the ID that QUIC needs."""
+    return dns.message.make_query(name, rrtype, id=0, **options)
 
 
 @pytest.mark.parametrize("transport", TRANSPORTS)
@@ -171,3 +177,7 @@ def test_rfc9103_7_a_transfer_over_tls_needs_version_1_3_and_the_alpn(node: Aski
         how = "tls", "127.0.0.1", context
         assert node.ask(question("example.com", "AXFR"), *how).rcode() == dns.rcode.REFUSED
         assert node.ask(question("example.com", "SOA"), *how).answer
+
+
+def test_a_transfer_over_quic_is_refused(node: Asking) -> None:
+    assert node.ask(question("example.com", "AXFR"), "quic").rcode() == dns.rcode.REFUSED

@@ -66,16 +66,19 @@ class WorkerProcess:
         namespace: Namespace | None = None,
         before_start: Callable[[int], None] | None = None,
         encrypted: bool = False,
+        quic: bool = False,
         **settings,
     ):
         """With *before_start*, which gets the port of the worker's sockets before it runs, the
-        worker is not awaited.  *encrypted* workers have ports for TLS and HTTPS too."""
+        worker is not awaited.  *encrypted* workers have ports for TLS and HTTPS too, *quic* ones
+        for QUIC and HTTP/3."""
 
         def bind() -> WorkerSockets:
             places = ((host, port),) if port else resolve_ports(((host, 0),))
             ports = {
-                each.name: resolve_ports(((host, 0),), each.port_key) if encrypted else ()
+                each.name: resolve_ports(((host, 0),), each.port_key)
                 for each in ENCRYPTED
+                if (quic if each.is_quic else encrypted)
             }
             return bind_worker(places, ports)
 

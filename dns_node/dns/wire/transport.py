@@ -19,6 +19,7 @@ class Transport(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     *is_padded*: messages are encrypted, so that padding hides their size (RFC 7830).
     *has_early_data*: a query may come as 0-RTT data, which an attacker can replay.
     *has_identity*: the client may show a certificate.
+    *is_quic*: its connections are those of QUIC (RFC 9000), on a UDP port.
 
     *alpn* are its names in TLS (RFC 7301), the first of which clients are told, with the template
     *path* where it needs one (RFC 9461); *dnstap* is its number in dnstap.
@@ -32,6 +33,7 @@ class Transport(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     is_padded: bool = False
     has_early_data: bool = False
     has_identity: bool = False
+    is_quic: bool = False
     alpn: tuple[str, ...] = ()
     path: str = ""
     dnstap: int
@@ -65,8 +67,12 @@ HTTPS: Final = Transport(
     path="/dns-query{?dns}",
     dnstap=4,
 )
+QUIC: Final = Transport(
+    name="quic", has_keepalive=False, is_padded=True, is_quic=True, alpn=("doq",), dnstap=7
+)
+HTTP3: Final = msgspec.structs.replace(HTTPS, name="http3", is_quic=True, alpn=("h3",))
 
-ENCRYPTED: Final = (TLS, HTTPS)
+ENCRYPTED: Final = (TLS, HTTPS, QUIC, HTTP3)
 """Those with ports of their own and the node's certificate, best first.  `Connections` in
 `transports/NAME.py` makes the connections of each."""
 

@@ -71,13 +71,13 @@ def _pick(sockets: Sequence[BoundSocket], places: Places) -> list[BoundSocket]:
 
 def _hand_on(old: WorkerSockets, new: WorkerSockets) -> None:
     """Give *new* the guards of the sockets that it has from *old*, and close the rest of *old*."""
-    kept: set[socket.socket] = {bound.socket for bound in (*new.udp, *new.streams)}
+    kept: set[socket.socket] = {bound.socket for bound in new.all}
     guarded = {bound.socket.getsockname() for bound in new.streams}
     for guard in old.guards:
         if guard.getsockname() in guarded:
             new.guards.append(guard)
         else:
             guard.close()
-    for bound in (*old.udp, *old.streams):
+    for bound in old.all:
         if bound.socket not in kept:
             bound.socket.close()

@@ -1,4 +1,4 @@
-"""Create the sockets of each worker: UDP and TCP for each address, TCP for encrypted DNS."""
+"""Create the sockets of each worker: UDP and TCP for each address, and those for encrypted DNS."""
 
 import contextlib
 import errno
@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 
 from dns_node.diagnostics.errors import InputError, Problem, UnavailableError
-from dns_node.dns.wire.transport import TRANSPORTS
+from dns_node.dns.wire.transport import ENCRYPTED, TRANSPORTS
 
 BUFFER_OCTETS = 1 << 20
 """Room for about 1,300 small datagrams in each direction.  The kernel doubles it for its own data;
@@ -22,7 +22,7 @@ _MTU_DISCOVER = {
     socket.AF_INET: (socket.IPPROTO_IP, 10),
     socket.AF_INET6: (socket.IPPROTO_IPV6, 23),
 }
-_PMTUDISC_DONT, _PMTUDISC_OMIT = 0, 5
+_PMTUDISC_DONT, _PMTUDISC_PROBE, _PMTUDISC_OMIT = 0, 3, 5
 _BUFFERS = ((33, socket.SO_RCVBUF), (32, socket.SO_SNDBUF))
 """Each with the option that can exceed the system's limits (SO_RCVBUFFORCE, SO_SNDBUFFORCE)."""
 
@@ -58,7 +58,7 @@ class BoundSocket:
 
 @dataclass(slots=True)
 class WorkerSockets:
-    """All sockets of one worker, in the order of the addresses.  *encrypted* are TCP sockets for
+    """All sockets of one worker, in the order of the addresses.  *encrypted* are the sockets for
     encrypted DNS, by transport.  The worker does not get the *guards*."""
 
     udp: list[BoundSocket] = field(default_factory=list)
@@ -68,8 +68,22 @@ class WorkerSockets:
 
     @property
     def streams(self) -> tuple[BoundSocket, ...]:
-        """All but those for UDP."""
-        return (*self.tcp, *(bound for found in self.encrypted.values() for bound in found))
+        """Those for TCP, with or without TLS."""
+        return (*self.tcp, *self._encrypted(socket.SOCK_STREAM))
+
+    @property
+    def quic(self) -> tuple[BoundSocket, ...]:
+        """Those for QUIC."""
+        return self._encrypted(socket.SOCK_DGRAM)
+
+    @property
+    def all(self) -> tuple[BoundSocket, ...]:
+        """All but the guards."""
+        return (*self.udp, *self.streams, *self.quic)
+
+    def _encrypted(self, kind: socket.SocketKind) -> tuple[BoundSocket, ...]:
+        found = (bound for each in self.encrypted.values() for bound in each)
+        return tuple(bound for bound in found if bound.socket.type == kind)
 
     def descriptions(self) -> dict[str, list[dict[str, object]]]:
         """Return the sockets in the form of a worker's start description."""
@@ -78,7 +92,7 @@ class WorkerSockets:
 
     def descriptors(self) -> list[int]:
         """Return the descriptors that the worker inherits."""
-        return [bound.socket.fileno() for bound in (*self.udp, *self.streams)]
+        return [bound.socket.fileno() for bound in self.all]
 
     def listen(self) -> None:
         """Have connections over TCP wait for the worker, which is about to start.  Those for
@@ -88,7 +102,7 @@ class WorkerSockets:
 
     def close(self) -> None:
         """Close all of them."""
-        for bound in (*self.udp, *self.streams):
+        for bound in self.all:
             bound.socket.close()
         for guard in self.guards:
             guard.close()
@@ -130,7 +144,7 @@ def resolve_ports(addresses: Places, key: str = "query_loc") -> Places:
     resolved = []
     for host, port in addresses:
         try:
-            resolved.append((host, _probe(host, port, has_udp=key == "query_loc")))
+            resolved.append((host, _probe(host, port, key)))
         except OSError as error:
             failed.append((_problem(host, port, error, key), error))
     if failed:
@@ -141,7 +155,7 @@ def resolve_ports(addresses: Places, key: str = "query_loc") -> Places:
 def bind_worker(
     addresses: Places, encrypted: Mapping[str, Places] = MappingProxyType({})
 ) -> WorkerSockets:
-    """Return the sockets of one worker: a UDP and a TCP socket for each of *addresses*, and a TCP
+    """Return the sockets of one worker: a UDP and a TCP socket for each of *addresses*, and one
     socket for those of each *encrypted* transport, bound with SO_REUSEPORT and non-blocking.  TCP
     sockets don't listen yet.
 
@@ -161,8 +175,11 @@ def bind_worker(
         found = sockets.encrypted[name] = []
         for host, port in places:
             try:
-                sockets.guards.append(_guard(host, port))
-                found.append(BoundSocket(_bound(host, port, socket.SOCK_STREAM), host, port))
+                if TRANSPORTS[name].is_quic:
+                    found.append(BoundSocket(_bound_for_quic(host, port), host, port))
+                else:
+                    sockets.guards.append(_guard(host, port))
+                    found.append(BoundSocket(_bound(host, port, socket.SOCK_STREAM), host, port))
             except OSError as error:
                 key = TRANSPORTS[name].port_key
                 failed.append((_problem(host, port, error, key), error))
@@ -199,8 +216,12 @@ def _new(host: str, kind: socket.SocketKind) -> socket.socket:
     return made
 
 
-def _probe(host: str, port: int, *, has_udp: bool) -> int:
-    if not has_udp:
+def _probe(host: str, port: int, key: str) -> int:
+    if any(each.is_quic and each.port_key == key for each in ENCRYPTED):
+        with _new(host, socket.SOCK_DGRAM) as udp:
+            _bind(udp, (host, port))
+            return int(udp.getsockname()[1])
+    if key != "query_loc":
         with _new(host, socket.SOCK_STREAM) as tcp:
             tcp.bind((host, port))
             tcp.listen(1)
@@ -231,6 +252,13 @@ def _bound(host: str, port: int, kind: socket.SocketKind) -> socket.socket:
     except OSError:
         made.close()
         raise
+    return made
+
+
+def _bound_for_quic(host: str, port: int) -> socket.socket:
+    made = _bound(host, port, socket.SOCK_DGRAM)
+    with contextlib.suppress(OSError):  # Routers must not fragment (RFC 9000 section 14).
+        made.setsockopt(*_MTU_DISCOVER[made.family], _PMTUDISC_PROBE)
     return made
 
 

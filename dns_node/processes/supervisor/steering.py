@@ -1,7 +1,8 @@
 """Steer queries away from a worker that does not run, without closing its sockets.
 
 An open socket that nobody reads loses its share of the queries.  A closed one can't be bound again
-below port 1024 after the supervisor has dropped root.
+below port 1024 after the supervisor has dropped root.  Datagrams of QUIC are always steered: each
+has to reach the worker that has its connection.
 """
 
 import contextlib
@@ -19,6 +20,7 @@ _SO_DETACH_REUSEPORT_BPF: Final = 68
 
 # Instructions of the classic packet filter (linux/filter.h): operation, two jumps, operand
 _LOAD_WORD, _MODULO, _JUMP_IF_EQUAL, _RETURN = 0x20, 0x94, 0x15, 0x06
+_LOAD_HALF, _LOAD_OCTET, _JUMP, _JUMP_IF_SET = 0x28, 0x30, 0x05, 0x45
 _RANDOM: Final = 0xFFFFF000 + 56
 
 DROPPED_MAX: Final = 100_000
@@ -35,7 +37,7 @@ def rest(sockets: WorkerSockets) -> None:
         # connection that a later worker accepts.
         if bound.socket.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN):
             bound.socket.shutdown(socket.SHUT_RDWR)
-    for bound in sockets.udp:
+    for bound in (*sockets.udp, *sockets.quic):
         with contextlib.suppress(OSError):  # nothing is waiting
             for _ in range(DROPPED_MAX):
                 bound.socket.recv(1)
@@ -53,15 +55,44 @@ def steer(workers: Sequence[WorkerSockets], living: Sequence[int]) -> None:
             with contextlib.suppress(OSError):  # no filter was attached
                 bound.socket.setsockopt(socket.SOL_SOCKET, _SO_DETACH_REUSEPORT_BPF, 0)
             continue
-        code = b"".join(struct.pack("HBBI", *one) for one in choice_among(living))
-        octets = ctypes.create_string_buffer(code, len(code))
-        program = struct.pack("HP", len(code) // 8, ctypes.addressof(octets))
-        bound.socket.setsockopt(socket.SOL_SOCKET, _SO_ATTACH_REUSEPORT_CBPF, program)
+        _attach(bound.socket, choice_among(living))
+    for bound in workers[0].quic if living else ():
+        _attach(bound.socket, choice_by_connection_id(living))
+
+
+def _attach(udp: socket.socket, instructions: Sequence[Instruction]) -> None:
+    code = b"".join(struct.pack("HBBI", *one) for one in instructions)
+    octets = ctypes.create_string_buffer(code, len(code))
+    program = struct.pack("HP", len(instructions), ctypes.addressof(octets))
+    udp.setsockopt(socket.SOL_SOCKET, _SO_ATTACH_REUSEPORT_CBPF, program)
 
 
 def choice_among(numbers: Sequence[int]) -> list[Instruction]:
     """Return a filter program that picks one of *numbers* at random."""
-    program: list[Instruction] = [(_LOAD_WORD, 0, 0, _RANDOM), (_MODULO, 0, 0, len(numbers))]
+    return [(_LOAD_WORD, 0, 0, _RANDOM), *_choice_by_remainder(numbers)]
+
+
+def choice_by_connection_id(numbers: Sequence[int]) -> list[Instruction]:
+    """Return a filter program that picks one of *numbers* by the first two octets of a QUIC
+    packet's destination connection ID (RFC 8999 section 5).
+
+    A worker puts its number there (`transports.quic_state`).  The first packets of a client have
+    a random ID, which picks the same worker for each of them.
+    """
+    program: list[Instruction] = [
+        (_LOAD_OCTET, 0, 0, 0),
+        (_JUMP_IF_SET, 0, 2, 0x80),
+        (_LOAD_HALF, 0, 0, 6),  # a long header
+        (_JUMP, 0, 0, 1),
+        (_LOAD_HALF, 0, 0, 1),  # a short one
+    ]
+    for number in numbers:
+        program += [(_JUMP_IF_EQUAL, 0, 1, number), (_RETURN, 0, 0, number)]
+    return [*program, *_choice_by_remainder(numbers)]
+
+
+def _choice_by_remainder(numbers: Sequence[int]) -> list[Instruction]:
+    program: list[Instruction] = [(_MODULO, 0, 0, len(numbers))]
     for at, number in enumerate(numbers):
         program += [(_JUMP_IF_EQUAL, 0, 1, at), (_RETURN, 0, 0, number)]
     return [*program, (_RETURN, 0, 0, numbers[0])]

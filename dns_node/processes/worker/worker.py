@@ -4,7 +4,7 @@ Its start description (JSON in the environment, see `supervisor.launch`)::
 
     {"worker": 0, "node": "0", "store": "/…/store", "control": FD, "counters": FD, "limits": FD,
      "udp": [{"fd": FD, "address": "0.0.0.0", "port": 53, "wildcard": true}], "tcp": [the same],
-     "tls": [the same], "https": [the same],
+     "tls": [the same], "https": [the same], "quic": [the same], "http3": [the same],
      "settings": {"access": {"query": ["any"], …}, …, "ports": {"tls": [["192.0.2.1", 853]], …}}}
 
 The settings are `config.worker_settings.WorkerSettings`; missing ones have their defaults.

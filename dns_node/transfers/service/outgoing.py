@@ -15,7 +15,7 @@ from dns_node.dns.wire.codes import FORMERR, QR, REFUSED, SERVFAIL
 from dns_node.dns.wire.messages import Message, compose
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrtypes import AXFR, SOA
-from dns_node.dns.wire.transport import HTTPS, UDP
+from dns_node.dns.wire.transport import HTTP3, HTTPS, QUIC, UDP
 from dns_node.dns.wire.tsig import SIGNATURE_OCTETS_MAX
 from dns_node.store.reader import LmdbReader
 from dns_node.store.shared_store import SharedStore
@@ -48,8 +48,8 @@ _log = logging.getLogger("dns_node.exchange")
 def judge_request(request: RelayedRequest, message: Message) -> ExchangeOutcome | None:
     """Return why no transfer can answer *message*, None when one can."""
     assert message.question is not None
-    if request.transport == HTTPS.name:
-        # A response of HTTP holds one message, and the rest would only fill the worker's memory.
+    if request.transport in (HTTPS.name, HTTP3.name, QUIC.name):
+        # Workers send one message for each request there; the rest would only fill their memory.
         return ExchangeOutcome(REFUSED, "transfers need TCP or TLS (RFC 9103)")
     if request.is_weak_tls:
         why = 'transfers over TLS need TLS 1.3 and the ALPN "dot" (RFC 9103 section 7)'

@@ -436,7 +436,7 @@ impl Default for Logging {
     }
 }
 
-/// `encrypted_dns`: DNS over TLS and HTTPS, at `tls_loc` and `https_loc` of each node.
+/// `encrypted_dns`: what `tls_loc`, `https_loc`, `quic_loc` and `http3_loc` have in common.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default)]
 pub struct EncryptedDns {

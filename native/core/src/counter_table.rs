@@ -5,13 +5,13 @@
 pub enum Counter {
     /// Datagrams received.
     QueriesUdp,
-    /// Messages received over TCP.
+    /// Messages received over TCP or QUIC.
     QueriesTcp,
     /// Messages received over IPv6.
     QueriesIpv6,
     /// Datagrams sent.
     RepliesUdp,
-    /// Messages sent over TCP.
+    /// Messages sent over TCP or QUIC.
     RepliesTcp,
     /// Messages that get no answer (responses, fewer than 12 octets, port 0).
     Dropped,

@@ -16,6 +16,10 @@ pub enum Transport {
     Tls,
     /// `https`.
     Https,
+    /// `quic`.
+    Quic,
+    /// `http3`.
+    Http3,
 }
 
 impl Transport {
@@ -26,6 +30,8 @@ impl Transport {
             "tcp" => Some(Self::Tcp),
             "tls" => Some(Self::Tls),
             "https" => Some(Self::Https),
+            "quic" => Some(Self::Quic),
+            "http3" => Some(Self::Http3),
             _ => None,
         }
     }
@@ -34,7 +40,7 @@ impl Transport {
     pub fn size_octets_max(self) -> usize {
         match self {
             Self::Udp => 1232,
-            Self::Tcp | Self::Tls | Self::Https => 65535,
+            Self::Tcp | Self::Tls | Self::Https | Self::Quic | Self::Http3 => 65535,
         }
     }
 
@@ -45,7 +51,7 @@ impl Transport {
 
     /// Whether the client receives what is sent to its address: no query is spoofed.
     pub fn is_address_proven(self) -> bool {
-        matches!(self, Self::Tcp | Self::Tls | Self::Https)
+        matches!(self, Self::Tcp | Self::Tls | Self::Https | Self::Quic | Self::Http3)
     }
 
     /// Whether the edns-tcp-keepalive option has a meaning (RFC 7828).
@@ -55,6 +61,6 @@ impl Transport {
 
     /// Whether messages are encrypted, so that padding hides their size (RFC 7830).
     pub fn is_padded(self) -> bool {
-        matches!(self, Self::Tls | Self::Https)
+        matches!(self, Self::Tls | Self::Https | Self::Quic | Self::Http3)
     }
 }

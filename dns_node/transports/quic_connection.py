@@ -1,0 +1,313 @@
+"""One client's QUIC connection, on which each query has a stream: its limits and its answers."""
+
+import time
+from abc import ABC, abstractmethod
+from collections import OrderedDict
+from functools import partial
+from typing import Any, Final, NamedTuple
+
+from aioquic.quic import events
+from aioquic.quic.packet import QuicErrorCode, QuicFrameType
+
+from dns_node.diagnostics.metrics import INDEX
+from dns_node.dns.answer.respond import Client
+from dns_node.transports.connection_limits import Place
+from dns_node.transports.framing import frame
+from dns_node.transports.quic_port import QuicPort
+from dns_node.transports.quic_state import QuicState
+from dns_node.transports.tcp import PENDING_MAX
+from dns_node.transports.udp import Ancillary, Peer
+
+RECEIVED_OCTETS_MAX: Final = 131_072
+"""The size of a connection's queries that have not been taken up; with more, it is closed."""
+
+UNACKNOWLEDGED_OCTETS_MAX: Final = 65_536
+"""While more replies than this wait for the client, its queries wait too."""
+
+QUERIES_MAX: Final = 100_000
+"""Queries of one connection; then it is closed, and the client opens another."""
+
+LAST_REPLIES_S: Final = 0.5
+"""How long a connection that ends waits for the client to acknowledge its replies."""
+
+_QUERIES: Final = INDEX["queries_tcp"]
+_REPLIES: Final = INDEX["replies_tcp"]
+_IDLE_CLOSED: Final = INDEX["tcp_idle_closed"]
+_HANDSHAKES: Final = INDEX["quic_handshakes"]
+_FAILED: Final = INDEX["quic_failed"]
+_ERRORS: Final = INDEX["quic_errors"]
+
+
+class ErrorCodes(NamedTuple):
+    """The codes with which an application protocol closes connections."""
+
+    none: int
+    internal: int
+    excessive_load: int
+
+
+class ClientError(Exception):
+    """The client broke a rule, so its connection is closed with *code* and *reason*."""
+
+    def __init__(self, code: int, reason: str):
+        super().__init__(reason)
+        self.code = code
+
+
+class QuicConnection(ABC):
+    """A connection that began at *port* with the ID *first_id*.  A subclass reads the streams.
+
+    It counts towards the limits for TCP once the client's address is proven, by a Retry
+    (*is_proven*) or by the handshake: forged packets must not displace real clients.  Before that,
+    aioquic sends at most three times what it has received (RFC 9000 section 8.1).  It allows 128
+    streams at once.  A fault ends this connection and nothing else.
+    """
+
+    codes: ErrorCodes
+    neighbours: "OrderedDict[QuicConnection, Place]"
+
+    def __init__(
+        self, port: QuicPort, state: QuicState, first_id: bytes, peer: Peer, ancillary: Ancillary,
+        is_proven: bool,
+    ):  # fmt: skip
+        self._port, self._state, self._first_id, self._ancillary = port, state, first_id, ancillary
+        factory = port.factory
+        self._answering, self._clock = factory.answering, factory.reactor
+        self._connections, self._counters = factory.connections, factory.answering.counters
+        self._client = Client(peer[0], peer[1], factory.kind)
+        self._ids = {first_id, state.host_cid}
+        port.routes.update(dict.fromkeys(self._ids, self))
+        self.active_s = self._clock.seconds()
+        self._is_proven, self._is_counted = is_proven, False
+        self._is_open = self._is_over = self._is_ending = False
+        self._received: dict[int, int] = {}
+        """The octets of each stream whose query has not been taken up."""
+        self._waiting: dict[int, bytes] = {}
+        """The whole queries among them."""
+        self._unacknowledged: dict[int, int] = {}
+        self._pending = self._queries = 0
+        self._timer: Any = None
+
+    @abstractmethod
+    def _read(self, event: events.QuicEvent) -> None:
+        """Take an *event* of the streams, and hand whole queries to `_ask`.  Raises ClientError."""
+
+    @abstractmethod
+    def _write(self, stream: int, reply: bytes | None) -> None:
+        """End *stream* with *reply*; None: there is none."""
+
+    @property
+    def is_in_use(self) -> bool:
+        """Whether a query of it is being answered."""
+        return self._pending > 0
+
+    def receive(self, octets: bytes, peer: Peer) -> None:
+        """Take a datagram; `take_turn` has to follow."""
+        if self._is_over:
+            return
+        try:
+            self._state.receive_datagram(octets, peer, self._clock.seconds())
+            if self._is_proven:
+                self._admit()
+        except Exception as error:
+            self._fail(error)
+
+    def take_turn(self) -> None:
+        """Answer what has come, send what is due, and set the timer."""
+        if self._is_over:
+            return
+        try:
+            self._take_events()
+            self._answer_waiting()
+            self._transmit()
+            self._close_if_due()
+        except ClientError as error:
+            self._counters.add(_ERRORS)
+            self._close(error.code, str(error))
+        except Exception as error:
+            self._fail(error)
+
+    def give_way(self) -> None:
+        """End, and be forgotten, since another connection takes the place."""
+        self._close(self.codes.none)
+
+    def finish(self) -> None:
+        """Close as soon as the replies are out."""
+        self._is_ending = True
+        self.take_turn()
+
+    # Receiving
+
+    def _admit(self) -> None:
+        if self._is_counted:
+            return
+        self._is_counted = self._connections.admit(self, self._client.address)
+        if not self._is_counted:
+            self._state.close(QuicErrorCode.CONNECTION_REFUSED, QuicFrameType.PADDING)
+
+    def _take_events(self) -> None:
+        state = self._state
+        if (peer := state.get_peer_address()) and peer[0] != self._client.address:
+            # Access, views and limits go by the address, and the new one may be forged.
+            state.close(self.codes.none, reason_phrase="the address has changed")
+        while not state.is_closing() and (event := state.next_event()) is not None:
+            match event:
+                case events.StreamDataReceived():
+                    self._count_received(event.stream_id, len(event.data))
+                case events.StreamReset() | events.StopSendingReceived():
+                    self._waiting.pop(event.stream_id, None)
+                case events.ConnectionIdIssued():
+                    self._ids.add(event.connection_id)
+                    self._port.routes[event.connection_id] = self
+                case events.ConnectionIdRetired():
+                    self._ids.discard(event.connection_id)
+                    self._port.routes.pop(event.connection_id, None)
+                case events.HandshakeCompleted():
+                    self._is_open = True
+                    self._counters.add(_HANDSHAKES)
+                    self._port.note_proven(self._first_id)
+                    self._admit()
+            self._read(event)
+
+    def _count_received(self, stream: int, size_octets: int) -> None:
+        if stream & 2:
+            return  # unidirectional: it carries no query
+        self._received[stream] = self._received.get(stream, 0) + size_octets
+        if sum(self._received.values()) > RECEIVED_OCTETS_MAX:
+            raise ClientError(self.codes.excessive_load, "too many unfinished queries")
+
+    def _ask(self, stream: int, query: bytes) -> None:
+        """Have the *query* of *stream* answered, unless the client has cancelled it."""
+        if self._state.can_send_stream_data(stream) and not self._is_ending:
+            self._waiting[stream] = query
+
+    # Answering
+
+    def _answer_waiting(self) -> None:
+        while self._may_answer():
+            stream = next(iter(self._waiting))
+            query = self._waiting.pop(stream)
+            self._received.pop(stream, None)
+            self._queries += 1
+            self._is_ending |= self._queries >= QUERIES_MAX
+            self._note_activity()
+            self._counters.add(INDEX[self._client.transport.counter])
+            self._answer(stream, query)
+
+    def _answer(self, stream: int, query: bytes) -> None:
+        answering, client, local = self._answering, self._client, self._port.local
+        if answering.native is not None:
+            _, done, framed, _ = answering.serve_stream(frame(query), client, local, 1)
+            if done:
+                self._send(stream, framed[2:] or None)
+                return
+        began_s = time.perf_counter()
+        self._counters.add(_QUERIES)
+        answering.begin()
+        try:
+            reply = answering.answer(query, client, local)
+            if reply is None or isinstance(reply, bytes):
+                self._count_reply(reply, began_s)
+                self._send(stream, reply)
+            else:
+                self._pending += 1
+                send = partial(self._send_later, stream, began_s)
+                answering.reply_later(reply, query, local, send)
+        finally:
+            answering.end()
+
+    def _send_later(self, stream: int, began_s: float, reply: bytes | None) -> None:
+        self._pending -= 1
+        if self._is_over:
+            return
+        self._note_activity()
+        self._count_reply(reply, began_s)
+        self._send(stream, reply)
+        self._wake_at(0)  # Not at once: this may be called from within a turn.
+
+    def _count_reply(self, reply: bytes | None, began_s: float) -> None:
+        if reply is not None:
+            self._counters.add(_REPLIES)
+            self._counters.add_latency(time.perf_counter() - began_s, 1)
+
+    def _send(self, stream: int, reply: bytes | None) -> None:
+        if self._state.can_send_stream_data(stream) and not self._state.is_closing():
+            self._unacknowledged[stream] = len(reply or b"")
+            self._write(stream, reply)
+
+    def _note_activity(self) -> None:
+        self.active_s = self._clock.seconds()
+        self.neighbours.move_to_end(self)
+
+    def _may_answer(self) -> bool:
+        return (
+            bool(self._waiting)
+            and self._pending < PENDING_MAX
+            and sum(self._unacknowledged.values()) <= UNACKNOWLEDGED_OCTETS_MAX
+            and not self._state.is_closing()
+        )
+
+    # Sending and ending
+
+    def _transmit(self) -> None:
+        """Send what is due.  Only then does aioquic let go of the streams that are over."""
+        state = self._state
+        for octets, peer in state.datagrams_to_send(self._clock.seconds()):
+            self._port.send(octets, peer, self._ancillary)
+        for sizes in (self._received, self._unacknowledged):
+            for stream in [each for each in sizes if not state.has_stream(each)]:
+                del sizes[stream]
+        self._take_events()  # the IDs that it has just issued
+
+    def _close_if_due(self) -> None:
+        """Close a connection that has ended, is idle or has finished; else set the timer."""
+        now_s, idle_s = self._clock.seconds(), self._connections.limits.tcp_idle_s
+        if self._is_ending:
+            idle_s = LAST_REPLIES_S if self._unacknowledged else 0
+        end_s = now_s + 1 if self._pending else self.active_s + idle_s
+        if self._state.is_closing() or end_s <= now_s:
+            is_idle = self._is_open and not self._is_ending and not self._state.is_closing()
+            self._counters.add(_IDLE_CLOSED, is_idle)
+            self._close(self.codes.none)
+        elif self._may_answer():
+            self._wake_at(now_s)
+        else:
+            self._wake_at(min(end_s, self._state.get_timer() or end_s))
+
+    def _wake_at(self, due_s: float) -> None:
+        wait_s = max(due_s - self._clock.seconds(), 0)
+        if self._timer is None:
+            self._timer = self._clock.callLater(wait_s, self._wake)
+        else:
+            self._timer.reset(wait_s)
+
+    def _wake(self) -> None:
+        self._timer = None
+        try:
+            self._state.handle_timer(self._clock.seconds())
+        except Exception as error:
+            self._fail(error)
+        self.take_turn()
+
+    def _fail(self, error: Exception) -> None:
+        self._answering.report(f"a QUIC connection of {self._client.address} failed", error)
+        self._close(self.codes.internal)
+
+    def _close(self, code: int, reason: str = "") -> None:
+        """Tell the client, and forget the connection at once.  If that packet is lost, the client's
+        next one gets a Stateless Reset (RFC 9000 section 10.2)."""
+        if self._is_over:
+            return
+        self._is_over = True
+        self._counters.add(_FAILED, not self._is_open)
+        self._connections.forget(self)
+        for each in self._ids:
+            self._port.routes.pop(each, None)
+        if self._timer is not None:
+            self._timer.cancel()
+        try:
+            self._state.close(code, reason_phrase=reason)
+            for octets, peer in self._state.datagrams_to_send(self._clock.seconds()):
+                self._port.send(octets, peer, self._ancillary)
+        except Exception as error:
+            self._answering.report("a QUIC connection could not be closed", error)

@@ -1,0 +1,222 @@
+"""A UDP socket for QUIC (RFC 9000): finds the connection of each datagram, or begins one."""
+
+import dataclasses
+import socket
+from collections.abc import Callable
+from typing import Any, Final, Protocol
+
+from aioquic.buffer import Buffer
+from aioquic.quic.configuration import SMALLEST_MAX_DATAGRAM_SIZE
+from aioquic.quic.packet import (
+    QuicHeader,
+    QuicPacketType,
+    encode_quic_retry,
+    encode_quic_version_negotiation,
+    pull_quic_header,
+)
+from aioquic.quic.retry import QuicRetryTokenHandler
+from twisted.internet.interfaces import IReadDescriptor
+from zope.interface import implementer
+
+from dns_node.diagnostics.metrics import INDEX
+from dns_node.dns.wire.transport import Transport
+from dns_node.transports.answering import Answering
+from dns_node.transports.certificate import Certificate
+from dns_node.transports.connection_limits import ConnectionLimits
+from dns_node.transports.quic_state import ID_OCTETS, ConnectionIds, QuicState
+from dns_node.transports.udp import ANCILLARY_SIZE_OCTETS, Ancillary, Peer, reply_ancillary
+
+BATCH_SIZE_MAX: Final = 16
+"""Datagrams of one wake-up: each may begin a handshake, and other sockets wait meanwhile."""
+
+UNPROVEN_MAX: Final = 16
+"""Unfinished handshakes with addresses that may be forged.  Further clients get a Retry."""
+
+UNPROVEN_S: Final = 10.0
+"""How long such a handshake counts, even if it fails sooner: else a flood could go on failing."""
+
+SILENCE_S: Final = 30
+"""The least idle timeout of QUIC itself: a client hears nothing while its name is resolved."""
+
+_RETRIES: Final = INDEX["quic_retries"]
+_SEND_FAILURES: Final = INDEX["send_failures"]
+
+
+class Connection(Protocol):
+    """What a port needs of a `quic_connection.QuicConnection`."""
+
+    def receive(self, octets: bytes, peer: Peer) -> None:
+        """Take a datagram."""
+        ...
+
+    def take_turn(self) -> None:
+        """Answer what has come."""
+        ...
+
+    def finish(self) -> None:
+        """Close as soon as the replies are out."""
+        ...
+
+
+class QuicFactory:
+    """Makes a worker's connections of one *kind*, counted in *connections*."""
+
+    protocol: Callable[..., Connection]
+    kind: Transport
+
+    def __init__(self, answering: Answering, reactor: Any, connections: ConnectionLimits[Any]):
+        self.answering, self.reactor, self.connections = answering, reactor, connections
+
+    def listen(self, udp: socket.socket, certificate: Certificate) -> "QuicPort":
+        """Return the port that answers at the bound socket *udp* from now on."""
+        port = QuicPort(udp, self, certificate)
+        self.reactor.addReader(port)
+        return port
+
+
+@implementer(IReadDescriptor)
+class QuicPort:
+    """Reads the datagrams of one socket.  *routes* are its connections by their IDs."""
+
+    def __init__(self, udp: socket.socket, factory: QuicFactory, certificate: Certificate):
+        self.factory = factory
+        self.local: tuple[str, int] = udp.getsockname()[:2]
+        self.routes: dict[bytes, Connection] = {}
+        self._socket, self._certificate = udp, certificate
+        block = factory.answering.block
+        assert block.worker is not None, "a worker has an area"
+        # With one secret for all ports, a port would give away the tokens of the others'
+        # connections (RFC 9000 section 21.11).
+        secret = block.hash_key + repr(self.local).encode()
+        self._ids = ConnectionIds(block.worker, len(block.connections), secret)
+        self._tokens = QuicRetryTokenHandler()
+        self._unproven: dict[bytes, float] = {}
+        self._is_stopped = False
+
+    def fileno(self) -> int:
+        """Return the descriptor."""
+        return self._socket.fileno()
+
+    def logPrefix(self) -> str:  # noqa: N802
+        """Return what Twisted's log calls this."""
+        return self.factory.kind.name
+
+    def connectionLost(self, reason: object) -> None:  # noqa: N802
+        """Called when the reactor ends; the socket is closed with the process."""
+
+    def doRead(self) -> None:  # noqa: N802
+        """Called when datagrams wait.  Each connection answers all of its own together."""
+        concerned: dict[Connection, None] = {}
+        for _ in range(BATCH_SIZE_MAX):
+            try:
+                octets, ancillary, _, peer = self._socket.recvmsg(65535, ANCILLARY_SIZE_OCTETS)
+            except OSError:  # nothing more waits
+                break
+            try:
+                connection = self._route(octets, peer, ancillary)
+            except Exception as error:
+                self.factory.answering.report("a datagram of QUIC could not be read", error)
+                continue
+            if connection is not None:
+                connection.receive(octets, peer)
+                concerned[connection] = None
+        for connection in concerned:
+            connection.take_turn()
+
+    def send(self, octets: bytes, peer: Peer, ancillary: Ancillary) -> None:
+        """Send a datagram, from the address in *ancillary* if there is one."""
+        try:
+            self._socket.sendmsg((octets,), ancillary, 0, peer)
+        except OSError:
+            self.factory.answering.counters.add(_SEND_FAILURES)
+
+    def note_proven(self, first_id: bytes) -> None:
+        """Note that the handshake that began with the ID *first_id* was completed."""
+        self._unproven.pop(first_id, None)
+
+    def stop(self) -> None:
+        """Begin no more connections."""
+        self._is_stopped = True
+
+    def retire(self) -> None:
+        """Close each connection once its replies are out: no more datagrams come here."""
+        self.stop()
+        for connection in set(self.routes.values()):
+            connection.finish()
+
+    def _route(self, octets: bytes, peer: Peer, received: Ancillary) -> Connection | None:
+        """Return the connection of a datagram.  Without one, send what the client has to know."""
+        try:
+            header = pull_quic_header(Buffer(data=octets), host_cid_length=ID_OCTETS)
+        except ValueError:
+            return None
+        if (known := self.routes.get(header.destination_cid)) is not None:
+            return known
+        if self._is_stopped:
+            return None  # It may be for the worker that follows, which reads this socket too.
+        ancillary = reply_ancillary(received)
+        versions = self._certificate[self.factory.kind.name].supported_versions
+        reply = None
+        if header.packet_type == QuicPacketType.ONE_RTT:
+            reply = self._ids.compose_reset(header.destination_cid, len(octets))
+        elif len(octets) < SMALLEST_MAX_DATAGRAM_SIZE or not header.version:
+            pass  # RFC 9000 sections 5.2.2, 6.1 and 14.1
+        elif header.version not in versions:
+            reply = encode_quic_version_negotiation(
+                source_cid=header.destination_cid,
+                destination_cid=header.source_cid,
+                supported_versions=versions,
+            )
+        elif header.packet_type == QuicPacketType.INITIAL:
+            return self._begin(header, peer, ancillary)
+        if reply is not None:
+            self.send(reply, peer, ancillary)
+        return None
+
+    def _begin(self, header: QuicHeader, peer: Peer, ancillary: Ancillary) -> Connection | None:
+        """Return a new connection; None if the client has to prove its address first."""
+        factory, first_id = self.factory, header.destination_cid
+        now_s = factory.reactor.seconds()
+        original_id = self._read_token(header, peer, now_s)
+        if original_id is None:
+            self._unproven = {key: end_s for key, end_s in self._unproven.items() if end_s > now_s}
+            if len(self._unproven) >= UNPROVEN_MAX or first_id in self._unproven:
+                factory.answering.counters.add(_RETRIES)
+                self.send(self._compose_retry(header, peer, now_s), peer, ancillary)
+                return None
+            self._unproven[first_id] = now_s + UNPROVEN_S
+        idle_s = max(factory.connections.limits.tcp_idle_s, SILENCE_S)
+        configuration = self._certificate[factory.kind.name]
+        state = QuicState(
+            self._ids,
+            configuration=dataclasses.replace(configuration, idle_timeout=idle_s),
+            original_destination_connection_id=first_id if original_id is None else original_id,
+            retry_source_connection_id=None if original_id is None else first_id,
+        )
+        return factory.protocol(self, state, first_id, peer, ancillary, original_id is not None)
+
+    def _read_token(self, header: QuicHeader, peer: Peer, now_s: float) -> bytes | None:
+        """Return the ID with which a client began before our Retry; None without a valid token.
+        Another token is no error: it may be that of another server (RFC 9000 section 8.1.3)."""
+        try:
+            return self._tokens.validate_token(
+                address=peer, destination_cid=header.destination_cid, token=header.token, now=now_s
+            )
+        except ValueError:
+            return None
+
+    def _compose_retry(self, header: QuicHeader, peer: Peer, now_s: float) -> bytes:
+        assert header.version is not None, "the header is a long one"
+        next_id = self._ids.make()
+        return encode_quic_retry(
+            version=header.version,
+            source_cid=next_id,
+            destination_cid=header.source_cid,
+            original_destination_cid=header.destination_cid,
+            retry_token=self._tokens.create_token(
+                address=peer,
+                original_destination_connection_id=header.destination_cid,
+                retry_source_connection_id=next_id,
+                now=now_s,
+            ),
+        )

@@ -1,0 +1,102 @@
+"""The state of a QUIC connection, kept by aioquic, and the connection IDs that lead to it.
+
+aioquic has no interface for choosing IDs, or for asking whether a stream is over.  Only this module
+reaches into it, and `setup.cfg` holds it at a release for which `tests/transports` pass.
+"""
+
+import hmac
+import logging
+import os
+from collections.abc import Sequence
+from typing import Any, Final
+
+from aioquic.quic.configuration import QuicConfiguration
+from aioquic.quic.connection import QuicConnection, QuicConnectionId
+from cryptography.exceptions import UnsupportedAlgorithm
+
+from dns_node.dns.wire.transport import Transport
+
+ID_OCTETS: Final = 8
+WINDOW_OCTETS: Final = 16_384
+"""What a client may send ahead.  aioquic lets it grow to 16 times as much."""
+
+_RESET_OCTETS_MIN, _RESET_OCTETS_MAX = 21, 43
+
+# It would write a line for each bad packet, which anybody can send.
+logging.getLogger("quic").disabled = logging.getLogger("http3").disabled = True
+
+
+def make_configuration(paths: Sequence[str], transport: Transport) -> QuicConfiguration:
+    """Return the configuration of a server with the certificate and the key at *paths*, which may
+    be one file.  Raises OSError and ValueError."""
+    configuration = QuicConfiguration(
+        is_client=False,
+        alpn_protocols=list(transport.alpn),
+        connection_id_length=ID_OCTETS,
+        max_data=WINDOW_OCTETS,
+        max_stream_data=WINDOW_OCTETS,
+    )
+    try:
+        configuration.load_cert_chain(paths[0], paths[-1])
+    except (TypeError, UnsupportedAlgorithm) as error:  # such as a key that needs a password
+        raise ValueError(str(error)) from error
+    return configuration
+
+
+class ConnectionIds:
+    """Makes the connection IDs of *worker*, one of *workers*, at one port.
+
+    An ID begins with the worker's number, by which the kernel finds its socket
+    (`supervisor.steering`).  Its reset token derives from *secret*, which the workers of this port
+    share and which outlasts them.
+    """
+
+    def __init__(self, worker: int, workers: int, secret: bytes):
+        self._prefix, self._workers, self._secret = worker.to_bytes(2, "big"), workers, secret
+
+    def make(self) -> bytes:
+        """Return a new ID."""
+        return self._prefix + os.urandom(ID_OCTETS - len(self._prefix))
+
+    def reset_token(self, connection_id: bytes) -> bytes:
+        """Return the token that ends the connection with this ID (RFC 9000 section 10.3.2)."""
+        return hmac.digest(self._secret, connection_id, "sha256")[:16]
+
+    def compose_reset(self, connection_id: bytes, received_octets: int) -> bytes | None:
+        """Return the Stateless Reset for a packet whose connection is gone; None if no worker can
+        have made its ID.  It is smaller than the packet, so that two servers can't keep each other
+        busy (RFC 9000 section 10.3.3)."""
+        size_octets = min(received_octets - 1, _RESET_OCTETS_MAX)
+        is_ours = int.from_bytes(connection_id[:2], "big") < self._workers
+        if size_octets < _RESET_OCTETS_MIN or not is_ours:
+            return None
+        noise = os.urandom(size_octets - 16)
+        return bytes([noise[0] & 0x3F | 0x40]) + noise[1:] + self.reset_token(connection_id)
+
+
+class QuicState(QuicConnection):
+    """A server's side of a connection, whose IDs come from *ids*.
+
+    It issues no session tickets, so no query comes as 0-RTT data, which an attacker could replay
+    (RFC 9250 section 4.5).
+    """
+
+    def __init__(self, ids: ConnectionIds, **arguments: Any):
+        super().__init__(**arguments)
+        self._ids = ids
+        self._rename(self._host_cids[0])
+        self.host_cid = self._local_initial_source_connection_id = self._host_cids[0].cid
+
+    def has_stream(self, stream: int) -> bool:
+        """Return whether *stream* is open, or holds octets that the client has not acknowledged."""
+        return stream in self._streams
+
+    def _replenish_connection_ids(self) -> None:
+        known = len(self._host_cids)
+        super()._replenish_connection_ids()
+        for new in self._host_cids[known:]:
+            self._rename(new)
+
+    def _rename(self, new: QuicConnectionId) -> None:
+        new.cid = self._ids.make()
+        new.stateless_reset_token = self._ids.reset_token(new.cid)
