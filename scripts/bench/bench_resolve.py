@@ -7,6 +7,7 @@ between minutes, the ratios by much less.  Everything is on 127.0.0.1 and ends b
 """
 
 import argparse
+import contextlib
 import json
 import os
 import shutil
@@ -20,10 +21,12 @@ from pathlib import Path
 sys.path[:0] = [str(Path(__file__).resolve().parent)]
 
 import groups  # noqa: E402
+import hit_rates  # noqa: E402
 import machine  # noqa: E402
 import peers  # noqa: E402
 import report  # noqa: E402
 import resolvers  # noqa: E402
+import zipf_trace  # noqa: E402
 import zones  # noqa: E402
 from bench_serve import build  # noqa: E402
 from questions import HOT_NAMES, Questions  # noqa: E402
@@ -31,6 +34,10 @@ from server import Server, StartError  # noqa: E402
 
 NAMES = ["echo", "unbound", "kresd", "pdns-recursor", "bind", "dns-node"]
 GROUPS = ["hits", "cold", "mix", "latency", "memory"]
+EXTRAS = ["half", "trace"]
+"""Groups that run only when they are named: one row of "mix", and the hit rates of a trace."""
+
+TRACED = ["echo", "unbound", "dns-node"]
 MIXES = (0.5, 0.8, 0.9, 0.95)
 TIMEOUT_S = 3
 
@@ -146,14 +153,32 @@ def cold(bench: Bench) -> None:
             bench.run(server, f"cold, {count:,} names", number, file, count=count, window=256)
 
 
-def mix(bench: Bench) -> None:
+def mix(bench: Bench, shares: tuple[float, ...] = MIXES) -> None:
     """Hits by Zipf's law, and names that were never asked for in between."""
-    for share in MIXES:
+    for share in shares:
         count = bench.share(min(200_000, round(20_000 / (1 - share))))
         for number in range(bench.rounds):
             file = bench.questions.mix(count, share, f"{share}-{number}")
             for server in bench.resolvers:
                 bench.run(server, f"{share:.0%} hits", number, file, count=count, window=256)
+
+
+def half(bench: Bench) -> None:
+    """Half of the names are cached."""
+    mix(bench, (0.5,))
+
+
+def half_load(bench: Bench) -> None:
+    """Hits at half of the rate that the server reached just before; the echo gets dns-node's."""
+    file = bench.questions.zone.question_files["hot"]
+    for server in bench.resolvers:
+        bench.run(server, "warm-up", 0, file, count=1000, window=64)
+    for number in range(bench.rounds):
+        rate = 0.0
+        for server in sorted(bench.servers, key=lambda one: TRACED.index(one.name) or len(TRACED)):
+            if not (server.is_echo and rate):
+                rate = bench.run(server, "all hits", number, file, seconds=0.5).qps / 2
+            bench.run(server, "hits at half load", number, file, rate=rate, window=4096)
 
 
 def latency(bench: Bench) -> None:
@@ -165,6 +190,19 @@ def latency(bench: Bench) -> None:
         for server in bench.resolvers:
             for load, asked in (("hits at 2,000/s", hot), ("cold at 2,000/s", file)):
                 bench.run(server, load, number, asked, count=count, rate=2000.0, window=4096)
+
+
+def play_trace(bench: Bench, trace: zipf_trace.Trace, directory: Path) -> str:
+    """Return the tables of hit rates.  Each resolver gets a twin, which differs in prefetching."""
+    servers: dict[Server, bool] = {}
+    with contextlib.ExitStack() as twins:
+        for server in bench.resolvers:
+            is_on = server.name == "dns-node"  # their defaults
+            twin = resolvers.start(server.name, bench.questions.zone, bench.upstream, directory,
+                                   server.processors, not is_on)  # fmt: skip
+            twins.callback(twin.stop)
+            servers |= {twin: False, server: True} if is_on else {server: False, twin: True}
+        return hit_rates.measure(trace, servers)
 
 
 def memory(bench: Bench) -> list[list[str]]:
@@ -223,18 +261,26 @@ def parse() -> argparse.Namespace:
     """Return the options."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("groups", nargs="*", metavar="GROUP",
-                        help=f"which of {', '.join(GROUPS)}; without: all")  # fmt: skip
+                        help=f"which of {', '.join(GROUPS)}; without: all of these.  "
+                        "half: only the mix with 50 %% hits.  trace, by itself: hit rates, and "
+                        "latency at half load")  # fmt: skip
     parser.add_argument("--quick", action="store_true", help="a tenth of the questions, one round")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--only", default="", metavar="NAME,NAME",
                         help=f"which resolvers of {', '.join(NAMES)}")  # fmt: skip
+    parser.add_argument("--rate", type=int, default=1000, help="questions per second of the trace")
+    parser.add_argument("--names", type=int, default=zipf_trace.NAMES, dest="trace_names",
+                        metavar="NAMES", help="how many names the trace draws from")  # fmt: skip
     parser.add_argument("--work", default="", metavar="DIR", help="keep zone and tools there")
     parser.add_argument("--json", default="", metavar="FILE", help="append every run to FILE")
     options = parser.parse_args()
-    if unknown := [name for name in options.groups if name not in GROUPS]:
+    if unknown := [name for name in options.groups if name not in GROUPS + EXTRAS]:
         parser.error(f"no such group: {', '.join(unknown)}")
-    options.names = options.only.split(",") if options.only else NAMES
-    if unknown := [name for name in options.names if name not in NAMES]:
+    if "trace" in options.groups and len(options.groups) > 1:
+        parser.error("trace has a zone of its own, and runs by itself")
+    known = TRACED if "trace" in options.groups else NAMES
+    options.names = options.only.split(",") if options.only else known
+    if unknown := [name for name in options.names if name not in known]:
         parser.error(f"no such resolver: {', '.join(unknown)}")
     if options.quick:
         options.rounds = 1
@@ -269,11 +315,16 @@ def run(options: argparse.Namespace, directory: Path) -> None:
     tools.mkdir(exist_ok=True)
     build(tools)
     os.sched_setaffinity(0, {processors[1]})
-    zone = zones.make(directory, "1m", 1_000_000)
+    chosen = options.groups or GROUPS
+    trace = None
+    if "trace" in chosen:
+        trace = zipf_trace.make(options.rate, options.trace_names, hit_rates.DURATION_S)
+    zone = trace.write_zone(directory) if trace else zones.make(directory, "1m", 1_000_000)
     beside = str(processors[2] if len(processors) > 2 else processors[1])
     upstream = peers.start("nsd", zone, directory, beside)
     servers: list[Server] = []
     rows: list[list[str]] = []
+    traced = ""
     try:
         for name in names:
             try:
@@ -285,9 +336,12 @@ def run(options: argparse.Namespace, directory: Path) -> None:
                 groups.complain(f"{name}: {error}")
         bench = Bench(tools, Questions(zone, directory), processors, servers, upstream,
                       options.rounds, 0.1 if options.quick else 1.0, [])  # fmt: skip
-        chosen = options.groups or GROUPS
-        bench.warm_up()
-        for group in (hits, cold, mix, latency):
+        if trace:
+            traced = play_trace(bench, trace, directory / "other")
+            half_load(bench)
+        else:
+            bench.warm_up()
+        for group in (hits, cold, mix, half, latency):
             if group.__name__ in chosen:
                 group(bench)
         if "memory" in chosen:
@@ -299,6 +353,8 @@ def run(options: argparse.Namespace, directory: Path) -> None:
     for name in names:
         if name in resolvers.PACKAGES:
             print(f"{name}: {version(name)}")
+    if traced:
+        print(f"\n{traced}")
     print(f"\n{tables(bench)}")
     if rows:
         head = ["resolver", "MiB before", "MiB more", "names kept", "MiB for a million names"]

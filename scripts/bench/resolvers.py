@@ -5,15 +5,17 @@ that the benchmark asks; limits per client are raised, since there is one client
 """
 
 import json
+import re
+import subprocess
 import sys
 from collections.abc import Callable
 from pathlib import Path
+from typing import NamedTuple
 
 import machine
+from own import HOME, NodeControl
 from server import Server, StartError, make_directory
 from zones import BenchZone
-
-HOME = Path(__file__).resolve().parents[2]
 
 PACKAGES = {
     "unbound": ("unbound", "unbound", "unbound -V"),
@@ -26,11 +28,25 @@ PACKAGES = {
 CACHE_MIB = 1024
 
 
-def start(name: str, zone: BenchZone, upstream: Server, directory: Path, processors: str) -> Server:
-    """Start the resolver *name*, which asks *upstream* for *zone*; raises StartError."""
-    place = make_directory(directory / f"resolver-{name}")
+class Counts(NamedTuple):
+    """Questions that a resolver answered from its cache, and answers that it fetched."""
+
+    hits: int
+    fetches: int
+
+
+def start(
+    name: str, zone: BenchZone, upstream: Server, directory: Path, processors: str,
+    prefetch: bool | None = None,
+) -> Server:  # fmt: skip
+    """Start the resolver *name*, which asks *upstream* for *zone*; raises StartError.
+
+    *prefetch* replaces the default of dns-node or Unbound.
+    """
+    place = make_directory(directory / f"resolver-{name}{'-prefetch' if prefetch else ''}")
     server = Server(name, machine.free_port(), processors, place)
-    words = WORDS[name](zone, upstream.port, place, server.port)
+    more = () if prefetch is None else (prefetch,)
+    words = WORDS[name](zone, upstream.port, place, server.port, *more)
     server.start(words, f"n0000005.{zone.origin}", {"PYTHONPATH": str(HOME)})
     return server
 
@@ -45,12 +61,29 @@ def workers(server: Server) -> list[int]:
     return found
 
 
+def count(server: Server) -> Counts:
+    """Return what dns-node or Unbound has counted since its start."""
+    if server.name == "unbound":
+        words = ["unbound-control", "-c", str(server.directory / "unbound.conf"), "stats_noreset"]
+        text = subprocess.run(words, capture_output=True, text=True, check=True).stdout
+        found = {key: int(number) for key, number in re.findall(r"total.num.(\w+)=(\d+)", text)}
+        return Counts(found["cachehits"], found["cachemiss"] + found["prefetch"])
+    talk = NodeControl("0", str(server.directory / "data"))
+    text = talk.run("STATUS full")[1]
+    talk.close()
+    (line,) = re.findall(r"^recursion: .*", text, re.MULTILINE)
+    found = {key: int(number) for key, number in re.findall(r"(\w+) (\d+)", line)}
+    return Counts(found["hits"], found["upstream"])
+
+
 def _write(path: Path, text: str) -> str:
     path.write_text(text)
     return str(path)
 
 
-def _dns_node(zone: BenchZone, upstream: int, place: Path, port: int) -> list[str]:
+def _dns_node(
+    zone: BenchZone, upstream: int, place: Path, port: int, prefetch: bool = True
+) -> list[str]:
     config = {
         "nodes": {"0": {"raft_loc": f"127.0.0.1:{machine.free_port()}",
                         "query_loc": f"127.0.0.1:{port}"}},
@@ -62,14 +95,17 @@ def _dns_node(zone: BenchZone, upstream: int, place: Path, port: int) -> list[st
                         "servers": [f"127.0.0.1:{upstream}"]}],
             "limits": {"questions": 4096, "questions_per_client": 60_000,
                        "negative_answers_per_s": 1_000_000},
-            "cache": {"messages_mib": CACHE_MIB, "rrsets_mib": CACHE_MIB, "persistent": False},
+            "cache": {"messages_mib": CACHE_MIB, "rrsets_mib": CACHE_MIB, "persistent": False,
+                      "prefetch": prefetch},
         },
     }  # fmt: skip
     path = _write(place / "dns-config.json", json.dumps(config))
     return [sys.executable, "-P", "-m", "dns_node", "-n", "0", "-c", path, "-s"]
 
 
-def _unbound(zone: BenchZone, upstream: int, place: Path, port: int) -> list[str]:
+def _unbound(
+    zone: BenchZone, upstream: int, place: Path, port: int, prefetch: bool = False
+) -> list[str]:
     text = f"""server:
   interface: 127.0.0.1@{port}
   num-threads: 1
@@ -90,8 +126,10 @@ def _unbound(zone: BenchZone, upstream: int, place: Path, port: int) -> list[str
   so-rcvbuf: 4m
   so-sndbuf: 4m
   access-control: 127.0.0.0/8 allow
+  prefetch: {"yes" if prefetch else "no"}
 remote-control:
-  control-enable: no
+  control-enable: yes
+  control-interface: "{place}/control"
 stub-zone:
   name: "{zone.origin}"
   stub-addr: 127.0.0.1@{upstream}
@@ -154,7 +192,7 @@ zone "{zone.origin}" {{
     return ["named", "-g", "-n", "1", "-c", _write(place / "named.conf", text)]
 
 
-WORDS: dict[str, Callable[[BenchZone, int, Path, int], list[str]]] = {
+WORDS: dict[str, Callable[..., list[str]]] = {
     "dns-node": _dns_node,
     "unbound": _unbound,
     "kresd": _kresd,
