@@ -2,6 +2,7 @@
 
 import base64
 import binascii
+from collections.abc import Iterable
 from typing import Final
 from urllib.parse import unquote_to_bytes
 
@@ -9,7 +10,7 @@ from dns_node.dns.wire.codes import HEADER_SIZE_OCTETS, NOERROR, NXDOMAIN
 from dns_node.dns.wire.compression import skip_name
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.transport import MESSAGE_SIZE_OCTETS_MAX
-from dns_node.transports.http.messages import HttpResponse, Refusal, refuse
+from dns_node.transports.http.messages import Field, HttpResponse, Refusal, refuse
 
 PATH: Final = b"/dns-query"
 CONTENT_TYPE: Final = b"application/dns-message"
@@ -85,6 +86,14 @@ def respond_with(reply: bytes, method: bytes) -> HttpResponse:
     age = b"max-age=%d" % least_ttl_s(reply)
     fields = ((b"Content-Type", CONTENT_TYPE), (b"Cache-Control", age))
     return HttpResponse(200, fields, reply, method == b"HEAD")
+
+
+def offer_http3(places: Iterable[tuple[str, int]], host: str) -> tuple[Field, ...]:
+    """Return the field that tells a client of the address *host* about HTTP/3 (RFC 7838); nothing
+    if none of the *places* of HTTP/3 is at that address."""
+    wildcard = "::" if ":" in host else "0.0.0.0"
+    ports = [port for other, port in places if other in (host, wildcard) and port]
+    return ((b"Alt-Svc", b'h3=":%d"' % ports[0]),) if ports else ()
 
 
 def least_ttl_s(reply: bytes) -> int:

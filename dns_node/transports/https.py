@@ -4,13 +4,15 @@ import time
 from functools import partial
 from typing import Final
 
+import msgspec
+
 from dns_node.diagnostics.metrics import INDEX
-from dns_node.dns.wire.transport import HTTPS
+from dns_node.dns.wire.transport import HTTP3, HTTPS
 from dns_node.native_module import find_module
-from dns_node.transports.doh import NOT_DNS, HttpRequest, read_query, respond_with
+from dns_node.transports.doh import NOT_DNS, HttpRequest, offer_http3, read_query, respond_with
 from dns_node.transports.framing import frame, take_message
 from dns_node.transports.http.http2 import Http2
-from dns_node.transports.http.messages import HttpResponse
+from dns_node.transports.http.messages import Field, HttpResponse
 from dns_node.transports.http.server import Server, begin_server
 from dns_node.transports.plain_doh import Asked, PlainDoh
 from dns_node.transports.tcp import PENDING_MAX, TcpConnection, TcpFactory
@@ -26,6 +28,8 @@ class HttpsConnection(TcpConnection):
     def __init__(self) -> None:
         super().__init__()
         self._http: Server[HttpRequest] | None = None
+        self._offer: tuple[Field, ...] = ()
+        """What the first response says about HTTP/3; clients remember it."""
 
     def _answer_turn(self, began_s: float) -> tuple[int, bool]:
         octets = bytes(self._buffer)
@@ -35,7 +39,7 @@ class HttpsConnection(TcpConnection):
         self._buffer.clear()
         done = 0
         has_core = self.factory.answering.native is not None
-        if isinstance(http, PlainDoh) and has_core and self._may_answer:
+        if isinstance(http, PlainDoh) and has_core and self._may_answer and not self._offer:
             consumed, streams, queries = http.take_plain(octets)
             if streams:
                 octets, done = octets[consumed:], len(streams)
@@ -49,6 +53,8 @@ class HttpsConnection(TcpConnection):
         return done, False
 
     def _begin_http(self, beginning: bytes) -> Server[HttpRequest] | None:
+        ports = self.factory.answering.settings.config.ports
+        self._offer = offer_http3(ports.get(HTTP3.name, ()), self._local[0])
         http = begin_server(beginning, HttpRequest)
         has_core = self.factory.answering.native is not None
         if isinstance(http, Http2) and has_core and (native := find_module()):
@@ -77,7 +83,7 @@ class HttpsConnection(TcpConnection):
         for request in requests:
             query = read_query(request)
             if isinstance(query, HttpResponse):
-                http.respond(request.stream, query)
+                self._respond(http, request, query)
             else:
                 asked.append((request, query))
         self.factory.answering.counters.add(_QUERIES_HTTPS, len(asked))
@@ -104,7 +110,7 @@ class HttpsConnection(TcpConnection):
         for request, _ in asked[:done]:
             reply = take_message(left)
             response = NOT_DNS if reply is None else respond_with(reply, request.method)
-            http.respond(request.stream, response)
+            self._respond(http, request, response)
         if end != "punt":
             return asked[done:]
         self._answer_all(http, asked[done : done + 1])
@@ -119,10 +125,10 @@ class HttpsConnection(TcpConnection):
             for request, query in asked:
                 reply = answering.answer(query, self._client, self._local)
                 if reply is None:
-                    http.respond(request.stream, NOT_DNS)
+                    self._respond(http, request, NOT_DNS)
                 elif isinstance(reply, bytes):
                     answering.counters.add(_REPLIES_TCP)
-                    http.respond(request.stream, respond_with(reply, request.method))
+                    self._respond(http, request, respond_with(reply, request.method))
                 else:
                     # A zone transfer is refused, as over UDP: the reply is one message.
                     self._pending += 1
@@ -137,14 +143,22 @@ class HttpsConnection(TcpConnection):
         assert http is not None, "there was a request"
         if not self._is_closing:
             if reply is None:
-                http.respond(request.stream, NOT_DNS)
+                self._respond(http, request, NOT_DNS)
             else:
                 counters = self.factory.answering.counters
                 counters.add(_REPLIES_TCP)
                 counters.add_latency(time.perf_counter() - began_s, 1)
-                http.respond(request.stream, respond_with(reply, request.method))
+                self._respond(http, request, respond_with(reply, request.method))
             self._flush(http)
         self._end_pending(self._pending == PENDING_MAX or http.unread_octets > 0)
+
+    def _respond(
+        self, http: Server[HttpRequest], request: HttpRequest, response: HttpResponse
+    ) -> None:
+        if self._offer:
+            response = msgspec.structs.replace(response, fields=(*response.fields, *self._offer))
+            self._offer = ()
+        http.respond(request.stream, response)
 
     def _flush(self, http: Server[HttpRequest]) -> None:
         self.transport.writeSequence(http.take_output())

@@ -70,6 +70,16 @@ def test_curl_resolves_a_name_by_https(served):
     assert re.search(r"DoH A: [0-9.]+", found), found
 
 
+@pytest.mark.needs("curl")
+@pytest.mark.parametrize("version", ["--http1.1", "--http2"])
+def test_rfc7838_clients_of_https_are_told_about_http3(served, version):
+    _, _, https, certificate = served
+    url = f"https://localhost:{https}/dns-query?dns=AAABAAABAAAAAAAAB2V4YW1wbGUDY29tAAABAAE"
+    command = ["curl", "-si", version, "--cacert", certificate, url]
+    found = subprocess.run(command, capture_output=True, timeout=30, check=False).stdout
+    assert b'alt-svc: h3=":%d"' % https in found.lower()
+
+
 def test_rfc9462_clients_find_the_encrypted_addresses(served):
     cluster, tls, https, _ = served
     query = dns.message.make_query("_dns.resolver.arpa", "SVCB")

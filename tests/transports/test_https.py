@@ -59,6 +59,7 @@ def test_many_requests_are_answered_on_one_connection(secure_worker, certificate
                 connection.request("GET", f"/dns-query?dns={encoded(QUERY)}")
             response = connection.getresponse()
             assert response.headers["Cache-Control"] == "max-age=60"
+            assert "Alt-Svc" not in response.headers
             assert response.headers["Content-Type"] == TYPE["Content-Type"]
             assert dns.message.from_wire(response.read()).answer
     assert secure_worker.count()["queries_https"] == before + 50
