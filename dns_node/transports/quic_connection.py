@@ -261,7 +261,8 @@ class QuicConnection(ABC):
 
     def _close_if_due(self) -> None:
         """Close a connection that has ended, is idle or has finished; else set the timer."""
-        now_s, idle_s = self._clock.seconds(), self._connections.limits.tcp_idle_s
+        now_s = self._clock.seconds()
+        idle_s: float = self._connections.limits.tcp_idle_s
         if self._is_ending:
             idle_s = LAST_REPLIES_S if self._unacknowledged else 0
         end_s = now_s + 1 if self._pending else self.active_s + idle_s
