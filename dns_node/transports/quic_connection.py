@@ -250,7 +250,7 @@ class QuicConnection(ABC):
     # Sending and ending
 
     def _transmit(self) -> None:
-        """Send what is due.  Only then does aioquic let go of the streams that are over."""
+        """Send what is due.  aioquic drops finished streams only when it sends."""
         state = self._state
         for octets, peer in state.datagrams_to_send(self._clock.seconds()):
             self._port.send(octets, peer, self._ancillary)

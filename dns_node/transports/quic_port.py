@@ -43,7 +43,7 @@ _SEND_FAILURES: Final = INDEX["send_failures"]
 
 
 class Connection(Protocol):
-    """What a port needs of a `quic_connection.QuicConnection`."""
+    """A `quic_connection.QuicConnection`, as its port sees it."""
 
     def receive(self, octets: bytes, peer: Peer) -> None:
         """Take a datagram."""

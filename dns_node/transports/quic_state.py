@@ -18,7 +18,7 @@ from dns_node.dns.wire.transport import Transport
 
 ID_OCTETS: Final = 8
 WINDOW_OCTETS: Final = 16_384
-"""What a client may send ahead.  aioquic lets it grow to 16 times as much."""
+"""The first window of flow control.  aioquic lets it grow to 16 times as much."""
 
 _RESET_OCTETS_MIN, _RESET_OCTETS_MAX = 21, 43
 
