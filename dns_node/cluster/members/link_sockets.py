@@ -3,24 +3,25 @@
 import errno
 from typing import Any, Protocol
 
+from OpenSSL.SSL import WantReadError
 from twisted.internet.defer import Deferred, fail, succeed
 from twisted.internet.endpoints import (
     HostnameEndpoint,
     TCP4ClientEndpoint,
     TCP6ClientEndpoint,
-    wrapClientTLS,
 )
 from twisted.internet.error import CannotListenError
 from twisted.internet.protocol import Factory
-from twisted.protocols.tls import BufferingTLSTransport, TLSMemoryBIOFactory, TLSMemoryBIOProtocol
+from twisted.protocols.tls import TLSMemoryBIOFactory, TLSMemoryBIOProtocol
 from twisted.python.failure import Failure
 
 from dns_node.cluster.members.location import split_location
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.transports.sending import send_now
+from dns_node.transports.sending import write_now
 
 CONNECT_TIMEOUT_S = 3.0
 BACKLOG = 128
+RECORDS_OCTETS = 1 << 15
 HANDSHAKE_RECORD = 22
 """The first octet of a TLS handshake (RFC 8446 section 5.1); two octets of version and two of
 length follow."""
@@ -42,7 +43,22 @@ class LinkCredentials(Protocol):
         """Return the fingerprint of the key that the other end of *transport* has proved."""
 
 
-class _Listening(BufferingTLSTransport):
+class _Immediate(TLSMemoryBIOProtocol):
+    """Writes to the socket now, or as soon as it has room.
+
+    Twisted's default collects what is written, encrypts it in the next turn of the reactor, and
+    sends it in the one after that.  A change waits for several frames, one after the other.
+    """
+
+    def _flushSendBIO(self) -> None:  # noqa: N802
+        try:
+            records = self.getHandle().bio_read(RECORDS_OCTETS)
+        except WantReadError:
+            return
+        write_now(self.transport, records)
+
+
+class _Listening(_Immediate):
     """Asks the protocol, when the first TLS record is complete, whether to begin the handshake: a
     client that sends single octets uses up no handshakes."""
 
@@ -104,21 +120,9 @@ def connect(reactor: Any, location: str, factory: Factory, key: LinkCredentials)
     if _is_address(host):
         kind = TCP6ClientEndpoint if ":" in host else TCP4ClientEndpoint
     endpoint = kind(reactor, host, port, timeout=CONNECT_TIMEOUT_S)
-    wrapped: Any = wrapClientTLS(key, endpoint)  # type: ignore[arg-type]
-    return wrapped.connect(factory)
-
-
-def write_at_once(transport: Any, octets: bytes) -> None:
-    """Write *octets* to the socket now, or as soon as it has room.
-
-    Twisted collects them, encrypts them in the next turn of the reactor, and sends them in the one
-    after that.  A change waits for four frames, one after the other.
-    """
-    if not isinstance(transport, TLSMemoryBIOProtocol):
-        transport.write(octets)
-        return
-    TLSMemoryBIOProtocol.write(transport, octets)  # past the buffer of `BufferingTLSTransport`
-    send_now(transport.transport)
+    dialing: Any = TLSMemoryBIOFactory(key, True, factory)  # type: ignore[arg-type]
+    dialing.protocol = _Immediate
+    return endpoint.connect(dialing).addCallback(lambda tls: tls.wrappedProtocol)
 
 
 def _is_address(host: str) -> bool:

@@ -18,7 +18,7 @@ from dns_node.cluster.members.hello import (
     parse_hello,
     parse_refusal,
 )
-from dns_node.cluster.members.link_sockets import LinkCredentials, write_at_once
+from dns_node.cluster.members.link_sockets import LinkCredentials
 from dns_node.cluster.members.location import join_location
 from dns_node.diagnostics.errors import WireError
 
@@ -166,7 +166,7 @@ class PeerConnection(TwistedProtocol):
         while self._queue and not self.is_paused and not self.is_closed:
             frame = self._queue.popleft()
             self._queued_octets -= len(frame)
-            write_at_once(self.transport, frame)
+            self.transport.write(frame)
         if not self.is_paused and self.on_drained is not None:
             self.on_drained()
 
@@ -220,7 +220,7 @@ class PeerConnection(TwistedProtocol):
         self._stop_timer()
         self.transport.unregisterProducer()
         for frame in self._queue:
-            write_at_once(self.transport, frame)
+            self.transport.write(frame)
         self._queue.clear()
         self.transport.loseConnection()
         self._timer = self.owner.reactor.callLater(REFUSAL_LINGER_S, self.transport.abortConnection)
@@ -250,7 +250,7 @@ class PeerConnection(TwistedProtocol):
             return False
         frame = compose_frame(kind, payload)
         if not self.is_paused and not self._queue:
-            write_at_once(self.transport, frame)
+            self.transport.write(frame)
             return True
         if self._queue and self._queued_octets + len(frame) > BUFFER_OCTETS_MAX:
             return False
