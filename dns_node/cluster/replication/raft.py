@@ -8,8 +8,7 @@ store.
 
 import logging
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -63,12 +62,34 @@ class _Chance:
 
 
 _chance = _Chance()
-_seconds: Callable[[], float] = time.monotonic
 core_module.random = _chance
-core_module.monotonicTime = lambda: _seconds()
+core_module.monotonicTime = time.monotonic
+core_module.createPoller = lambda kind: _NoPoller()
 core_module.createJournal = lambda journal: journal
 # The pipe would wake a poller that only the core's own transport uses.
 core_module.PIPE_NOTIFIER_ENABLED = False
+
+
+class _Entered:
+    """Lets the core use one node's clock and random numbers within a block; blocks may nest."""
+
+    def __init__(self, seconds: Callable[[], float], chance: Callable[[], float]):
+        self._own = seconds, chance
+        self._before: list[tuple[Callable[[], float], Callable[[], float]]] = []
+
+    def __enter__(self) -> None:
+        self._before.append((core_module.monotonicTime, _chance.random))
+        core_module.monotonicTime, _chance.random = self._own
+
+    def __exit__(self, *_: object) -> None:
+        core_module.monotonicTime, _chance.random = self._before.pop()
+
+
+class _NoPoller:
+    """The core has no sockets, but would make a system call for them in each tick."""
+
+    def poll(self, timeout_s: float) -> None:
+        """Do nothing."""
 
 
 class _CoreLog(logging.Handler):
@@ -146,6 +167,7 @@ class RaftCore:
         self.node, self.is_voter = node, is_voter
         self._may_stand = True
         self._journal, self._seconds, self._chance = journal, seconds, chance
+        self._entered = _Entered(seconds, chance)
         self._up: dict[str, bool] = {}  # connected node -> may follow without a vote
         self._reported: set[str] = set()
         self._reported_readonly: set[str] = set()
@@ -163,7 +185,7 @@ class RaftCore:
         if journal.first_index > 1:
             write_file(self._manifest, b"{}")
         others = [Node(voter) for voter in sorted(journal.voters()) if voter != node]
-        with self._entered():
+        with self._entered:
             self._core = _RaftCore(
                 Node(node),
                 others,
@@ -226,17 +248,6 @@ class RaftCore:
             self._load_error = error
             raise
 
-    @contextmanager
-    def _entered(self) -> Iterator[None]:
-        """Let the core use this node's clock and random numbers within the block."""
-        global _seconds
-        before = _seconds, _chance.random
-        _seconds, _chance.random = self._seconds, self._chance
-        try:
-            yield
-        finally:
-            _seconds, _chance.random = before
-
     def facts(self) -> Facts:
         """Return the core's state."""
         core, voters = self._core, self._others.ids
@@ -285,7 +296,7 @@ class RaftCore:
         if not self.has_work and now_s - self._ticked_s < IDLE_S:
             return
         self._ticked_s = now_s
-        with self._entered():
+        with self._entered:
             self._core.doTick()
             self._hold_membership()
         self.has_work = self._is_behind()
@@ -303,7 +314,7 @@ class RaftCore:
             self._withdraw_readonly(message, is_rollback)
         self._journal.is_whole = is_rollback
         try:
-            with self._entered():
+            with self._entered:
                 self._port._onMessageReceived(Node(node), to_core(message))
                 self._hold_membership()
         finally:
@@ -348,7 +359,7 @@ class RaftCore:
     def transfer(self, node: str | None) -> bool:
         """Ask *node* (None: the most advanced voter) to lead; return whether a node was asked."""
         results: list[int] = []
-        with self._entered():
+        with self._entered:
             self._core.transferLeadership(
                 None if node is None else Node(node),
                 callback=lambda _, reason: results.append(reason),
@@ -405,7 +416,7 @@ class RaftCore:
             # heard.
             patience_s = ELECTION_MIN_S + self._chance() * (ELECTION_MAX_S - ELECTION_MIN_S)
             self._core._SyncObj__raftElectionDeadline = self._seconds() + patience_s
-        with self._entered():
+        with self._entered:
             for node in self._reported_readonly - readonly:
                 if node not in voters:
                     self._port._onReadonlyNodeDisconnected(Node(node))
