@@ -217,6 +217,14 @@ def _check(words: list[str]) -> int:
         prepare(node_arguments(options))
     for advice in settings.advice:
         say(f"{options.config}: {advice}")
+    named = settings.encrypted_dns
+    if named.certificate:
+        from dns_node.transports.certificate import find_problem
+
+        # Only advice: the check may run on another machine, or as another user.
+        paths = [path for path in (named.certificate, named.key) if path]
+        if problem := find_problem(paths):
+            say(f"{options.config}: encrypted_dns: can't use {' and '.join(paths)}: {problem}.")
     say(f"{options.config}: good, {counted(len(settings.nodes), 'node')}.")
     return 0
 

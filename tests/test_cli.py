@@ -49,6 +49,17 @@ def test_check_says_that_the_shipped_configuration_is_good():
     assert (done.returncode, done.stdout) == (0, "dns-config.json: good, 3 nodes.\n")
 
 
+@pytest.mark.parametrize("text", [None, "no certificate"])
+def test_check_names_a_certificate_that_cannot_be_used(tmp_path, text):
+    node = '{"0": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}}'
+    config = f'{{"nodes": {node}, "encrypted_dns": {{"certificate": "dns.pem"}}}}'
+    (tmp_path / "c.json").write_text(config)
+    if text:
+        (tmp_path / "dns.pem").write_text(text)
+    done = run("check", "-c", "c.json", cwd=tmp_path)
+    assert done.returncode == 0 and "dns.pem" in done.stdout
+
+
 def test_check_says_every_problem_with_its_file_and_path_and_starts_nothing(tmp_path):
     (tmp_path / "c.json").write_text('{"nodes": {"0": {"raft_lok": 1}}, "workers": -1}')
     done = run("check", "-c", "c.json", cwd=tmp_path)

@@ -5,7 +5,7 @@ import ssl
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-from dns_node.dns.wire.transport import Transport
+from dns_node.dns.wire.transport import TLS, Transport
 
 TICKETS: Final = 1
 """Session tickets after a handshake: clients of DNS use one at a time."""
@@ -50,6 +50,17 @@ class Certificate:
             if str(error) != self._problem and not is_own:
                 self._report(f"the certificate {paths[0]} can't be used for DNS", error)
             self._problem = str(error)
+
+
+def find_problem(paths: Sequence[str]) -> str:
+    """Return why the certificate and the key at *paths* can't be used; '' if they can."""
+    try:
+        _make_context(paths, TLS)
+    except ssl.SSLError:
+        return "that is not a certificate with its own unencrypted key, in PEM format"
+    except OSError as error:
+        return str(error.strerror).lower()
+    return ""
 
 
 def _make_context(paths: Sequence[str], transport: Transport) -> Any:
