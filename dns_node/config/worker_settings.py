@@ -75,7 +75,7 @@ class Logging:
         choice("text", "json"), "Human-readable lines, or one JSON object per line.", "text"
     )
     query_log: str | None = setting(
-        optional(file_path("a file")),
+        optional(file_path("a file", is_per_node=True)),
         "The file for a log of all queries, one JSON object per line; null: no log. It never "
         "delays answers: queries that can't be written in time are left out and counted.",
         None,

@@ -219,6 +219,12 @@ def test_the_query_log_is_private_and_follows_no_link_that_others_may_have_made(
     assert (folder / "other").stat().st_mode & 0o777 == 0o600
 
 
+def test_each_node_can_have_a_query_log_of_its_own(data_directory, tmp_path):
+    with WorkerProcess(data_directory, query_log=str(tmp_path / "q-{id}.log")) as worker:
+        assert dns.query.udp(QUERY, "127.0.0.1", DEADLINE_S, worker.port).answer
+        until((tmp_path / "q-0.log").exists)
+
+
 def test_a_full_disk_costs_lines_of_the_log_and_no_answer(data_directory):
     with WorkerProcess(data_directory, query_log="/dev/full") as worker:
         for _ in range(20):

@@ -98,7 +98,7 @@ async def _search(call: Call, search: Search) -> Queries:
     if not path:
         raise HttpError.of(409, f"Node {search.node} keeps no past queries.", cure)
     try:
-        found = await deferToThread(search_log, path, search)
+        found = await deferToThread(search_log, path.replace("{id}", call.api.node_id), search)
     except (NoFile, OSError) as error:
         what = f"Node {search.node} can't read its query log: {error}."
         raise HttpError.of(409, what, cure) from None

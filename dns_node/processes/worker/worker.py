@@ -392,7 +392,7 @@ class Worker:
         if path := settings.query_log:
             from dns_node.transports.query_log import QueryLog  # it takes long to load
 
-            size = settings.query_log_mib << 20
+            path, size = path.replace("{id}", self._node), settings.query_log_mib << 20
             wanted["query_log", path, size] = QueryLog(path, self._node, self._number, size)
         if path := settings.dnstap:
             from dns_node.transports.dnstap import Dnstap
