@@ -18,6 +18,7 @@ SLOTS_MAX: Final = 2000
 """Entries of each cache that are looked at in one sweep."""
 
 _PREFETCHES: Final = INDEX["recursion_prefetches"]
+_QUERIES: Final = INDEX["message_cache_hits"], INDEX["message_cache_misses"]
 _REMOVED: Final = INDEX["janitor_removed"]
 _JOINED: Final = INDEX["upstream_joined"]
 _UPSTREAM_IN_FLIGHT: Final = INDEX["upstream_in_flight"]
@@ -54,6 +55,7 @@ class Janitor:
         self._stage = Stage(counters, "janitor")
         self._metrics = Stage(counters, "metrics")
         self._ticks = 0
+        self._queries: int | None = None
         self._timer: Any = None
 
     def start(self) -> None:
@@ -66,13 +68,16 @@ class Janitor:
             self._timer.cancel()
 
     def _tick(self) -> None:
-        self._timer = self._clock.callLater(TICK_S, self._tick)
+        # While nobody asks, nothing becomes due: then only the ticks with a sweep are left.
+        is_sweep = (self._ticks + 1) % TICKS_PER_SWEEP == 0
+        ticks = TICKS_PER_SWEEP if is_sweep and self._has_been_idle() else 1
+        self._timer = self._clock.callLater(ticks * TICK_S, self._tick)
         began_s = time.perf_counter()
         try:
             self.refresh_due()
             self._often(self._clock.seconds())
-            self._ticks += 1
-            if self._ticks % TICKS_PER_SWEEP == 0:
+            self._ticks += ticks  # After a rest, the next tick is a sweep again.
+            if is_sweep:
                 self.sweep()
                 swept_s = time.perf_counter()
                 self._stage.done(swept_s - began_s)
@@ -81,6 +86,11 @@ class Janitor:
         except Exception as error:
             self._stage.fail()
             self._report("the caches could not be swept", error)
+
+    def _has_been_idle(self) -> bool:
+        """Return whether no query has come since the last call, and no server is being asked."""
+        before, self._queries = self._queries, sum(self._counters.numbers[at] for at in _QUERIES)
+        return before == self._queries and not len(self._asks)
 
     def refresh_due(self) -> None:
         """Ask again for the replies that are in use and about to end."""
