@@ -218,6 +218,7 @@ class LocalMember:
         self.members.on_cluster = self._record_cluster
         self.members.on_removed = lambda text: self.on_removed(text)
         self.members.on_founded = self._forget_founding
+        replica.followers.append(self.members.pulse)
         replica.on_frame = self._framed
         replica.proposer.find_schema = self.log.schema
         replica.proposer.find_missing_right = self.log.find_missing_right

@@ -6,7 +6,6 @@ from typing import Any
 
 from msgspec.structs import replace
 from twisted.internet.defer import Deferred
-from twisted.internet.task import LoopingCall
 from twisted.logger import Logger
 
 from dns_node.cluster.members.hello import Peer, PeerRefusal
@@ -38,11 +37,15 @@ from dns_node.cluster.operations.members import (
     RaiseSchema,
 )
 from dns_node.cluster.replication.cluster_log import ClusterLog
+from dns_node.cluster.replication.pulse import Pulse, until_next
 from dns_node.diagnostics.errors import WireError
 from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.rows import Member
 
 STEP_S = 0.25
+AWAKE_S = 3.0
+"""Steps follow each other so closely for this long after the log or a connection has changed."""
+RESTING_S = 5.0
 LAG_ENTRIES_MAX = 64
 CAUGHT_UP_S = 1.0
 WELCOME_EVERY_S = 1.0
@@ -116,19 +119,17 @@ class MembershipDriver:
         self._failed: MembershipStep | None = None
         self.locations: dict[str, tuple[str, ...]] = {}
         """The addresses of the members that this node should be connected to."""
-        self._stepping = LoopingCall(self.step)
-        self._stepping.clock = reactor
+        self.pulse = Pulse(reactor, self.step, self._find_rest_s, STEP_S, AWAKE_S)
+        """Stir it when the log, the leader or a connection has changed."""
 
     def start(self) -> None:
-        """Start to maintain the membership, four times a second."""
-        self._stepping.start(STEP_S).addErrback(
-            lambda failure: log.failure("membership has stopped", failure)
-        )
+        """Start to maintain the membership."""
+        self.pulse.start()
+        self.step()
 
     def stop(self) -> None:
         """Stop maintaining it."""
-        if self._stepping.running:
-            self._stepping.stop()
+        self.pulse.stop()
 
     def hello_fields(self) -> dict[str, Any]:
         """Return the membership fields of the hello: cluster uuid, role, virgin."""
@@ -243,6 +244,10 @@ class MembershipDriver:
         return self.locations.get(node, ("",))[0]
 
     # Internal
+
+    def _find_rest_s(self, now_s: float) -> float:
+        is_trying = self._is_busy or self._failed or self._fault or self.port_problem
+        return 0.0 if is_trying or self._close_since_s else until_next(now_s, RESTING_S)
 
     def _table(self) -> Mapping[str, Member]:
         return self._log.members() or self._welcomed

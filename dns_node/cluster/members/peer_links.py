@@ -13,7 +13,6 @@ from typing import Any
 from OpenSSL import SSL
 from twisted.internet.defer import Deferred, DeferredList, maybeDeferred, succeed
 from twisted.internet.protocol import Factory
-from twisted.internet.task import LoopingCall
 from twisted.python.failure import Failure
 
 from dns_node.cluster.members.hello import Hello, Peer, PeerRefusal, is_newer_kept, judge_hello
@@ -26,6 +25,7 @@ from dns_node.cluster.members.side_channel import ChannelClosedError, SideChanne
 from dns_node.cluster.members.side_connections import SideConnections
 from dns_node.cluster.members.strangers import Strangers, address_of, network_of
 from dns_node.cluster.replication.peer_faults import PeerFaults
+from dns_node.cluster.replication.pulse import Pulse
 
 PEERS_MAX = 256
 TICK_S = 1.0
@@ -103,16 +103,14 @@ class PeerLinks:
             chance,
         )  # fmt: skip
         self._ended: Deferred[None] | None = None
-        self._ticking = LoopingCall(self._tick)
-        self._ticking.clock = reactor
+        self._ticking = Pulse.every(TICK_S, reactor, self._tick)
 
     # Starting and stopping
 
     def start(self) -> "Deferred[None]":
         """Listen, and start the timers.  The Deferred fails with InputError when the address is not
         available."""
-        if not self._ticking.running:
-            self._ticking.start(TICK_S, now=False)
+        self._ticking.start()
         if self._port is not None:
             return succeed(None)
         port = listen(self.reactor, self._listen, _Accepting(self), self.key)
@@ -140,8 +138,7 @@ class PeerLinks:
         if self._is_stopped:
             return succeed(None)
         self._is_stopped = True
-        if self._ticking.running:
-            self._ticking.stop()
+        self._ticking.stop()
         self._dialing.stop()
         waits = [maybeDeferred(self._port.stopListening)] if self._port is not None else []
         for connection in list(self._live.values()):

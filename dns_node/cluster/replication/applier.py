@@ -116,6 +116,11 @@ class Applier:
         self.applied_term = self._term
         self.revision = machine.revision()
 
+    @property
+    def is_settled(self) -> bool:
+        """Whether all that is applied is durable, and no garbage is left."""
+        return self.durable_index >= self.applied_index and not self._has_garbage
+
     def advance(self, index: int) -> None:
         """Apply up to *index*, which is committed and durable in the journal."""
         if self._is_installing:

@@ -54,10 +54,7 @@ class ClusterLog:
 
     def is_leading(self) -> bool:
         """Return whether this node leads and has applied an entry of its own term."""
-        status = self._replica.status()
-        if status.role != "leader":
-            return False
-        return self._replica.journal.term_at(status.applied_index) == status.term
+        return self._replica.is_leading
 
     def leader(self) -> str | None:
         """Return the leader's id, if one is known."""

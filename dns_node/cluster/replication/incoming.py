@@ -65,7 +65,7 @@ class Incoming:
             if fault := describe_value_fault(error):
                 raise CodecError(f"{envelope.kind} values that fail here ({fault})") from error
             raise
-        return False
+        return envelope.kind == "memory"  # It may forbid this node to stand for election.
 
     def _hear(self, node: str, envelope: Envelope) -> None:
         """Take what every frame says about the member that sent it."""

@@ -1,7 +1,7 @@
 """The progress of the other members, and the callers that wait for it."""
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 from dns_node.cluster.replication.cluster_time import Clocks
 from dns_node.cluster.replication.log_compaction import (
@@ -117,8 +117,8 @@ class ProgressTracker:
         if now_s - self._told_s < TABLE_EVERY_S:
             return False
         facts = (self.checkpoint, tuple((s.node, s.applied_index) for s in self._all()))
-        patience_s = TABLE_AGES_EVERY_S if facts == self._told else TABLE_EVERY_S
-        if now_s - self._told_s < patience_s:
+        is_fresh = now_s // TABLE_AGES_EVERY_S == self._told_s // TABLE_AGES_EVERY_S
+        if is_fresh and facts == self._told:
             return False
         self._told, self._told_s = facts, now_s
         self.version += 1
@@ -141,6 +141,16 @@ class ProgressTracker:
         unreachable ones, as soon as *mode* is satisfied or after *deadline_s*."""
         self._waits.append((index, mode, self._seconds() + deadline_s, on_end))
         self.check_waits()
+
+    @property
+    def has_waits(self) -> bool:
+        """Whether a caller of `wait` is still waiting."""
+        return bool(self._waits)
+
+    def is_any_behind(self, nodes: Iterable[str]) -> bool:
+        """Return whether one of *nodes* is not known to have applied as much as this node."""
+        known = (self._others.get(node) for node in nodes)
+        return any(each is None or each.applied_index < self.own_applied for each in known)
 
     def check_waits(self) -> None:
         """End the waits that are satisfied or have timed out."""

@@ -251,6 +251,11 @@ class Proposer:
         for pending in list(self._pending.values()):
             self._route(pending, now_s)
 
+    @property
+    def has_pending(self) -> bool:
+        """Whether a command waits for its answer or for the log."""
+        return bool(self._pending or self.waiting)
+
     def tick(self) -> None:
         """Answer commands after their deadline; hand on again those without reply for a second."""
         now_s = self._seconds()

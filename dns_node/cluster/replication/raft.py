@@ -27,6 +27,7 @@ from dns_node.cluster.replication.raft_messages import (
     Ack,
     AppendEntries,
     RaftMessage,
+    TimeoutNow,
     from_core,
     to_core,
 )
@@ -277,6 +278,11 @@ class RaftCore:
         """Whether the core believes that it leads."""
         return bool(self._core._isLeader())
 
+    @property
+    def election_s(self) -> float:
+        """When a follower gives up its leader, unless it hears it before."""
+        return float(self._core._SyncObj__raftElectionDeadline)
+
     def leader(self) -> str | None:
         """Return the leader that the core believes in."""
         return getattr(self._core._getLeader(), "id", None)
@@ -309,7 +315,7 @@ class RaftCore:
 
     def deliver(self, node: str, message: RaftMessage, is_rollback: bool = False) -> None:
         """Give a message to the core; the guard has approved it."""
-        is_new = self.leader() != node
+        is_new = self.leader() != node or isinstance(message, TimeoutNow)
         if isinstance(message, AppendEntries):
             self._withdraw_readonly(message, is_rollback)
         self._journal.is_whole = is_rollback

@@ -15,7 +15,6 @@ from typing import Any
 
 from msgspec import structs
 from twisted.internet.defer import Deferred
-from twisted.internet.task import LoopingCall
 from twisted.logger import Logger
 
 from dns_node.cluster.operations.command import Command, Outcome, ProposalOutcome
@@ -40,6 +39,7 @@ from dns_node.cluster.replication.parts import Parts
 from dns_node.cluster.replication.peer_faults import PeerFaults
 from dns_node.cluster.replication.peer_permissions import IdentifiedPeer, PeerPermissions
 from dns_node.cluster.replication.proposer import DEADLINE_S, Proposer
+from dns_node.cluster.replication.pulse import Pulse, until_next
 from dns_node.cluster.replication.raft import RaftCore
 from dns_node.cluster.replication.raft_messages import (
     AppendEntries,
@@ -54,6 +54,11 @@ from dns_node.diagnostics.errors import StoreError
 
 TICK_S = 0.025
 HOUSEKEEPING_S = 0.1
+AWAKE_S = 0.5
+"""For so long after anything but heartbeats, the replica ticks and keeps house at these rates."""
+RESTING_HEARTBEAT_S = 0.25
+"""A quarter of the shortest election timeout, and of `QUORUM_CONTACT_S`."""
+RESTING_S = 1.0
 RETRY_S_MAX = 30.0
 LEADER_SILENT_S = 2.0
 
@@ -120,6 +125,8 @@ class Replica:
         self.on_stopped: Callable[[str], None] = lambda why: None
         self.on_frame: Callable[[str, str, bytes], None] = lambda node, kind, body: None
         self.on_expel: Callable[[str, str], None] = lambda node, why: None
+        self.followers: list[Pulse] = []
+        """These are stirred for as long as the replica does not rest."""
         self.failure = ""
         self.losses: tuple[LostRevisions, ...] = ()
         """Changes that this node had applied and the cluster has lost; see `set_losses`."""
@@ -133,24 +140,20 @@ class Replica:
         self._is_kicked = self._is_stopped = False
         self._installing: Deferred[None] | None = None
         self._retry_s = 1.0
-        self._ticking = LoopingCall(self._kick)
-        self._housekeeping = LoopingCall(self._keep_house)
-        self._ticking.clock = self._housekeeping.clock = reactor
+        self._pulse = Pulse(reactor, self._tick, self._find_rest_s, TICK_S, AWAKE_S)
+        self._kept_house_s = self._seconds()
 
     # Starting and stopping
 
     def start(self) -> None:
         """Open journal and store, and take part; raises StoreError with advice."""
         self._open()
-        self._ticking.start(TICK_S, now=False)
-        self._housekeeping.start(HOUSEKEEPING_S, now=False)
+        self._pulse.start()
 
     def stop(self) -> None:
         """Finish pending writes and close everything; pending proposals get an answer."""
         self._is_stopped = True
-        for loop in (self._ticking, self._housekeeping):
-            if loop.running:
-                loop.stop()
+        self._pulse.stop()
         self.proposer.stop("STOPPING: this node is shutting down.")
         self._close()
 
@@ -278,6 +281,7 @@ class Replica:
         if self.failure or self._is_stopped:
             return
         self.failure = why
+        self._pulse.stir()
         if self.is_open:
             self.consensus.end()
         self._reactor.callLater(0, self._halted)
@@ -378,6 +382,7 @@ class Replica:
         """Set what all nodes are told that the cluster has lost."""
         if losses != self.losses:
             self.losses = losses
+            self._pulse.stir()
             if self.is_open:
                 self.reports.remind_all(losses)
 
@@ -395,6 +400,7 @@ class Replica:
     def transfer_leadership(self, node: str | None = None) -> bool:
         """Ask *node* (None: the most advanced voter) to lead; return whether a node was asked."""
         core = self._core()
+        self._pulse.stir()
         return core is not None and core.transfer(node)
 
     def lag(self, node: str) -> int | None:
@@ -402,6 +408,14 @@ class Replica:
         core = self._core()
         match_index = core.match_index(node) if core is not None else 0
         return self.journal.last_index - match_index if match_index else None
+
+    @property
+    def is_leading(self) -> bool:
+        """Whether this node leads and has applied an entry of its own term."""
+        core = self._core()
+        if core is None or self.failure or not core.is_leader:
+            return False
+        return self.journal.term_at(self.applier.applied_index) == core.term
 
     def _core(self) -> RaftCore | None:
         return self.consensus.core if self.is_open else None
@@ -414,6 +428,7 @@ class Replica:
         """Return the outcome of *command*, for which this member vouches: Done and Refused are
         certain, Unknown is not.  The deadline is per log entry.  *is_new*: it is proposed first."""
         command = structs.replace(command, node=self.node)
+        self._pulse.stir()
         return self.proposer.propose(command, deadline_s, is_new=is_new)
 
     def wait_visible(self, revision: int, mode: str, deadline_s: float) -> "Deferred[Visible]":
@@ -421,6 +436,7 @@ class Replica:
         ``all`` live members or ``quorum``."""
         waiting: Deferred[Visible] = Deferred()
         index = self.progress.find_entry(revision)
+        self._pulse.stir()
         self.progress.wait(index, mode, deadline_s, waiting.callback)
         if self.is_open:
             self.reports.ask()
@@ -518,6 +534,41 @@ class Replica:
 
     def _kick(self) -> None:
         """Run a step soon: something has arrived or become durable."""
+        self._pulse.stir()
+        self._step_soon()
+
+    def _tick(self) -> None:
+        now_s, is_resting = self._seconds(), self._pulse.is_resting
+        period_s = RESTING_S if is_resting else HOUSEKEEPING_S
+        if now_s // period_s != self._kept_house_s // period_s:
+            self._kept_house_s = now_s
+            self._keep_house()
+        if not is_resting:
+            for follower in self.followers:
+                follower.stir()
+        core = self._core()
+        if is_resting and core is not None and (core.is_leader or now_s < core.election_s):
+            self._kicked()
+        else:
+            self._step_soon()  # After a pause, the frames that are waiting come first.
+
+    def _find_rest_s(self, now_s: float) -> float:
+        """Return how long nothing is due unless something arrives; 0 while there is work."""
+        core, progress = self._core(), self.progress
+        if core is None or self.failure or self.leadership.leader is None:
+            return 0.0
+        if self.proposer.has_pending or progress.has_waits or not self.applier.is_settled:
+            return 0.0
+        if core.has_work or self.journal.last_index != self.applier.applied_index:
+            return 0.0
+        if not core.is_leader:
+            return max(0.0, min(until_next(now_s, RESTING_S), core.election_s - now_s))
+        up = self.permissions.up
+        if not self.consensus.may_propose(QUORUM_CONTACT_S) or progress.is_any_behind(up):
+            return 0.0
+        return until_next(now_s, RESTING_HEARTBEAT_S if up else RESTING_S)
+
+    def _step_soon(self) -> None:
         if not self._is_kicked and not self._is_stopped:
             self._is_kicked = True
             self._reactor.callLater(0, self._kicked)
@@ -594,6 +645,7 @@ class Replica:
         self.on_leader(leader, term)
 
     def _applied(self, applied: AppliedProgress) -> None:
+        self._pulse.stir()
         self.progress.own_applied = self.permissions.applied_index = applied.index
         self.reports.applied(applied.index, applied.digests)
         if applied.concerns_cluster:
@@ -612,7 +664,7 @@ class Replica:
 
     def _keep_house(self) -> None:
         """Make the store durable, shorten the log and inform the members; called ten times a
-        second."""
+        second, at rest once."""
         if self.is_open and not self.failure:
             self._keep_log()
             if self.memory.look(self.journal, self._seconds()):

@@ -113,7 +113,8 @@ class Reports:
             self._remind(node)
         now_s = self._seconds()
         if now_s >= self._next_roster_s:
-            self._next_roster_s = now_s + ROSTER_EVERY_S
+            # At round times, when a replica at rest wakes up.
+            self._next_roster_s = (now_s // ROSTER_EVERY_S + 1) * ROSTER_EVERY_S
             for node in list(self._permissions.up):
                 self._tell_roster(node)
 

@@ -135,7 +135,7 @@ class NodeProcess:
             self._reload_settings,
         )
         self._member.snapshot_rate_octets_s = self._snapshot_rate_octets_s
-        self._pauses = Pauses(reactor)
+        self._pauses = Pauses()
         self._api.pauses = self._pauses.status
         self._door = ControlDoor(reactor, self._api, self._files, node.data_dir)
         self._doors: list[KvDoor | HttpDoor] = []
@@ -184,7 +184,7 @@ class NodeProcess:
         reactor.callLater(WAITING_S, self._say_waiting)
         self._open_doors()
         self._upkeep.start()
-        self._pauses.start()
+        self._pauses.watch(reactor)
         if self._launch.join is not None:
             await self._member.join(self._launch.join.member, self._launch.join.token)
 
@@ -296,7 +296,6 @@ class NodeProcess:
         self._upkeep.stop()
         self._policy.stop()
         self._protection.stop()
-        self._pauses.stop()
         if self._console is not None:
             self._console.stop()
         for door in self._doors:

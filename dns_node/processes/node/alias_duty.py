@@ -99,6 +99,10 @@ class AliasDuty:
         """Since when each target has had no addresses, and why."""
         self._is_busy = False
 
+    def has_work(self) -> bool:
+        """Return whether there are ALIAS records."""
+        return bool(self._index.owners)
+
     def look(self) -> None:
         """Ask for the targets whose time has come, and change what is different."""
         if self._is_busy:

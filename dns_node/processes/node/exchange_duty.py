@@ -56,6 +56,11 @@ class ExchangeDuty:
         self._counts: dict[str, int] = {}
         api.exchanged = lambda: self._counts
 
+    def has_work(self) -> bool:
+        """Return whether keys or settings call for the process."""
+        section = self._api.settings.transfers
+        return bool(self._keys or section.rules or section.notify or section.secondaries)
+
     def look(self) -> None:
         """Start or end the process, and tell it what has changed.  Raises StoreError while the
         store is closed."""

@@ -36,6 +36,12 @@ class LeaderDuty:
         self._since_s = 0.0
         self._pause_s = SETTLED_S
 
+    def has_work(self) -> bool:
+        """Return whether this node leads, and another one may be the better leader."""
+        return self._member.log.is_leading() and bool(
+            self._api.launch.node.is_witness or self._api.settings.members.preferred_leaders
+        )
+
     def look(self) -> None:
         """Let the better leader take over, if there has been one for long enough."""
         if not self._member.log.is_leading():

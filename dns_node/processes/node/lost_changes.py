@@ -62,6 +62,10 @@ class LostChanges:
         self._again, self._file = self._find_commands(first, last), path
         self.look()
 
+    def has_work(self) -> bool:
+        """Return whether there are lost changes to look after."""
+        return bool(self._again or self._member.replica.losses)
+
     def look(self) -> None:
         """Tell what is in the directory now, and make lost changes again."""
         try:

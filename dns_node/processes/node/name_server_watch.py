@@ -40,6 +40,11 @@ class NameServerWatch:
         self._first: tuple[WireName, WireName] | None = None
         self._count = 0
 
+    @property
+    def is_looking(self) -> bool:
+        """Whether a round through the zones is under way."""
+        return self._key is not None
+
     def look(self, view: LmdbReader, settings: Settings) -> None:
         """Go on where the last look ended."""
         if self._key is None:

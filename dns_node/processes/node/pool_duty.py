@@ -70,6 +70,10 @@ class PoolDuty:
         member.pools.answer = self._answer
         self._board.ask_voters, self._board.find_owners = self._ask_voters, self._find_owners
 
+    def has_work(self) -> bool:
+        """Return whether there are pools."""
+        return bool(self._index.pools or self._board.pools)
+
     def look(self) -> None:
         """Follow the pools of the store; on the leader, also judge and publish."""
         if self._is_busy or not (self._board.pools or self._api.node_id in self._log.voters()):

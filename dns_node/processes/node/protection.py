@@ -4,9 +4,9 @@ import logging
 from typing import Any, Final
 
 from twisted.internet.defer import ensureDeferred
-from twisted.internet.task import LoopingCall
 
 from dns_node.cluster.members.local_member import LocalMember
+from dns_node.cluster.replication.pulse import Pulse
 from dns_node.control.api import NodeApi
 from dns_node.control.cluster_key_duty import KeyKeeper
 from dns_node.control.cookie_secrets import NAME, CookieSecretKeeper, replaced
@@ -45,8 +45,7 @@ class Protection:
         api.logins.keys = api.store.keys = lambda: member.keys.keys
         api.store.awaits_keys = self._keys.awaits_keys
         self._notices = NoticeLog(block, lambda: _prefixes(api), _log.warning)
-        self._loop = LoopingCall(self._step)
-        self._loop.clock = reactor
+        self._loop = Pulse.every(STEP_S, reactor, self._step)
 
     @property
     def key_alarm(self) -> str:
@@ -55,12 +54,12 @@ class Protection:
 
     def start(self) -> None:
         """Begin, at once."""
-        self._loop.start(STEP_S)
+        self._loop.start()
+        self._step()
 
     def stop(self) -> None:
         """End."""
-        if self._loop.running:
-            self._loop.stop()
+        self._loop.stop()
 
     def _step(self) -> None:
         self._notices.step(self._reactor.seconds())

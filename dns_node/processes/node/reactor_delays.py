@@ -3,19 +3,30 @@
 import time
 from collections import deque
 from collections.abc import Callable
+from functools import partial
 from typing import Any, Final
 
-BEAT_S: Final = 0.01
-"""A pause is measured to within this."""
+GRAIN_S: Final = 0.01
+"""A shorter pause does not count."""
 
 LATE_S: Final = 0.05
-"""A tick that comes later than this counts as blocked."""
+"""A longer pause counts as blocked."""
 
 RECENT_S: Final = 10.0
 
 
+class _Poller:
+    """*poller* with *poll(poller, timeout, events)* in place of its own."""
+
+    def __init__(self, poller: Any, poll: Callable[..., Any]):
+        self.poll = partial(poll, poller)
+        self.register, self.modify = poller.register, poller.modify
+        self.unregister = poller.unregister
+
+
 class Pauses:
-    """Beats a hundred times a second in *reactor*, and remembers how late the beats came.
+    """Remembers for how long a reactor did not look at its sockets and timers.  It needs no timer
+    of its own, which would keep an idle process awake.
 
     *cpu_seconds()* is what the process has used, all threads: of a pause only so much can be its
     own doing, the rest is a machine that had no time for it.
@@ -23,33 +34,38 @@ class Pauses:
 
     def __init__(
         self,
-        reactor: Any,
         seconds: Callable[[], float] = time.monotonic,
         cpu_seconds: Callable[[], float] = time.process_time,
     ):
-        self._reactor, self._seconds, self._cpu_seconds = reactor, seconds, cpu_seconds
+        self._seconds, self._cpu_seconds = seconds, cpu_seconds
         self._longest_s = self._longest_own_s = 0.0
         self._late = self._own_late = 0
         self._recent: deque[tuple[int, float, float]] = deque(maxlen=int(RECENT_S))
-        self._beat: Any = None
-        self._at_s = self._cpu_s = 0.0
+        self._woke_s = self._looked_s = self._cpu_s = 0.0
 
-    def start(self) -> None:
-        """Begin to beat."""
-        self._at_s, self._cpu_s = self._seconds(), self._cpu_seconds()
-        self._beat = self._reactor.callLater(BEAT_S, self._beats)
+    def watch(self, reactor: Any) -> None:
+        """Measure the turns of *reactor*, which uses epoll, from now on."""
+        self._woke_s, self._cpu_s = self._seconds(), self._cpu_seconds()
+        reactor._poller = _Poller(reactor._poller, self._poll)
 
-    def stop(self) -> None:
-        """End."""
-        if self._beat is not None and self._beat.active():
-            self._beat.cancel()
+    def _poll(self, poller: Any, timeout_s: float | None, events_max: int) -> Any:
+        began_s = self._seconds()
+        self._look(began_s, began_s - self._woke_s)
+        try:
+            return poller.poll(timeout_s, events_max)
+        finally:
+            self._woke_s = self._seconds()
+            if timeout_s is not None and timeout_s >= 0:
+                # A sleep that lasts longer than it should is a pause as well.
+                self._woke_s = min(self._woke_s, began_s + timeout_s)
 
-    def _beats(self) -> None:
-        now_s, cpu_s = self._seconds(), self._cpu_seconds()
-        late_s = max(0.0, now_s - self._at_s - BEAT_S)
-        self._note(now_s, late_s, min(late_s, cpu_s - self._cpu_s))
-        self._at_s, self._cpu_s = now_s, cpu_s
-        self._beat = self._reactor.callLater(BEAT_S, self._beats)
+    def _look(self, now_s: float, late_s: float) -> None:
+        if now_s - self._looked_s < GRAIN_S:
+            return
+        cpu_s = self._cpu_seconds()
+        if late_s >= GRAIN_S:
+            self._note(now_s, late_s, min(late_s, cpu_s - self._cpu_s))
+        self._looked_s, self._cpu_s = now_s, cpu_s
 
     def _note(self, now_s: float, late_s: float, own_s: float) -> None:
         self._longest_s = max(self._longest_s, late_s)

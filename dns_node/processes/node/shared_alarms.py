@@ -53,9 +53,10 @@ class SharedAlarms:
 
     def look(self) -> None:
         """Ask the nodes that work for all, if it is time."""
-        now_s, members = self._reactor.seconds(), self._api.members()
+        now_s = self._reactor.seconds()
         if self._is_busy or now_s < self._next_s or self._api.waiting():
             return
+        members = self._api.members()
         self._is_busy, self._next_s = True, now_s + max(EVERY_S, float(len(members)))
         feeding = {backend.node for backend in self._api.settings.backends.servers}
         working = [

@@ -1,11 +1,11 @@
 """Periodic work of the node process: trimming, alarms, replacing workers that hang."""
 
 from collections.abc import Callable
+from functools import partial
 from typing import Any, Final
 
 import msgspec
 from twisted.internet.defer import ensureDeferred
-from twisted.internet.task import LoopingCall
 from twisted.python.failure import Failure
 
 from dns_node.cluster.members.local_member import LocalMember
@@ -37,6 +37,7 @@ from dns_node.processes.node.lost_changes import LostChanges
 from dns_node.processes.node.name_server_watch import NameServerWatch
 from dns_node.processes.node.pool_duty import PoolDuty
 from dns_node.processes.node.resolver_watch import ResolverWatch
+from dns_node.processes.node.rota import Rota
 from dns_node.processes.node.shared_alarms import SharedAlarms, find_shared
 from dns_node.processes.node.signature_watch import SignatureWatch
 from dns_node.processes.node.signing_duty import SigningDuty
@@ -71,11 +72,14 @@ ADDRESSES_S: Final = 1.0
 WEBHOOK_S: Final = 1.0
 RESOLVER_S: Final = 2.0
 ALARMS_S: Final = 1.0
-APART_S: Final = 0.045
+
+
+def _never() -> bool:
+    return False
 
 
 class Upkeep:
-    """Runs the loops; *replace(worker, why)* has the supervisor replace a worker."""
+    """Runs the duties; *replace(worker, why)* has the supervisor replace a worker."""
 
     def __init__(
         self,
@@ -93,10 +97,13 @@ class Upkeep:
         self._is_trimming = False
         self._stages = StageWatch()
         self._clocks = ClockWatch(api.node_id, api.alarms.note)
-        self._loops: list[LoopingCall] = []
-        self._intervals_s: list[float] = []
+        self._rota = Rota(reactor)
+        self._followed: object = None
+        replica = member.replica
+        replica.followers.append(self._rota.pulse)
+        self._add("following the settings", self._notice_changes, LOOK_S)
         self._add("looking after the workers", self.check_readers, READERS_S)
-        self._add("watching the clocks", self.check_clocks, CLOCKS_S)
+        self._add("watching the clocks", self.check_clocks, CLOCKS_S, self._has_company)
         self._add("looking for old history", self.trim, TRIM_S)
         self.disk = DiskReserve(
             member.replica,
@@ -108,17 +115,32 @@ class Upkeep:
         self._add("watching the disk", self.disk.check, DISK_S)
         self._add("watching signatures", self.check_signatures, SIGNATURES_S)
         self._name_servers = NameServerWatch()
-        self._add("watching the name servers of zones", self.check_name_servers, ZONES_S)
+        self._add(
+            "watching the name servers of zones",
+            self.check_name_servers,
+            ZONES_S,
+            lambda: self._name_servers.is_looking,
+        )
         panels = PanelDuty(reactor, api, member.log.is_leading)
-        self._add("comparing zones with DirectAdmin", panels.look, PANELS_S)
+        self._add(
+            "comparing zones with DirectAdmin",
+            panels.look,
+            PANELS_S,
+            lambda: api.settings.directadmin.servers,
+        )
         leading = LeaderDuty(reactor.seconds, api, member)
-        self._add("looking for a better leader", leading.look, LEADER_S)
+        self._add("looking for a better leader", leading.look, LEADER_S, leading.has_work)
         edges = EdgeDuty(api, member.log.is_leading)
-        self._add("looking for absent edges", edges.look, EDGES_S)
+        self._add(
+            "looking for absent edges",
+            edges.look,
+            EDGES_S,
+            lambda: "edge" in replica.progress.members.values(),
+        )
         if api.launch.node.http_loc:  # Others don't ask when zones changed.
-            self._loops.append(LoopingCall(lambda: ensureDeferred(api.zone_times.keep_up())))
-            self._intervals_s.append(ZONES_S)
-        self._add("looking for lost changes", LostChanges(reactor, api, member).look, LOOK_S)
+            self._rota.add(lambda: ensureDeferred(api.zone_times.keep_up()), ZONES_S, _never)
+        lost = LostChanges(reactor, api, member)
+        self._add("looking for lost changes", lost.look, LOOK_S, lost.has_work)
         self._add("watching the cluster", watch.look, LOOK_S)
         self._traffic = TrafficDuty(reactor, api, member, workers)
         self._add("taking statistics", self._take_statistics, STATISTICS_S)
@@ -131,28 +153,51 @@ class Upkeep:
         ).gather
         self._add("looking for the last backup", BackupSchedule(reactor, api).look, BACKUPS_S)
         self._backends = BackendDuty(reactor, api, member)
-        self._add("feeding backends", self._backends.look, BACKENDS_S)
+        self._add(
+            "feeding backends",
+            self._backends.look,
+            BACKENDS_S,
+            lambda: api.settings.backends.servers,
+        )
         self._shared_cache = SharedCacheDuty(reactor, api, member)
-        self._add("looking after the shared cache", self._shared_cache.look, SHARED_CACHE_S)
+        self._add(
+            "looking after the shared cache",
+            self._shared_cache.look,
+            SHARED_CACHE_S,
+            lambda: api.settings.recursion.shared_cache.servers,
+        )
         signing = SigningDuty(reactor.seconds, api, member.log.is_leading)
         self._add("looking for signatures to renew", signing.look, SIGNING_S)
         self._aliases = AliasDuty(reactor.seconds, api, member.log.is_leading)
         self._pools = PoolDuty(reactor, api, member)
-        self._loops.append(LoopingCall(self._follow_addresses))
-        self._intervals_s.append(ADDRESSES_S)
+        self._add(
+            "following ALIAS records", self._aliases.look, ADDRESSES_S, self._aliases.has_work
+        )
+        self._add("looking for pools", self._pools.look, ADDRESSES_S, self._pools.has_work)
         self._shared_alarms = SharedAlarms(reactor, api)
         self._add("hearing of others' alarms", self._shared_alarms.look, ALARMS_S)
         self._resolver = ResolverWatch(api)
         self._add("watching the resolver", self._resolver.look, RESOLVER_S)
         self._exchange = ExchangeDuty(reactor, api, member, workers)
-        self._add(TRANSFERS, self._exchange.look, EXCHANGE_S)
+        self._add(TRANSFERS, self._exchange.look, EXCHANGE_S, self._exchange.has_work)
         self._copying = CopyingDuty(reactor, api, member)
-        self._add("copying zones", self._copying.look, EXCHANGE_S)
-        self._add("listing zones", CatalogDuty(api, member.log.is_leading).look, CATALOG_S)
+        self._add(
+            "copying zones",
+            self._copying.look,
+            EXCHANGE_S,
+            lambda: api.settings.transfers.secondaries,
+        )
+        catalog = CatalogDuty(api, member.log.is_leading)
+        self._add("listing zones", catalog.look, CATALOG_S, lambda: api.settings.transfers.catalog)
         serials = ViewSerialsDuty(
             reactor.seconds, api, member.log.is_leading, self._exchange.may_transfer
         )
-        self._add("looking for clients in other views", serials.look, CATALOG_S)
+        self._add(
+            "looking for clients in other views",
+            serials.look,
+            CATALOG_S,
+            lambda: api.settings.views,
+        )
         self._webhook = AlarmWebhook(
             reactor,
             api.node_id,
@@ -161,33 +206,38 @@ class Upkeep:
         )
         self._add("looking for a webhook", self._webhook.look, WEBHOOK_S)
         if (interval_s := sd_notify.watchdog_interval_s()) is not None:
-            self._loops.append(LoopingCall(sd_notify.notify, "WATCHDOG=1"))
-            self._intervals_s.append(interval_s)
+            self._rota.add(partial(sd_notify.notify, "WATCHDOG=1"), interval_s)
 
-    def _add(self, duty: str, step: Callable[[], None], interval_s: float) -> None:
-        self._loops.append(LoopingCall(self._safely, duty, step))
-        self._intervals_s.append(interval_s)
+    def _add(
+        self,
+        duty: str,
+        step: Callable[[], None],
+        interval_s: float,
+        has_work: Callable[[], object] = lambda: True,
+    ) -> None:
+        self._rota.add(partial(self._safely, duty, step), interval_s, has_work)
+
+    def _has_company(self) -> bool:
+        return len(self._member.replica.members) > 1
+
+    def _notice_changes(self) -> None:
+        """Stir the duties for what the replica knows nothing of."""
+        api = self._api
+        if api.settings is not self._followed or api.waiting() or api.store.awaits_keys():
+            self._followed = api.settings
+            self._rota.pulse.stir()
 
     def _take_statistics(self) -> None:
         self._api.statistics.sample()
         self._traffic.look()
 
-    def _follow_addresses(self) -> None:
-        # In one loop, so that an idle node does not wake up more often.
-        self._safely("following ALIAS records", self._aliases.look)
-        self._safely("looking for pools", self._pools.look)
-
     def start(self) -> None:
         """Begin."""
-        for number, loop in enumerate(self._loops):
-            loop.start(self._intervals_s[number])
-            # Later calls are spread: most loops are due each second, and together take long.
-            assert loop.starttime is not None
-            loop.starttime -= number * APART_S
+        self._rota.start()
 
     def follow_cluster(self) -> None:
         """Put new keys and rules for other servers in force, before their change is answered."""
-        if self._loops[0].running:
+        if self._rota.pulse.is_running:
             self._safely(TRANSFERS, self._exchange.look)
 
     def stop(self) -> None:
@@ -198,12 +248,10 @@ class Upkeep:
         self._exchange.stop()
         self._copying.stop()
         self._pools.stop()
-        if self._loops[0].running:
+        if self._rota.pulse.is_running:
             self._traffic.stop()
         self._api.store.large_signing.stop()
-        for loop in self._loops:
-            if loop.running:
-                loop.stop()
+        self._rota.pulse.stop()
 
     def problems(self) -> dict[str, str]:
         """Return what is wrong with processes beside the node, and whether the cluster is quiet, by
@@ -298,7 +346,6 @@ class Upkeep:
         self._clocks.look(shown, progress.now_ms(), progress.members)
 
     def _safely(self, duty: str, step: Callable[[], None]) -> None:
-        # A LoopingCall ends for good when its function raises.
         why: Exception | None = None
         try:
             step()

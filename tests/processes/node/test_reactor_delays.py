@@ -1,31 +1,36 @@
-"""What the node says about ticks that came late."""
+"""What the node says about turns of its reactor that took long."""
 
-from twisted.internet.task import Clock
+from types import SimpleNamespace
 
-from dns_node.processes.node.reactor_delays import BEAT_S, RECENT_S, Pauses
+from dns_node.processes.node.reactor_delays import RECENT_S, Pauses
 
 
 class Machine:
-    """A clock whose processor time is moved by hand."""
+    """A reactor whose clock and processor time are moved by hand."""
 
     def __init__(self):
-        self.clock, self.cpu_s = Clock(), 0.0
-        self.pauses = Pauses(self.clock, self.clock.seconds, lambda: self.cpu_s)
-        self.pauses.start()
+        self.now_s = self.cpu_s = self.late_s = 0.0
+        self._poller = SimpleNamespace(poll=self.sleep, register=0, modify=0, unregister=0)
+        self.pauses = Pauses(lambda: self.now_s, lambda: self.cpu_s)
+        self.pauses.watch(self)
+
+    def sleep(self, seconds, _):
+        self.now_s += seconds + self.late_s
 
     def idle(self, seconds):
-        """Let time pass in which every beat comes as it should."""
-        for _ in range(round(seconds / BEAT_S)):
-            self.clock.advance(BEAT_S)
+        """Let the reactor wait for its next timer."""
+        self._poller.poll(seconds, 1)
 
     def block(self, seconds, cpu_s):
-        """Let the next beat come late."""
+        """Let one turn take long."""
+        self.now_s += seconds
         self.cpu_s += cpu_s
-        self.clock.advance(BEAT_S + seconds)
+        self.idle(0)
 
 
 def test_a_reactor_that_is_in_time_has_no_pauses():
     machine = Machine()
+    machine.idle(1)
     machine.idle(1)
     assert set(machine.pauses.status().values()) == {0}
 
@@ -48,7 +53,10 @@ def test_after_ten_seconds_a_pause_is_no_longer_recent():
     assert status["longest pause ms"] == 300 and status["recent pause ms"] == 0
 
 
-def test_it_beats_no_more_once_it_is_stopped():
+def test_a_sleep_that_lasts_too_long_is_a_pause():
     machine = Machine()
-    machine.pauses.stop()
-    assert machine.clock.getDelayedCalls() == []
+    machine.late_s = 2
+    machine.idle(1)
+    machine.idle(1)
+    status = machine.pauses.status()
+    assert (status["longest pause ms"], status["own ms"]) == (2000, 0)
