@@ -2,6 +2,7 @@
 
 import pytest
 
+from dns_node.cluster.replication.log_compaction import REACH_S
 from dns_node.cluster.replication.raft import ELECTION_MAX_S
 
 
@@ -30,7 +31,7 @@ def test_members_at_rest_hear_of_each_other_every_second(new_cluster):
         cluster.run(0.05)
         for status in (replica.status() for replica in cluster.replicas.values()):
             assert (status.leader, status.obstacle) == (leader, "")
-            assert max(member.silence_s for member in status.members) < 1.1
+            assert max(member.silence_s for member in status.members) < REACH_S * 0.6
 
 
 def test_a_silent_leader_is_given_up_within_the_election_timeout(new_cluster):
