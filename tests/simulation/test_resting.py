@@ -2,7 +2,6 @@
 
 import pytest
 
-from dns_node.cluster.replication.log_compaction import REACH_S
 from dns_node.cluster.replication.raft import ELECTION_MAX_S
 
 
@@ -31,7 +30,8 @@ def test_members_at_rest_hear_of_each_other_every_second(new_cluster):
         cluster.run(0.05)
         for status in (replica.status() for replica in cluster.replicas.values()):
             assert (status.leader, status.obstacle) == (leader, "")
-            assert max(member.silence_s for member in status.members) < REACH_S * 0.6
+            # Followers hear of each other from the leader, whose news is one heartbeat old.
+            assert max(member.silence_s for member in status.members) < 1.3
 
 
 def test_a_silent_leader_is_given_up_within_the_election_timeout(new_cluster):
