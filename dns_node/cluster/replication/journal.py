@@ -249,13 +249,18 @@ class Journal:
 
     def onOneSecondTimer(self) -> None:  # noqa: N802
         """Write the commit index if no group has done so."""
-        if self._commit_index != self._commit_written or self.marks != self._marks_written:
+        if self.has_unwritten:
             self._enqueue(PutMeta(b"commit", self._commit_index))
 
     def _destroy(self) -> None:
         """Do nothing: the next core uses the same journal, and `close` ends it."""
 
     # Called by the replica
+
+    @property
+    def has_unwritten(self) -> bool:
+        """Whether the commit index or the marks wait to be written."""
+        return self._commit_index != self._commit_written or self.marks != self._marks_written
 
     def set_base_voters(self, voters: frozenset[str]) -> None:
         """Set the voters before the first entry (when a cluster is formed or joined)."""

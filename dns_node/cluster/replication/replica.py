@@ -561,6 +561,8 @@ class Replica:
             return 0.0
         if core.has_work or self.journal.last_index != self.applier.applied_index:
             return 0.0
+        if self.journal.has_unwritten:
+            return 0.0  # The marks must reach the disk within a second.
         if not core.is_leader:
             return max(0.0, min(until_next(now_s, RESTING_S), core.election_s - now_s))
         up = self.permissions.up
