@@ -253,7 +253,8 @@ def a_new_store_is_whole_before_it_is_current(new: New):
 
 def the_voters_of_a_snapshot_survive_a_kill(new: New):
     """A node dies between the switch to a snapshot's store and the new beginning of its log."""
-    cluster = new(5, settings=ReplicaSettings(absent_s_max=1.0))
+    # The member without a vote speaks once a second, and must not hold the log back.
+    cluster = new(5, settings=ReplicaSettings(absent_s_max=0.5))
     cluster.form()
     Transfers(cluster, random.Random(1), 0.5)
     leader = cluster.elect()
