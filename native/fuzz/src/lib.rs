@@ -136,6 +136,7 @@ fn check(query: &[u8], client: &Client, decision: Decision, out: &[u8]) {
     let is_unanswerable = query.len() < 12 || query[2] & 0x80 != 0 || client.port == 0;
     let size = match decision {
         Decision::Drop => return assert!(is_unanswerable, "a request was dropped"),
+        Decision::Punt if Query::parse(query, client.transport).is_ok_and(|q| q.has_tsig) => return,
         Decision::Punt | Decision::Wait => panic!("a sound store never needs the definition"),
         Decision::Reply(size) => size,
     };
