@@ -217,14 +217,14 @@ def _check(words: list[str]) -> int:
         prepare(node_arguments(options))
     for advice in settings.advice:
         say(f"{options.config}: {advice}")
-    named = settings.encrypted_dns
-    if named.certificate:
-        from dns_node.transports.certificate import find_problem
+    from dns_node.transports.certificate import find_problem
 
-        # Only advice: the check may run on another machine, or as another user.
+    # Only advice: the check may run on another machine, or as another user.
+    for section in ("encrypted_dns", "http"):
+        named = getattr(settings, section)
         paths = [path for path in (named.certificate, named.key) if path]
-        if problem := find_problem(paths):
-            say(f"{options.config}: encrypted_dns: can't use {' and '.join(paths)}: {problem}.")
+        if named.certificate and (problem := find_problem(paths)):
+            say(f"{options.config}: {section}: can't use {' and '.join(paths)}: {problem}.")
     say(f"{options.config}: good, {counted(len(settings.nodes), 'node')}.")
     return 0
 

@@ -49,10 +49,11 @@ def test_check_says_that_the_shipped_configuration_is_good():
     assert (done.returncode, done.stdout) == (0, "dns-config.json: good, 3 nodes.\n")
 
 
+@pytest.mark.parametrize("section", ["encrypted_dns", "http"])
 @pytest.mark.parametrize("text", [None, "no certificate"])
-def test_check_names_a_certificate_that_cannot_be_used(tmp_path, text):
+def test_check_names_a_certificate_that_cannot_be_used(tmp_path, text, section):
     node = '{"0": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}}'
-    config = f'{{"nodes": {node}, "encrypted_dns": {{"certificate": "dns.pem"}}}}'
+    config = f'{{"nodes": {node}, "{section}": {{"certificate": "dns.pem"}}}}'
     (tmp_path / "c.json").write_text(config)
     if text:
         (tmp_path / "dns.pem").write_text(text)
