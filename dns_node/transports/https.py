@@ -29,7 +29,7 @@ class HttpsConnection(TcpConnection):
         super().__init__()
         self._http: Server[HttpRequest] | None = None
         self._offer: tuple[Field, ...] = ()
-        """What the first response says about HTTP/3; clients remember it."""
+        """The Alt-Svc field for HTTP/3.  Only the first response has it: clients remember it."""
 
     def _answer_turn(self, began_s: float) -> tuple[int, bool]:
         octets = bytes(self._buffer)

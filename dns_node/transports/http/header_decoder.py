@@ -40,7 +40,7 @@ class HeaderDecoder:
         self._octets = 0
         self._octets_max = TABLE_OCTETS_MAX
         self._known: dict[bytes, Fields] = {}
-        """What blocks mean that have not changed the table since its last change."""
+        """The fields of blocks that were decoded since the table last changed."""
 
     def decode(self, block: bytes) -> Fields:
         """Return the fields of *block*; raises HeaderError."""

@@ -105,7 +105,7 @@ class Http2(Generic[R]):
         self._requests: list[R] = []
         self._incoming: dict[int, R] = {}
         self._left_octets: dict[int, int] = {}
-        """What has yet to come of the bodies whose size is known."""
+        """The octets still expected of each body whose size is known."""
         self._kept: dict[int, int] = {}
         """The octets of incomplete requests that stay in memory."""
         self._waiting: dict[int, int] = {}
