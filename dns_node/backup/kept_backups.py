@@ -17,6 +17,7 @@ from twisted.internet.defer import ensureDeferred
 from twisted.internet.task import deferLater
 from twisted.internet.threads import deferToThread
 
+from dns_node.config.typed_values import for_node
 from dns_node.control.api import NodeApi
 from dns_node.control.jobs import NoteProgress, note_nothing
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
@@ -58,7 +59,7 @@ class KeptBackups:
         named = self._api.settings.backups.directory
         if named is None:
             return Path(self._api.launch.node.data_dir) / "backups"
-        return Path(named.replace("{id}", self._api.node_id))
+        return Path(for_node(named, self._api.node_id))
 
     async def make(self, note: NoteProgress = note_nothing) -> KeptBackup:
         """Make a backup, and delete the oldest ones; another one that is being made comes first.

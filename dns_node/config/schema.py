@@ -30,6 +30,7 @@ from dns_node.config.typed_values import (
     boolean,
     by_name,
     file_path,
+    for_node,
     list_of,
     optional,
     setting,
@@ -271,10 +272,6 @@ class Settings(General):
         """Return the settings of one node, with `{id}` filled in; raises KeyError for an id that is
         not configured."""
         entry = self.nodes[node_id]
-
-        def own(template: str) -> str:
-            return template.replace("{id}", node_id)
-
         return NodeSettings(
             id=node_id,
             raft_loc=entry.raft_loc,
@@ -285,8 +282,8 @@ class Settings(General):
             http_loc=entry.http_loc,
             metrics_loc=entry.metrics_loc,
             directadmin_loc=entry.directadmin_loc,
-            data_dir=own(entry.data_dir or self.data_dir),
+            data_dir=for_node(entry.data_dir or self.data_dir, node_id),
             role=entry.role,
             zone_files=self.zone_files + entry.zone_files,
-            server_id=self.identity.server_id and own(self.identity.server_id),
+            server_id=self.identity.server_id and for_node(self.identity.server_id, node_id),
         )

@@ -213,6 +213,11 @@ def web_address() -> Shape:
     return Shape(expected, read)
 
 
+def for_node(template: str, node_id: str) -> str:
+    """Return the value of a setting with *node_id* in place of `{id}`."""
+    return template.replace("{id}", node_id)
+
+
 def file_path(expected: str = "a path", *, is_per_node: bool = False) -> Shape:
     """A path; a relative one counts from the directory of the configuration file."""
     if is_per_node:

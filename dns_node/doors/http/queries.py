@@ -9,6 +9,7 @@ import msgspec
 from msgspec import Meta, Struct
 from twisted.internet.threads import deferToThread
 
+from dns_node.config.typed_values import for_node
 from dns_node.config.views_section import all_block_lists
 from dns_node.control.access.rules import Need
 from dns_node.doors.http.endpoint import Call, Endpoint
@@ -30,7 +31,7 @@ _FAILURES: Final = {
 
 
 class Query(Struct):
-    """An answered query, when (RFC 3339) and by whom; *name* and *type* are null if it was
+    """An answered query, its time (RFC 3339) and client; *name* and *type* are null if it was
     malformed.  *view* is the view whose records it got, null for none.  *blocked_by* is the
     policy zone that replaced the answer, as `/v1/resolver/policy` names it.  *reason* says in a
     sentence why the client got this answer."""
@@ -98,7 +99,7 @@ async def _search(call: Call, search: Search) -> Queries:
     if not path:
         raise HttpError.of(409, f"Node {search.node} keeps no past queries.", cure)
     try:
-        found = await deferToThread(search_log, path.replace("{id}", call.api.node_id), search)
+        found = await deferToThread(search_log, for_node(path, call.api.node_id), search)
     except (NoFile, OSError) as error:
         what = f"Node {search.node} can't read its query log: {error}."
         raise HttpError.of(409, what, cure) from None

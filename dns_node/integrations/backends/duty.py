@@ -13,7 +13,7 @@ import msgspec
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.config.backends_section import BackendSection
 from dns_node.config.schema import Settings
-from dns_node.config.typed_values import duration_s
+from dns_node.config.typed_values import duration_s, for_node
 from dns_node.control.api import NodeApi
 from dns_node.control.backend_state import BackendState, describe_delay
 from dns_node.control.sealed_settings import find_password
@@ -90,7 +90,7 @@ class BackendDuty:
             {
                 "data_dir": node.data_dir,
                 "node": node.id,
-                "directory": directory.replace("{id}", node.id),
+                "directory": for_node(directory, node.id),
                 "command": list(command),
                 "check_s": duration_s(section.check_every),
                 "log_level": settings.logging.level,

@@ -34,6 +34,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 from twisted.internet.threads import deferToThread
 
+from dns_node.config.typed_values import for_node
 from dns_node.config.worker_settings import Logging, WorkerSettings
 from dns_node.diagnostics import logs
 from dns_node.diagnostics.errors import StoreError
@@ -392,7 +393,7 @@ class Worker:
         if path := settings.query_log:
             from dns_node.transports.query_log import QueryLog  # it takes long to load
 
-            path, size = path.replace("{id}", self._node), settings.query_log_mib << 20
+            path, size = for_node(path, self._node), settings.query_log_mib << 20
             wanted["query_log", path, size] = QueryLog(path, self._node, self._number, size)
         if path := settings.dnstap:
             from dns_node.transports.dnstap import Dnstap
