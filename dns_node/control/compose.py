@@ -7,7 +7,7 @@ from functools import lru_cache
 import msgspec
 
 from dns_node.cluster.operations.command import Command, Operation
-from dns_node.cluster.operations.conditions import StoreRevisionIs
+from dns_node.cluster.operations.conditions import Precondition, StoreRevisionIs
 from dns_node.cluster.operations.records import Add, Remove, Replace, find_additions
 from dns_node.config.schema import AutoZones, Settings
 from dns_node.control.host import Host
@@ -63,7 +63,7 @@ def _find_new_zones(
     return found
 
 
-def _suggest_zones(
+def suggest_zones(
     view: StateView, operations: Sequence[Operation], settings: Settings, host: Host,
     *, is_name_only: bool,
 ) -> tuple[tuple[ZoneTemplate, ...], tuple[Remove, ...]]:  # fmt: skip
@@ -122,29 +122,22 @@ def zone_template(apex: WireName, auto_zones: AutoZones) -> ZoneTemplate:
 
 
 def compose(
-    view: StateView,
-    actor: Actor,
-    edits: Edits,
-    options: Options,
-    settings: Settings,
-    host: Host,
-    now_ms: int,
-    operation_id: bytes,
-) -> Command:
-    """Return the command that makes *edits*, proposed at *now_ms* with *operation_id*; InputError
-    if it needs a zone that can't be made."""
-    candidates, removals = _suggest_zones(
-        view, edits.operations, settings, host, is_name_only=options.is_name_only
-    )
+    actor: Actor, edits: Edits, options: Options, now_ms: int, operation_id: bytes,
+    assumed: tuple[Precondition, ...], candidates: tuple[ZoneTemplate, ...] = (),
+    removals: tuple[Remove, ...] = (),
+) -> Command:  # fmt: skip
+    """Return the command that makes *edits* if all that was *assumed* still holds, proposed at
+    *now_ms* with *operation_id* unless the options have one.  *candidates* and *removals* come from
+    `suggest_zones`."""
     revision = options.if_revision
     conditions = () if revision is None else (StoreRevisionIs(revision),)
     return Command(
-        operation_id=operation_id,
+        operation_id=options.operation or operation_id,
         proposed_at_ms=now_ms,
         door=actor.door,
         actor=actor.name,
         operations=(*edits.operations, *removals),
-        preconditions=(*conditions, *edits.preconditions),
+        preconditions=(*conditions, *edits.preconditions, *assumed),
         candidates=candidates,
         serial_floor=0 if edits.has_serial else serial_floor(now_ms),
         reason=options.reason or edits.reason,

@@ -21,7 +21,7 @@ from dns_node.config.schema import Settings
 from dns_node.control.access.rights import judge_rights
 from dns_node.control.access.rules import known_rules
 from dns_node.control.answer import Answer, Done, Refused, answer_to
-from dns_node.control.compose import compose
+from dns_node.control.compose import compose, suggest_zones
 from dns_node.control.domain_guard import find_claim
 from dns_node.control.extent import find_extent
 from dns_node.control.host import Host
@@ -142,14 +142,12 @@ def prepare(
         note = "a large zone would be signed again; its records were not compared"
         tried = Done(view.revision(), has_changed=True, notes=(note,))
         return tried if options.is_dry_run else edits
-    operation_id = options.operation or given.operation_id
-    # This node may be behind: the change is not made if rights, zones or views are others by now.
-    command = compose(
-        view, actor, edits, options, given.settings, given.host, given.now_ms, operation_id
+    new_zones = suggest_zones(
+        view, edits.operations, given.settings, given.host, is_name_only=options.is_name_only
     )
-    if assumed or rights.conditions:
-        conditions = (*command.preconditions, *assumed, *rights.conditions)
-        command = msgspec.structs.replace(command, preconditions=conditions)
+    # This node may be behind: the change is not made if rights, zones or views are others by now.
+    assumed += rights.conditions
+    command = compose(actor, edits, options, given.now_ms, given.operation_id, assumed, *new_zones)
     prepared = sign_command(view, command, given.keys, now_s)
     if isinstance(prepared, Edits):
         prepared = replace(prepared, loss=edits.loss or prepared.loss)
@@ -182,6 +180,24 @@ def prepare(
     return command
 
 
+def prepare_ordinary(
+    view: LmdbReader, actor: Actor, edits: Edits, options: Options, settings: Settings,
+    now_ms: int, operation_id: bytes,
+) -> Command | Refused:  # fmt: skip
+    """Return what `prepare` would for a change that is ordinary (`ordinary.is_ordinary`): none of
+    its other steps applies to one."""
+    actor, assumed = _as_it_is_now(view, actor)
+    operations = edits.operations
+    rights = judge_rights(
+        view, actor, operations, now_ms,
+        is_forced=options.is_forced, is_name_only=options.is_name_only,
+    )  # fmt: skip
+    if rights.problems:
+        return Refused(rights.problems, is_forbidden=True)
+    _check_room(view, operations, settings.kv.size_max_mib)
+    return compose(actor, edits, options, now_ms, operation_id, assumed + rights.conditions)
+
+
 def _without_zones(view: LmdbReader, operations: Sequence[Operation]) -> Iterator[Operation]:
     """Yield *operations* for a cluster that can't name their zones yet.  One that would go to
     another zone then stays as it is, and is refused as too new."""
@@ -201,13 +217,19 @@ def _unforced(problem: Problem) -> Refused:
 
 def _check_room(view: LmdbReader, operations: Sequence[Operation], size_max_mib: int) -> None:
     """Return if the keys that *operations* set have room; otherwise raise InputError."""
-    values = {each.key: each.value for each in operations if isinstance(each, PutKey)}
-    texts = [c[2] for each in operations if isinstance(each, PutComments) for c in each.comments]
+    values: dict[str, str] = {}
+    texts: list[str] = []
+    for each in operations:
+        if isinstance(each, PutKey):
+            values[each.key] = each.value
+        elif isinstance(each, PutComments):
+            texts += (comment[2] for comment in each.comments)
     if not values and not texts:
         return
-    growth = sum(len(value.encode()) for value in (*values.values(), *texts))
-    if view.key_octets() + growth > size_max_mib << 20:
-        growth -= sum(len((view.value(key) or "").encode()) for key in values)
+    growth = len("".join([*values.values(), *texts]).encode())
+    if view.key_octets() + growth <= size_max_mib << 20:
+        return
+    growth -= sum(len((view.value(key) or "").encode()) for key in values)
     if growth > 0 and view.key_octets() + growth > size_max_mib << 20:
         what = f"all keys and their values may take {size_max_mib} MiB together."
         raise InputError([Problem("", what, "Delete some keys, or raise kv.size_max_mib.")])
@@ -219,8 +241,11 @@ def _as_it_is_now(view: LmdbReader, actor: Actor) -> tuple[Actor, tuple[Precondi
     if actor.account is None:
         return actor, ()
     row = view.account(actor.name)
-    is_same = row is not None and row.identity == actor.account
-    if row is None or not is_same or actor.proof not in ("", row.token_hash, row.password):
+    if (
+        row is None
+        or row.identity != actor.account
+        or actor.proof not in ("", row.token_hash, row.password)
+    ):
         return replace(actor, rules=()), ()
     rules = known_rules(row.rules)
     condition = RightsAre(actor.name, row.identity, row.rules, actor.proof)

@@ -7,6 +7,7 @@ import os
 from collections.abc import Callable, Collection, Mapping
 from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
+from operator import itemgetter
 from typing import Any, Final, Protocol, TypeVar
 from weakref import WeakValueDictionary
 
@@ -19,7 +20,7 @@ from twisted.internet.threads import deferToThread
 from dns_node.cluster.operations import command as log
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS, Command, new_operation_id
 from dns_node.cluster.operations.conditions import RIGHTS, find_unmet
-from dns_node.cluster.operations.settings import changed_settings
+from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.undo import is_undone
 from dns_node.cluster.operations.zones import PutSigned
 from dns_node.cluster.replication.replica import Replica
@@ -44,7 +45,8 @@ from dns_node.control.hidden_records import find_hidden_records, may_hide_record
 from dns_node.control.host import Host
 from dns_node.control.jobs import NoteProgress, note_nothing
 from dns_node.control.large_work import LargeWork
-from dns_node.control.preparation import Circumstances, is_quick, prepare
+from dns_node.control.ordinary import is_ordinary
+from dns_node.control.preparation import Circumstances, is_quick, prepare, prepare_ordinary
 from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options, Request, Undo
 from dns_node.control.sealed_settings import has_passwords
 from dns_node.control.signing.large_signing import LargeSigning
@@ -71,6 +73,8 @@ not wait for one deadline after the other."""
 IDS_AT_ONCE: Final = 64
 
 _ALWAYS_CHANGED: Final = Refused.because("the zone is changed all the time; try again")
+
+_serial_of: Final = itemgetter(1)
 
 Planned = TypeVar("Planned")
 
@@ -283,16 +287,12 @@ class ReplicatedStore:
         """Return the answer to a change, and whether it is worth another try if it is refused: a
         signed zone may have changed, or what the actor may do.  Or return what has large zones to
         sign first."""
+        hidden: Refused | tuple[Consequence, ...] = ()
+        prepared: Command | Answer | Edits | None
         try:
-            has_secrets = isinstance(request, Edits) and has_passwords(request.operations)
-            await self.begin(with_keys=has_secrets)
-            operation_id = new_operation_id(self._replica.progress.own_applied, self._draw())
-            given = Circumstances(
-                self._settings(), self.now_ms(), operation_id, self.keys(), self.host
-            )
-            await self.large_signing.let_pass(request)
-            prepared = await self._prepare(actor, request, options, given)
-            hidden = await self._find_hidden(actor, request, prepared, options)
+            if (prepared := self._prepare_ordinary(actor, request, options)) is None:
+                prepared = await self._prepare(actor, request, options)
+                hidden = await self._find_hidden(actor, request, prepared, options)
         except InputError as error:
             return Refused(error.problems), False
         except (StoreError, BadSignatureError) as error:
@@ -301,9 +301,11 @@ class ReplicatedStore:
             return hidden, False
         if not isinstance(prepared, Command):
             return _with_hidden(prepared, hidden), False
+        answer = await self._propose(prepared, options)
+        if not isinstance(answer, Refused):
+            return _with_hidden(answer, hidden), False
         is_outdated = any(isinstance(each, PutSigned) for each in prepared.operations)
-        answer = _with_hidden(await self._propose(prepared, options), hidden)
-        if isinstance(answer, Refused) and not is_outdated:
+        if not is_outdated:
             rights = tuple(each for each in prepared.preconditions if isinstance(each, RIGHTS))
             with self.view() as view:  # Another node may have begun to sign the zone.
                 is_outdated = bool(find_unmet(view, rights)) or concerns_signed_zone(
@@ -341,12 +343,12 @@ class ReplicatedStore:
             found.append(NamesHidden(domains))
         return tuple(found)
 
-    def _draw(self) -> bytes:
-        """Return random octets for one operation id.  They are fetched for many at once, because
-        other threads may run during each system call, and this one then waits for its turn."""
+    def _new_id(self) -> bytes:
+        """Return an operation id.  Random octets are fetched for many at once, because other
+        threads may run during each system call, and this one then waits for its turn."""
         if not self._chance:
             self._chance = os.urandom(OPERATION_ID_OCTETS * IDS_AT_ONCE)
-        found = self._chance[:OPERATION_ID_OCTETS]
+        found = new_operation_id(self._replica.progress.own_applied, self._chance)
         self._chance = self._chance[OPERATION_ID_OCTETS:]
         return found
 
@@ -360,11 +362,29 @@ class ReplicatedStore:
 
         return await self._large_work.run(name, look)
 
+    def _prepare_ordinary(
+        self, actor: Actor, request: Request, options: Options
+    ) -> Command | Refused | None:
+        """Return what `prepare_ordinary` does; None if the change is not ordinary."""
+        view = self.shared_view()
+        if not isinstance(request, Edits) or not is_ordinary(view, request, options):
+            return None
+        now_ms = self._replica.progress.now_ms()
+        return prepare_ordinary(
+            view, actor, request, options, self._settings(), now_ms, self._new_id()
+        )
+
     async def _prepare(
-        self, actor: Actor, request: Request, options: Options, given: Circumstances
+        self, actor: Actor, request: Request, options: Options
     ) -> Command | Answer | Edits:
         """Return what `prepare` does; what takes long is done in another thread, so that the node
         goes on."""
+        has_secrets = isinstance(request, Edits) and has_passwords(request.operations)
+        await self.begin(with_keys=has_secrets)
+        given = Circumstances(
+            self._settings(), self.now_ms(), self._new_id(), self.keys(), self.host
+        )
+        await self.large_signing.let_pass(request)
         view = self.shared_view()
         if is_quick(view, request, options):
             return prepare(view, actor, request, options, given)
@@ -394,11 +414,13 @@ class ReplicatedStore:
     def _find_consequences(
         self, command: Command, done: log.Applied, options: Options
     ) -> tuple[Consequence, ...]:
-        has_settings = bool(changed_settings(command.operations))
-        has_zones = command.candidates or any(serial < 0 for _, serial in done.zones)
+        has_settings = PutSetting in map(type, command.operations)
+        has_zones = command.candidates or (done.zones and min(map(_serial_of, done.zones)) < 0)
         settings = self._settings()
-        routes = settings.recursion.routes if settings.is_resolving else ()
-        has_private = any(each.zones for each in settings.views)
+        routes = settings.recursion.routes
+        if routes and not settings.is_resolving:
+            routes = ()
+        has_private = settings.views and any(each.zones for each in settings.views)
         if not has_settings and not has_zones and not routes and not has_private:
             return ()
         with suppress(StoreError), self.view() as view:  # It is done, whatever happens now.

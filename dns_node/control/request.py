@@ -3,6 +3,9 @@
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from functools import lru_cache
+
+import msgspec
 
 from dns_node.cluster.operations.command import Command, Operation
 from dns_node.cluster.operations.conditions import Precondition
@@ -40,9 +43,12 @@ class Actor:
 
     def may(self, need: Need, now_ms: int) -> bool:
         """Return whether the actor has the right that *need* names at *now_ms*."""
-        return self.rules is None or any(
-            rule.allows(need, self.address, now_ms, self.door) for rule in self.rules
-        )
+        if self.rules is None:
+            return True
+        for rule in self.rules:  # noqa: SIM110  # Every change asks, and a loop is twice as fast.
+            if rule.allows(need, self.address, now_ms, self.door):
+                return True
+        return False
 
     def may_some_type(self, need: Need, now_ms: int) -> bool:
         """Return whether the actor may do it for at least some types at the name that *need*
@@ -79,6 +85,7 @@ class Actor:
         return cls(door, f"node {node}")
 
 
+@lru_cache(maxsize=256)
 def actor_of(name: str, account: AccountRow, door: str, address: str, proof: str = "") -> Actor:
     """Return the actor for a client at *address* that uses *account*, by this *proof*."""
     return Actor(door, name, known_rules(account.rules), address, account.identity, proof)
@@ -144,8 +151,7 @@ class BringBack:
 Request = Edits | Undo | BringBack
 
 
-@dataclass(frozen=True, slots=True)
-class Options:
+class Options(msgspec.Struct, frozen=True):
     """How a change is made.
 
     *wait* is one of `WAITS`.  *if_revision* refuses the change at any other revision of the store.

@@ -23,6 +23,7 @@ from dns_node.store.rows import StateView
 
 PROBLEMS_MAX = 100
 """How many refusals one request gets."""
+_ALL = Need("all")
 
 
 class Judgement(Struct, frozen=True):
@@ -49,15 +50,17 @@ def judge_rights(
     Whoever may not delete a name with all that could be there may delete it with all that is there:
     then the operations name its types.  The same goes for hiding it from a view.
     """
-    if actor.rules is None or actor.may(Need("all"), now_ms):
+    if actor.rules is None or actor.may(_ALL, now_ms):
         return Judgement((), operations)
     problems: list[Problem] = []
     made: list[Operation] = []
     grounds = Grounds(view, is_forced, is_name_only)
 
     def find_missing(operation: Operation) -> Need | None:
-        needs = operation.needs(grounds)
-        return next((need for need in needs if not actor.may(need, now_ms)), None)
+        for need in operation.needs(grounds):
+            if not actor.may(need, now_ms):
+                return need
+        return None
 
     for number, operation in enumerate(operations, 1):
         parts: Sequence[Operation] = (operation,)

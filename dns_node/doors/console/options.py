@@ -2,8 +2,9 @@
 
 import re
 from collections.abc import Collection
-from dataclasses import replace
 from typing import Any
+
+from msgspec import structs
 
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
 from dns_node.config.views_section import VIEW_NAME
@@ -72,7 +73,7 @@ def split_options(
         text = text[: match.start()]
     options = NO_OPTIONS
     for fields in found.values():
-        options = replace(options, **fields)
+        options = structs.replace(options, **fields)
     return " ".join((*kept, text.strip())).strip(), options, tuple(found)
 
 

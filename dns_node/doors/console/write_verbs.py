@@ -1,7 +1,8 @@
 """The verbs that change something: from the request to the write path, and the answer as text."""
 
 from contextlib import suppress
-from dataclasses import replace
+
+from msgspec import structs
 
 from dns_node.cluster.members.edge_names import is_made_up
 from dns_node.cluster.operations.command import Operation
@@ -156,7 +157,7 @@ async def load_files(talk: Conversation, request: Request) -> LoadReport:
     value = request.value
     assert isinstance(value, Load | Reload)
     path = None if value.path is None else talk.resolve(value.path)
-    options = replace(request.options, is_measured=True)
+    options = structs.replace(request.options, is_measured=True)
     if isinstance(value, Reload):
         return await talk.files.reload(path, options, talk.actor, talk.progress.note)
     assert path is not None

@@ -1,9 +1,9 @@
 """Changes for programs that ask once: they are tried again while there is no leader."""
 
 import time
-from dataclasses import replace
 from typing import Any, Final
 
+from msgspec import structs
 from twisted.internet.task import deferLater
 
 from dns_node.control.answer import Answer, Refused, Unknown
@@ -24,7 +24,7 @@ async def change_patiently(
         answer = await store.change(actor, edits, options)
         is_open = isinstance(answer, Unknown)
         if isinstance(answer, Unknown):
-            options = replace(options, operation=answer.operation_id)
+            options = structs.replace(options, operation=answer.operation_id)
         elif isinstance(answer, Refused):
             is_open = answer.is_temporary
         if not is_open or time.monotonic() >= end_s:

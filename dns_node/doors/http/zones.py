@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Annotated, Any, BinaryIO, Literal
 
 import msgspec
-from msgspec import UNSET, Meta
+from msgspec import UNSET, Meta, structs
 
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.needs import plain
@@ -248,7 +248,7 @@ async def load_zone(
 ) -> Changed:
     """Make the zone *apex* exactly the zone file *text*, whose problems are at *pointer*; *more* is
     for `ManagedFiles.load_text`."""
-    options = replace(options_of(call, call.query), is_measured=True)
+    options = structs.replace(options_of(call, call.query), is_measured=True)
     report = await call.files.load_text(apex, text, options, call.actor, call.progress, **more)
     if report.problems:
         raise HttpError(409, *items_of(report.problems, pointer))

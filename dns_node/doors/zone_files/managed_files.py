@@ -8,6 +8,7 @@ from hashlib import sha256
 from pathlib import Path
 from typing import BinaryIO, Final
 
+from msgspec import structs
 from twisted.internet.defer import DeferredSemaphore
 from twisted.internet.threads import deferToThread
 
@@ -94,7 +95,7 @@ class ManagedFiles:
         """Give the view called *view_name* exactly the records in the zone file at *path*, in the
         zone that the file is for.  Raises StoreError while the store is closed."""
         file = next((file for file in self.files if file.file == path), ZoneFile(path, None))
-        options = replace(options, reason=options.reason or f"zone file {path}")
+        options = structs.replace(options, reason=options.reason or f"zone file {path}")
         settings = self._settings()
         return await load_view_file(
             self._store, settings, actor, options, file, settings.zone_dir, view_name
@@ -125,7 +126,7 @@ class ManagedFiles:
             return LoadReport(answers=(Refused(forbidden, is_forbidden=True),))
         data_dir = Path(self._settings().node(self._node_id).data_dir)
         # The path is nobody's business.
-        options = replace(options, reason=options.reason or "zone file")
+        options = structs.replace(options, reason=options.reason or "zone file")
         # The store remembers files by their path: each zone has one.
         path = data_dir / _upload(origin)
         if path in self._uploads:
@@ -223,7 +224,7 @@ class ManagedFiles:
             if isinstance(edits.operations[0], StageRows):
                 # Rows that are staged first take several commands, which can't share one operation
                 # id.
-                alone = replace(options, operation=None, is_measured=False)
+                alone = structs.replace(options, operation=None, is_measured=False)
                 return await self._store.change(by, edits, alone)
             whole = replace(
                 edits,
