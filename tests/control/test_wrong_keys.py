@@ -18,7 +18,15 @@ from dns_node.control.signing.wanted_keys import KeyWish, make_keys
 from dns_node.control.signing.zone_keys import active_keys, compose_keys
 from dns_node.control.signing.zone_signing import open_keys
 from dns_node.dns.dnssec.keys import ED25519
-from dns_node.dns.dnssec.signing import CSK, Lifetime, Signer, SigningKey, make_key
+from dns_node.dns.dnssec.signing import (
+    ALGORITHMS,
+    CSK,
+    BadSignatureError,
+    Lifetime,
+    Signer,
+    SigningKey,
+    make_key,
+)
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrset import RRset
 from dns_node.dns.wire.rrtypes import A
@@ -94,3 +102,14 @@ def test_signatures_are_told_apart_by_the_key_and_not_by_its_tag(twins):
     assert len(both) == 2 and known[0] in both
     after = Signer(APEX, [new], now_s, lifetime, is_wary=True).sign(WWW, RRSET, known)
     assert after != known and after[0] in both
+
+
+@pytest.mark.parametrize("algorithm", ALGORITHMS.values())
+def test_a_wrong_key_never_signs_although_the_right_one_has(algorithm):
+    right, other = make_key(algorithm), make_key(algorithm)
+    now_s, lifetime = 10**9, Lifetime(86_400, 43_200)
+    assert Signer(APEX, [right], now_s, lifetime).sign(WWW, RRSET, ())
+    wrong = SigningKey(right.dnskey, other.private)
+    for _ in range(3):
+        with pytest.raises(BadSignatureError):
+            Signer(APEX, [wrong], now_s, lifetime).sign(WWW, RRSET, ())

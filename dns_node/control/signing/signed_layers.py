@@ -17,12 +17,11 @@ from dns_node.cluster.operations.judge import judge
 from dns_node.cluster.operations.layer_changes import stays
 from dns_node.cluster.operations.layers import Hide, InView, PutInLayer, PutPublished
 from dns_node.cluster.operations.needs import secret_name
-from dns_node.cluster.operations.sealing import unseal
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zones import PutSigned, RestoreZone
 from dns_node.control.signing.signature_life import lifetime_for
-from dns_node.control.signing.zone_keys import ZoneKeys, own_rrsets, parse_keys
-from dns_node.control.signing.zone_signing import is_signed_by, kind_of
+from dns_node.control.signing.zone_keys import ZoneKeys, own_rrsets
+from dns_node.control.signing.zone_signing import is_signed_by, kind_of, unseal_keys
 from dns_node.dns.dnssec.signing import Signer
 from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import SOA
@@ -57,10 +56,10 @@ def sign_layers(
     for change in effects.zones:
         name = secret_name(change.apex)
         sealed = effects.secrets.get(name, view.secret(name))
-        plain = unseal(sealed, name, keys) if sealed and change.apex in apexes else None
-        if plain is None or change.rows is None:
+        zone_keys = unseal_keys(sealed, name, keys) if sealed and change.apex in apexes else None
+        if zone_keys is None or change.rows is None:
             continue
-        zone_keys, apex_node = parse_keys(plain), change.rows.changed[change.apex] or {}
+        apex_node = change.rows.changed[change.apex] or {}
         if not is_signed(apex_node) or not is_signed_by(apex_node, zone_keys):
             continue
         is_whole = change.apex in asked or name in effects.secrets

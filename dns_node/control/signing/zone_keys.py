@@ -18,6 +18,7 @@ import base64
 import json
 import time
 from collections.abc import Collection, Iterable, Mapping
+from functools import lru_cache
 from typing import Final
 
 import msgspec
@@ -171,6 +172,7 @@ def refers_only_to(apex: WireName, records: Collection[bytes], keys: Iterable[Si
     )
 
 
+@lru_cache(maxsize=256)
 def own_rrsets(apex: WireName, keys: ZoneKeys) -> tuple[RRset, ...]:
     """Return what the apex has because the zone is signed: the keys, and the records with which a
     parent can follow them (RFC 7344)."""

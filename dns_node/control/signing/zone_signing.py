@@ -6,6 +6,7 @@ that the zone has not changed since then orders changes that are made at the sam
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from functools import lru_cache
 from itertools import islice
 from typing import Any, Final, cast
 
@@ -33,7 +34,7 @@ from dns_node.dns.dnssec.signing import Lifetime, Signer, idle_signer
 from dns_node.dns.wire.names import name_text, parse_name
 from dns_node.dns.wire.rdata import type_text
 from dns_node.dns.wire.rrset import Node, RRset, WireName
-from dns_node.dns.wire.rrtypes import ANY, CDS, DNSKEY, SOA, ZONEMD
+from dns_node.dns.wire.rrtypes import ANY, CDS, DNSKEY, NS, SOA, ZONEMD
 from dns_node.dns.wire.soa import is_later, serial_after, soa_serial, with_serial
 from dns_node.dns.zone.nsec3_chain import FREE_NAMES, LABELS_MAX, HashedZone, OptOutZone
 from dns_node.dns.zone.nsec_chain import OF_SIGNER, Nodes, SignedZone, without_signing
@@ -71,10 +72,19 @@ def is_ours(view: StateView, apex: WireName, header: ZoneHeader, keys: Mapping[s
     node = view.node(header.zone_id, apex)
     if node is None or not is_signed(node):
         return False
-    plain = unseal(sealed, name, keys)
-    if plain is None:
-        return True
-    return is_signed_by(node, parse_keys(plain))
+    found = unseal_keys(sealed, name, keys)
+    return found is None or is_signed_by(node, found)
+
+
+def unseal_keys(sealed: str, name: str, keys: Mapping[str, bytes]) -> ZoneKeys | None:
+    """Return the keys of a zone in the *sealed* secret *name*; None if none of *keys* opens it."""
+    return _unseal_keys(sealed, name, tuple(keys.items()))
+
+
+@lru_cache(maxsize=256)
+def _unseal_keys(sealed: str, name: str, keys: tuple[tuple[str, bytes], ...]) -> ZoneKeys | None:
+    plain = unseal(sealed, name, dict(keys))
+    return None if plain is None else parse_keys(plain)
 
 
 def is_signed_by(node: Node, zone_keys: ZoneKeys) -> bool:
@@ -93,8 +103,7 @@ def find_keys(view: StateView, apex: WireName, keys: Mapping[str, bytes]) -> Zon
     node = None if header is None or sealed is None else view.node(header.zone_id, apex)
     if sealed is None or node is None or not is_signed(node):
         return None
-    plain = unseal(sealed, name, keys)
-    found = None if plain is None else parse_keys(plain)
+    found = unseal_keys(sealed, name, keys)
     return found if found is not None and is_signed_by(node, found) else None
 
 
@@ -121,12 +130,12 @@ def open_keys(view: StateView, apex: WireName, keys: Mapping[str, bytes]) -> Zon
     """Return the keys of the zone at *apex*.  Raises InputError on a node that can't read them."""
     name = secret_name(apex)
     sealed = view.secret(name)
-    plain = None if sealed is None else unseal(sealed, name, keys)
-    if plain is None:
+    found = None if sealed is None else unseal_keys(sealed, name, keys)
+    if found is None:
         what = f"this node does not have the keys that sign {name_text(apex)}."
         cure = "Make the change on a voter (see MEMBERS)."
         raise InputError([Problem("", what, cure)])
-    return parse_keys(plain)
+    return found
 
 
 def sign_nodes(
@@ -166,6 +175,10 @@ def concerns_many(
 ) -> bool:
     """Return whether `sign_nodes` would have more to do than one command may, which all nodes have
     to write while other changes wait."""
+    if len(changed) * (LABELS_MOST + 1) <= CONCERNED_AT_ONCE and all(
+        (NS in node) == (NS in (view.node(zone_id, owner) or ())) for owner, node in changed.items()
+    ):
+        return False  # Only a cut that comes or goes concerns the names below it.
     zone = kind_of(keys)(view, zone_id, idle_signer(apex), changed, ())
     concerned: set[WireName] = set()
     for name in zone.find_concerned():

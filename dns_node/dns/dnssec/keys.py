@@ -86,7 +86,7 @@ class ZoneKey:
                 self._check = None
         return self._check is not None
 
-    def checks(self, signature: bytes, data: bytes) -> bool:
+    def has_made(self, signature: bytes, data: bytes) -> bool:
         """Return whether *signature* over *data* was made with this key."""
         if not self.is_usable:
             return False
@@ -94,6 +94,12 @@ class ZoneKey:
         try:
             self._check(signature, data)
         except (InvalidSignature, ValueError, OverflowError, UnsupportedAlgorithm):
+            return False
+        return True
+
+    def checks(self, signature: bytes, data: bytes) -> bool:
+        """Return what `has_made` does, and remember a good signature."""
+        if not self.has_made(signature, data):
             return False
         while len(self._good) >= SIGNATURES_REMEMBERED:
             del self._good[next(iter(self._good))]

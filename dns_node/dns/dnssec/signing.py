@@ -1,6 +1,7 @@
 """Signing records of a zone (RFC 4034 section 3).  The time is passed in."""
 
 import hashlib
+import struct
 from collections.abc import Iterable
 from functools import lru_cache
 from typing import Any, Final
@@ -37,6 +38,10 @@ OF_KEYS: Final = frozenset((DNSKEY, CDNSKEY, CDS))
 RSA_BITS: Final = 2048
 EXPONENT: Final = 65_537
 P256_OCTETS, ED25519_OCTETS = 32, 32
+ECDSA_CHECKED_EVERY: Final = 64
+"""One in so many ECDSA signatures is verified, beginning with the first of each key: that finds a
+wrong key, and verifying takes twice as long as signing.  Those of RSA and Ed25519 are all verified,
+because a faulty one can reveal the private key."""
 
 
 class SigningKey(msgspec.Struct, frozen=True):
@@ -151,7 +156,7 @@ class Signer:
         is_wary: bool = False,
     ):
         self.apex, self._now_s, self._lifetime = apex, now_s, lifetime
-        self._keys = [_LoadedKey(key) for key in keys]
+        self._keys = list(map(_load_key, keys))
         names = {key.name for key in self._keys}
         self._is_wary = is_wary or len(names) < len(self._keys)
 
@@ -159,42 +164,44 @@ class Signer:
         """Return the rdatas of the RRSIG records for *rrset* at *owner*, one of each key.  Those in
         *known*, which it has already, stay until they are due.  Raises BadSignatureError when a new
         one does not verify."""
-        kept = [rdata for rdata in known if not self._lifetime.is_due(rdata, self._now_s)]
-        made = (
-            self._find(key, owner, rrset, kept) or self._make(key, owner, rrset)
-            for key in self._keys
-            if key.pair.signs(rrset.rrtype, is_apex=owner == self.apex)
-        )
-        return tuple(sorted(made))
+        is_apex, rrtype = owner == self.apex, rrset.rrtype
+        found = []
+        for key in self._keys:
+            if key.pair.signs(rrtype, is_apex=is_apex):
+                kept = self._find(key, owner, rrset, known) if known else None
+                found.append(kept or self._make(key, owner, rrset))
+        return tuple(sorted(found))
 
     def _find(
-        self, key: "_LoadedKey", owner: WireName, rrset: RRset, known: list[bytes]
+        self, key: "_LoadedKey", owner: WireName, rrset: RRset, known: tuple[bytes, ...]
     ) -> bytes | None:
-        """Return the signature among *known* that *key* made."""
+        """Return the signature among *known* that *key* made, unless it is due."""
         for rdata in known:
-            if rdata[2:3] + rdata[16:18] != key.name:
+            if rdata[2:3] + rdata[16:18] != key.name or self._lifetime.is_due(rdata, self._now_s):
                 continue
-            end = _HEAD_OCTETS + len(self.apex)
-            if not self._is_wary or key.checks(rdata[end:], _signed(rdata[:end], owner, rrset)):
+            if not self._is_wary:
+                return rdata
+            end = _HEAD.size + len(self.apex)
+            if key.public.has_made(rdata[end:], _signed(rdata[:end], owner, rrset)):
                 return rdata
         return None
 
     def _make(self, key: "_LoadedKey", owner: WireName, rrset: RRset) -> bytes:
-        spread = int.from_bytes(hashlib.sha256(owner).digest()[:4], "big")
+        label_count, spread = _describe_owner(owner)
         valid_s, renew_s = self._lifetime.valid_s, self._lifetime.renew_s
         until_s = self._now_s + valid_s - spread % ((valid_s - renew_s) // 5)
-        head = b"".join(
-            (
-                rrset.rrtype.to_bytes(2, "big"),
-                bytes((key.pair.algorithm, len(labels(owner)) - is_wildcard(owner))),
-                rrset.ttl_s.to_bytes(4, "big"),
-                until_s.to_bytes(4, "big"),
-                (self._now_s - 3600).to_bytes(4, "big"),
-                key.name[1:],
-                self.apex,
-            )
-        )
+        head = _HEAD.pack(
+            rrset.rrtype, key.public.algorithm, label_count, rrset.ttl_s, until_s,
+            self._now_s - 3600, key.public.tag,
+        ) + self.apex  # fmt: skip
         return head + key.sign(_signed(head, owner, rrset), self.apex)
+
+
+@lru_cache(maxsize=16)
+def _describe_owner(owner: WireName) -> tuple[int, int]:
+    """Return the labels of *owner* that a signature counts, and a number made of the name."""
+    spread = int.from_bytes(hashlib.sha256(owner).digest()[:4], "big")
+    return len(labels(owner)) - is_wildcard(owner), spread
 
 
 def idle_signer(apex: WireName) -> Signer:
@@ -202,8 +209,9 @@ def idle_signer(apex: WireName) -> Signer:
     return Signer(apex, (), 0, Lifetime(0, 0))
 
 
-_HEAD_OCTETS: Final = 18
-"""Of an RRSIG record, before the name of the signer."""
+_HEAD: Final = struct.Struct("!HBBIIIH")
+"""An RRSIG record up to the name of the signer."""
+_ECDSA: Final = ec.ECDSA(hashes.SHA256())
 
 
 def _signed(head: bytes, owner: WireName, rrset: RRset) -> bytes:
@@ -215,54 +223,57 @@ def _signed(head: bytes, owner: WireName, rrset: RRset) -> bytes:
     return b"".join(parts)
 
 
-@lru_cache(maxsize=64)
-def _load_private(octets: bytes) -> Any:
-    """Return the private key in *octets*.  Loading checks it, which for RSA takes as long as fifty
-    signatures."""
-    return load_der_private_key(octets, None)
-
-
 class _LoadedKey:
-    """A key pair that is ready for use."""
+    """A key pair that is ready for use, by any thread."""
 
     def __init__(self, pair: SigningKey):
         self.pair, self.name = pair, pair.name
-        self._private: Any = _load_private(pair.private)
-        self._public = ZoneKey(pair.dnskey)
-
-    def checks(self, signature: bytes, data: bytes) -> bool:
-        """Return whether the key made *signature*."""
-        return self._public.checks(signature, data)
+        self._private: Any = load_der_private_key(pair.private, None)
+        self.public = ZoneKey(pair.dnskey)
+        self._is_usable = self.public.is_usable  # This loads it, before threads share it.
+        self._unchecked_left = 0
 
     def sign(self, data: bytes, apex: WireName) -> bytes:
-        """Return the signature of *data* for the zone at *apex*.  A wrong private key must never be
-        noticed by resolvers first: each signature is checked with the published key."""
+        """Return the signature of *data* for the zone at *apex*.  Raises BadSignatureError if the
+        published key refutes it: a wrong private key must never be noticed by resolvers first."""
         signature = self._make(data)
-        if not self.checks(signature, data):
-            tag = int.from_bytes(self.name[1:], "big")
+        if self._unchecked_left > 0:
+            self._unchecked_left -= 1
+        elif not self._is_usable or not self.public.has_made(signature, data):
             raise BadSignatureError(
                 f"{name_text(apex)} can't be signed: the private key does not fit its DNSKEY "
-                f"record with the tag {tag}. Nothing was changed."
+                f"record with the tag {self.public.tag}. Nothing was changed."
             )
+        elif self.public.algorithm == P256:
+            self._unchecked_left = ECDSA_CHECKED_EVERY - 1
         return signature
 
     def _make(self, data: bytes) -> bytes:
-        if self.pair.algorithm == P256:
-            r, s = decode_dss_signature(self._private.sign(data, ec.ECDSA(hashes.SHA256())))
-            return r.to_bytes(32, "big") + s.to_bytes(32, "big")
-        if self.pair.algorithm == ED25519:
+        if self.public.algorithm == P256:
+            r, s = decode_dss_signature(self._private.sign(data, _ECDSA))
+            return (r << 256 | s).to_bytes(64, "big")
+        if self.public.algorithm == ED25519:
             return bytes(self._private.sign(data))
         return bytes(self._private.sign(data, padding.PKCS1v15(), hashes.SHA256()))
+
+
+_load_key: Final = lru_cache(maxsize=256)(_LoadedKey)
+"""Loading checks the private key, which for RSA takes as long as fifty signatures."""
 
 
 def check_keys(apex: WireName, keys: Iterable[SigningKey]) -> None:
     """Raise BadSignatureError if one of *keys* makes signatures that its DNSKEY record refutes."""
     for key in keys:
-        _LoadedKey(key).sign(apex, apex)
+        _load_key(key).sign(apex, apex)
 
 
 def compose_types(types: set[int]) -> bytes:
     """Return the type bit maps of *types* (RFC 4034 section 4.1.2)."""
+    return _compose_types(frozenset(types))
+
+
+@lru_cache(maxsize=256)
+def _compose_types(types: frozenset[int]) -> bytes:
     windows: dict[int, bytearray] = {}
     for rrtype in sorted(types):
         octets = windows.setdefault(rrtype >> 8, bytearray())

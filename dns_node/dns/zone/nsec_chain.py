@@ -5,12 +5,13 @@ Only what a change touches is signed again.  Pure, except for the signatures.
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from functools import cached_property
 from typing import Final, Protocol
 
 from msgspec.structs import replace
 
 from dns_node.dns.dnssec.signing import compose_types
-from dns_node.dns.wire.names import ancestors, canonical_key, is_subdomain, parent
+from dns_node.dns.wire.names import is_subdomain, parent
 from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import (
     CDNSKEY,
@@ -26,9 +27,13 @@ from dns_node.dns.wire.rrtypes import (
     ZONEMD,
 )
 from dns_node.dns.wire.soa import negative_ttl_s
+from dns_node.dns.zone.node_row import owner_key
 
 OF_SIGNER: Final = frozenset({NSEC, NSEC3, NSEC3PARAM, DNSKEY, CDS, CDNSKEY, ZONEMD, RRSIG})
 """The types that belong to whoever signs the zone."""
+
+_REMEMBERED_MAX: Final = 10_000
+"""Stored nodes that are kept besides the changed ones: a delegation may hide any number."""
 
 Nodes = Mapping[WireName, Node]
 
@@ -63,7 +68,7 @@ class SignsRRsets(Protocol):
 def without_signing(node: Node | None) -> dict[int, RRset]:
     """Return the RRsets of *node* that people edit, without signatures."""
     return {
-        rrtype: rrset.with_signatures(())
+        rrtype: rrset.with_signatures(()) if rrset.signatures else rrset
         for rrtype, rrset in (node or {}).items()
         if rrtype not in OF_SIGNER
     }
@@ -125,9 +130,13 @@ class SignedZone:
         self.view, self.zone_id, self._signer = view, zone_id, signer
         self._apex = signer.apex
         self._signal_domains, self._signals = signal_domains, signals or {}
+        self._before: dict[WireName, Node] = {}
+        self._remembered_max = len(changed) + _REMEMBERED_MAX
         self._changed = {owner: self._unsigned(owner, node) for owner, node in changed.items()}
-        self._sorted = sorted(self._changed, key=canonical_key)
-        self._keys = [canonical_key(owner) for owner in self._sorted]
+        self._nodes = dict(self._changed)
+        """The changed nodes, and the stored ones that were looked at."""
+        self._sorted = sorted(self._changed, key=owner_key)
+        self._keys = list(map(owner_key, self._sorted))
         self._own = {rrset.rrtype: rrset for rrset in own}
         self._next: dict[WireName, WireName | None] = {}
         self._previous: dict[WireName, WireName | None] = {}
@@ -172,20 +181,28 @@ class SignedZone:
 
     def before(self, owner: WireName) -> Node:
         """Return the RRsets at *owner* in the store."""
-        return self.view.node(self.zone_id, owner) or {}
+        if owner not in self._before:
+            if len(self._before) > self._remembered_max:
+                self._before, self._nodes = {}, dict(self._changed)
+            self._before[owner] = self.view.node(self.zone_id, owner) or {}
+        return self._before[owner]
 
     def _now(self, owner: WireName) -> dict[int, RRset]:
-        changed = self._changed.get(owner)
-        return self._unsigned(owner, self.before(owner)) if changed is None else changed
+        if owner not in self._nodes:
+            self._nodes[owner] = self._unsigned(owner, self.before(owner))
+        return self._nodes[owner]
 
     def _unsigned(self, owner: WireName, node: Node) -> dict[int, RRset]:
         """Return what people edit of *node*, and the signals at *owner*."""
         found = without_signing(node)
         if owner in self._signals:
             found.update(self._signals[owner])
-        elif owner != self._apex and any(is_subdomain(owner, d) for d in self._signal_domains):
+        elif self._signal_domains and self._may_have_signals(owner):
             found.update(signals_of(self.before(owner)))
         return found
+
+    def _may_have_signals(self, owner: WireName) -> bool:
+        return owner != self._apex and any(is_subdomain(owner, d) for d in self._signal_domains)
 
     def _is_cut(self, owner: WireName) -> bool:
         return owner != self._apex and NS in self._now(owner)
@@ -198,10 +215,9 @@ class SignedZone:
 
     def is_hidden(self, owner: WireName) -> bool:
         """Return whether *owner* lies below a cut."""
-        for above in () if owner == self._apex else ancestors(parent(owner)):
-            if above == self._apex:
-                break
-            if self._is_cut(above):
+        while len(owner) > len(self._apex):
+            owner = parent(owner)
+            if owner != self._apex and NS in self._now(owner):
                 return True
         return False
 
@@ -215,11 +231,11 @@ class SignedZone:
     def _following(self, owner: WireName) -> WireName | None:
         """Return the next name that has or had records."""
         stored = self.view.successor(self.zone_id, owner)
-        at = bisect_right(self._keys, canonical_key(owner))
+        at = bisect_right(self._keys, owner_key(owner))
         fresh = self._sorted[at] if at < len(self._sorted) else None
         if stored is None or fresh is None:
             return stored or fresh
-        return min(stored, fresh, key=canonical_key)
+        return min(stored, fresh, key=owner_key)
 
     def _next_member(self, owner: WireName) -> WireName:
         return find_nearest(owner, self._following, self.is_member, self._next) or self._apex
@@ -232,14 +248,15 @@ class SignedZone:
     def _preceding(self, owner: WireName) -> WireName | None:
         """Return the name before *owner* that has or had records."""
         stored = self.view.predecessor(self.zone_id, owner)
-        at = bisect_left(self._keys, canonical_key(owner)) - 1
+        at = bisect_left(self._keys, owner_key(owner)) - 1
         fresh = self._sorted[at] if at >= 0 else None
-        known = [name for name in (stored, fresh) if name is not None]
-        return max(known, key=canonical_key, default=None)
+        if stored is None or fresh is None:
+            return stored or fresh
+        return max(stored, fresh, key=owner_key)
 
     # ---- records
 
-    @property
+    @cached_property
     def negative_ttl_s(self) -> int:
         """The TTL of the records that deny others (RFC 9077)."""
         return negative_ttl_s(self._now(self._apex)[SOA])
