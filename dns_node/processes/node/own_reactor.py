@@ -5,6 +5,7 @@ import sys
 from typing import Any, Final
 
 from dns_node.cluster.members.any_address import AnyAddress
+from dns_node.processes.node.quick_turns import QuickTurns
 from dns_node.transports.timers import make_steady
 
 SWITCH_S: Final = 0.001
@@ -16,4 +17,5 @@ def prepare(reactor: Any) -> None:
     """Make *reactor* fit for a node; call this before its first timer."""
     sys.setswitchinterval(SWITCH_S)
     make_steady(reactor)
+    QuickTurns(reactor).install()
     reactor.installNameResolver(AnyAddress(reactor.nameResolver, random.Random()))
