@@ -104,6 +104,8 @@ class PeerConnection(TwistedProtocol):
         self._queue: deque[bytes] = deque()
         self._queued_octets = 0
         self._silent_ticks = 0
+        self._has_sent = False
+        """Whether data was sent since the last tick."""
         self._timer: Any = None
 
     # Called by Twisted
@@ -178,6 +180,7 @@ class PeerConnection(TwistedProtocol):
     def send(self, octets: bytes) -> bool:
         """Send one data frame.  Return False when it was dropped, because the connection is closed
         or more than 8 MiB are queued."""
+        self._has_sent = True
         return self._send_frame(DATA, octets)
 
     def say_hello(self) -> None:
@@ -191,7 +194,7 @@ class PeerConnection(TwistedProtocol):
         self._stop_timer()
 
     def tick(self) -> None:
-        """Send a ping, and abort after six ticks (seconds) without an octet.
+        """Send a ping unless data was sent, and abort after six ticks (seconds) without an octet.
 
         This counts ticks instead of measuring time: after the process was stopped for a minute, the
         peer's octets are waiting, and must be read first.
@@ -202,8 +205,9 @@ class PeerConnection(TwistedProtocol):
         if self._silent_ticks > SILENT_TICKS_MAX:
             self.owner.report(self, "silent", "has been silent for 6 s")
             self.abort()
-        elif not self.is_paused:
+        elif not self.is_paused and not self._has_sent:
             self._send_frame(PING, b"")
+        self._has_sent = False
 
     def refuse(self, refusal: PeerRefusal) -> None:
         """Send the peer the reason, and close."""

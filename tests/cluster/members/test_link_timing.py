@@ -52,6 +52,16 @@ class TestTime:
         assert wire.disconnected
         assert transport.counts["silent"] == 1
 
+    def test_data_replaces_a_ping(self):
+        _, _, connection, wire = self.connection()
+        connection.dataReceived(compose_frame(HELLO, compose_hello(Hello(node="5"))))
+        connection.send(b"data")
+        wire.clear()
+        connection.tick()
+        assert wire.value() == b""
+        connection.tick()
+        assert wire.value() == compose_frame(PING, b"")
+
     def test_a_peer_that_pings_stays(self):
         _, _, connection, wire = self.connection()
         connection.dataReceived(compose_frame(HELLO, compose_hello(Hello(node="5"))))
