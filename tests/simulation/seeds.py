@@ -9,8 +9,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from unittest.mock import patch
 
-from pysyncobj.node import Node
-
+from dns_node.cluster.replication import pace
+from dns_node.cluster.replication.raft import Node
 from dns_node.store import outcomes
 from dns_node.store.outcomes import OUTCOMES_MAX
 from tests.simulation.disk import simulated_disks
@@ -24,12 +24,8 @@ FEW_OUTCOMES = 5
 @contextmanager
 def repeatable() -> Iterator[None]:
     """Within it the order in which the core serves its peers does not depend on the process."""
-    before = Node.__hash__
-    Node.__hash__ = lambda node: zlib.crc32(node.id.encode())
-    try:
+    with patch.object(Node, "__hash__", lambda node: zlib.crc32(node.encode())):
         yield
-    finally:
-        Node.__hash__ = before
 
 
 @contextmanager
@@ -49,7 +45,13 @@ def run_seed(seed: int) -> Report:
     """Return what *seed* came to; its violation, if there is one, is text."""
     random.seed(seed)
     outcomes_max = OUTCOMES_MAX if seed % 3 else FEW_OUTCOMES
-    with world() as directory, patch.object(outcomes, "OUTCOMES_MAX", outcomes_max):
+    # Few seeds have streams as long as real ones, so for every second one any two entries are one.
+    steady_entries = pace.STEADY_ENTRIES if seed % 2 else 0
+    with (
+        world() as directory,
+        patch.object(outcomes, "OUTCOMES_MAX", outcomes_max),
+        patch.object(pace, "STEADY_ENTRIES", steady_entries),
+    ):
         faults = Faults(directory, seed)
         try:
             return faults.run()

@@ -21,15 +21,12 @@ from dns_node.cluster.replication.guard import (
 )
 from dns_node.cluster.replication.journal import Journal
 from dns_node.cluster.replication.raft import ELECTION_MIN_S, RaftCore
-from dns_node.cluster.replication.raft_messages import ALIVE, Ack, AppendEntries, RaftMessage
+from dns_node.cluster.replication.raft_messages import ALIVE, Ack, RaftMessage
 
 QUORUM_CONTACT_S = 1.0
 ALIVE_EVERY_S = 0.25
 REPEAT_S = 0.05
 """An ack is not repeated within this time: the message that entries are committed needs no ack."""
-NEWS_S = 0.002
-"""The message that entries are committed waits at most so long for further entries, which say it as
-well."""
 
 LEADER_CHANGED = "the leader has changed; look at the members before trying again"
 NOT_LEADING = "this node does not lead"
@@ -65,8 +62,6 @@ class Consensus:
         self.core: RaftCore | None = None
         self._up: dict[str, bool] = {}
         self._outbox: deque[tuple[int, int, str, RaftMessage]] = deque()
-        self._news: dict[str, AppendEntries] = {}  # without entries
-        self._news_s = 0.0
         self._alive_s: dict[str, float] = {}
         self._acked: dict[str, tuple[Ack, int, float]] = {}
         self._change: tuple[int, Callable[[str], None]] | None = None
@@ -95,7 +90,6 @@ class Consensus:
             self.core.destroy()
         self.core = None
         self._outbox.clear()
-        self._news.clear()
         self._change_ended(LEADER_CHANGED)
 
     def facts(self) -> Facts:
@@ -121,8 +115,8 @@ class Consensus:
     def receive(self, node: str, envelope_term: int, message: RaftMessage) -> None:
         """Take a message that *node* sent while its term was *envelope_term*."""
         if self.core is not None:
-            actions = self.guard.receive(node, envelope_term, message, self.facts(), self.journal)
-            self._do(actions)
+            facts = self.core.facts()
+            self._do(self.guard.receive(node, envelope_term, message, facts, self.journal))
 
     def step(self) -> None:
         """Send messages whose data has become durable, give the core what it is waiting for, and
@@ -130,12 +124,15 @@ class Consensus:
         core = self.core
         if core is None:
             return
-        self._release()
-        self._do(self.guard.on_durable(self.facts(), self.journal))
-        if self.core is not core:
-            return
+        if self._outbox:
+            self._release()
+        facts = core.facts()
+        if actions := self.guard.on_durable(facts, self.journal):
+            self._do(actions)
+            if self.core is not core:
+                return
         # Without other voters, the core counts its own copy as the majority at once.
-        if core.is_voter and not self.journal.is_durable and not self.facts().voters:
+        if core.is_voter and not facts.voters and not self.journal.is_durable:
             return
         core.tick()
         if self._change is not None and self._change[0] != core.term:
@@ -143,21 +140,12 @@ class Consensus:
         if self.journal.violation:
             self._on_stop(self.journal.violation)
 
-    def tell_news(self, is_more_waiting: bool) -> None:
-        """Send what followers have to hear without entries: that the last ones are committed, or
-        only that this node leads.  *is_more_waiting*: further entries will follow soon."""
-        if not self._news or (is_more_waiting and self._seconds() - self._news_s < NEWS_S):
-            return
-        news, self._news = self._news, {}
-        for node, message in news.items():
-            if self.core is not None and message.term == self.core.term:
-                self._send(node, message)
-
     def may_propose(self, within_s: float) -> bool:
         """Return whether this node leads and has heard from a majority within *within_s*."""
-        if self.core is None or not self.core.is_leader:
+        if self.core is None:
             return False
-        return self.guard.has_quorum_contact(self.facts(), within_s)
+        facts = self.core.facts()
+        return facts.is_leader and self.guard.has_quorum_contact(facts, within_s)
 
     def change_voter(self, node: str, is_added: bool, on_end: Callable[[str], None]) -> None:
         """Add or remove one voter, one at a time (the core does not check that).  *on_end* gets ''
@@ -178,7 +166,7 @@ class Consensus:
     def _on_core_sends(self, node: str, message: RaftMessage) -> bool:
         if self.core is None:
             return False
-        self._do(self.guard.send(node, message, self.facts(), self.journal))
+        self._do(self.guard.send(node, message, self.core.facts(), self.journal))
         return True
 
     def _do(self, actions: list[GuardAction]) -> None:
@@ -198,12 +186,6 @@ class Consensus:
                     self._on_fork(node)
 
     def _post(self, node: str, message: RaftMessage, is_held: bool) -> None:
-        if isinstance(message, AppendEntries):
-            self._news.pop(node, None)
-            if not message.entries and not is_held:
-                self._news_s = self._news_s if self._news else self._seconds()
-                self._news[node] = message
-                return
         if not is_held or self.journal.is_durable:
             if not self._is_repeated(node, message) and self._send(node, message):
                 self.guard.sent(node, message)
@@ -217,7 +199,7 @@ class Consensus:
             self._send(node, ALIVE)
 
     def _release(self) -> None:
-        if not self._outbox or self.core is None:
+        if self.core is None:
             return
         current_term = self.core.term
         while self._outbox and self._outbox[0][0] <= self.journal.durable_sequence:

@@ -89,6 +89,8 @@ class _Turns(Generic[_Item]):
         return item
 
     def _next(self) -> tuple[str, _Line[_Item]]:
+        if len(self.lines) == 1:
+            return next(iter(self.lines.items()))
         return min(self.lines.items(), key=lambda pair: pair[1].served_octets)
 
     def _remember(self, name: str, served_octets: int) -> None:
@@ -105,15 +107,14 @@ class FairQueue(Generic[_Item]):
     def __init__(self) -> None:
         self._members: _Turns[_Item] = _Turns()
         self.octets = 0
-        self._count = 0
+        self.count = 0
 
     def __len__(self) -> int:
-        return self._count
+        return self.count
 
     def is_full_for(self, node: str, actor: str = "") -> bool:
         """Return whether *actor* at *node* has to wait before it adds anything."""
-        octets = self._members.octets_of(node)
-        if self.octets <= OCTETS_MAX or octets <= SHARE_OCTETS:
+        if self.octets <= OCTETS_MAX or (octets := self._members.octets_of(node)) <= SHARE_OCTETS:
             return False
         own_octets = self._members.octets_of(node, actor)
         return own_octets > SHARE_OCTETS // ACTORS_PART or octets > 2 * OCTETS_MAX
@@ -122,7 +123,7 @@ class FairQueue(Generic[_Item]):
         """Add *item* to the line of its actor at its member."""
         self._members.put(item, item.node, item.actor)
         self.octets += item.load_octets
-        self._count += 1
+        self.count += 1
 
     def first(self) -> _Item:
         """Return what `take` returns next."""
@@ -132,5 +133,5 @@ class FairQueue(Generic[_Item]):
         """Remove and return the next item."""
         item = self._members.popleft()
         self.octets -= item.load_octets
-        self._count -= 1
+        self.count -= 1
         return item

@@ -222,10 +222,9 @@ class Guard:
 
     def has_quorum_contact(self, facts: Facts, within_s: float) -> bool:
         """Return whether this leader heard a majority of the voters within *within_s*."""
-        heard = sum(
-            facts.now_s - self._heard_s.get(node, float("-inf")) <= within_s
-            for node in facts.voters
-        )
+        heard = 0
+        for node, heard_s in self._heard_s.items():
+            heard += node in facts.voters and facts.now_s - heard_s <= within_s
         return (heard + facts.is_voter) * 2 > len(facts.voters) + facts.is_voter
 
     def _enter_term(self, facts: Facts) -> None:

@@ -14,15 +14,18 @@ from dns_node.cluster.replication.raft_messages import (
     AppendEntries,
     Envelope,
     Quiet,
+    RequestVote,
+    TimeoutNow,
     parse_envelope,
     parse_message,
 )
 
 
 class Incoming:
-    """*on_frame(node, kind, body)* gets the frames that replication does not need itself,
-    *on_expel(node, why)* is called when the connection to *node* has to end, and *on_fork(node)*
-    when this node has applied other entries than its leader *node*."""
+    """*on_frame(node, kind, body)* gets the frames that replication does not need itself.
+    *on_waiting()* is called when another member waits for a change, *on_expel(node, why)* when the
+    connection to *node* has to end, and *on_fork(node)* when this node has applied other entries
+    than its leader *node*."""
 
     def __init__(
         self,
@@ -31,6 +34,7 @@ class Incoming:
         proposer: Proposer,
         faults: PeerFaults,
         seconds: Callable[[], float],
+        on_waiting: Callable[[], None],
         on_frame: Callable[[str, str, bytes], None],
         on_expel: Callable[[str, str], None],
         on_fork: Callable[[str], None],
@@ -39,6 +43,7 @@ class Incoming:
         self._permissions = parts.permissions
         self._proposer, self._faults, self._seconds = proposer, faults, seconds
         self._on_frame, self._on_expel, self._on_fork = on_frame, on_expel, on_fork
+        self._on_waiting = on_waiting
 
     def take(self, node: str, octets: bytes) -> bool:
         """Take a frame from the peer that is connected as *node*; return whether the core has
@@ -90,16 +95,16 @@ class Incoming:
         if message is None:
             self._drop(node, type(sent).__name__)
             return False
-        if self._role(node) == "edge" and envelope.term > term:
+        if envelope.term > term and self._role(node) == "edge":
             # An edge never stood for election, so it waits until the leader of the new term
             # contacts it.  A learner may have been a voter, and follows again once the others reach
             # its term.
             return False
-        message = self._parts.memory.limit(
-            message, journal, term, journal.voters(), self._seconds()
-        )
-        if message is None:
-            return False
+        if isinstance(message, RequestVote | TimeoutNow):
+            memory, now_s = self._parts.memory, self._seconds()
+            message = memory.limit(message, journal, term, journal.voters(), now_s)
+            if message is None:
+                return False
         consensus.receive(node, envelope.term, message)
         core = consensus.core
         if isinstance(message, AppendEntries | Quiet) and core and core.leader() == node:
@@ -121,10 +126,12 @@ class Incoming:
                 parts.progress.check_waits()
                 parts.reports.ask()
             case "forward":
+                self._on_waiting()
                 self._proposer.on_forward(node, body)
             case "refusal":
                 self._proposer.on_refusal(node, body)
             case _ if kind == QUESTION:
+                self._on_waiting()
                 parts.reports.take_question(node, body, parts.applier.applied_index)
             case _:
                 self._on_frame(node, kind, body)

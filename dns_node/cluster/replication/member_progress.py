@@ -13,7 +13,7 @@ from dns_node.cluster.replication.log_compaction import (
     judge_visible,
 )
 
-TABLE_EVERY_S = 0.04
+TABLE_EVERY_S = 0.1
 TABLE_AGES_EVERY_S = 1.0
 REVISIONS_REMEMBERED = 4096
 

@@ -115,7 +115,7 @@ def is_held(mark: Mark, log: Log) -> bool:
 def are_apart(one: Mark, other: Mark) -> bool:
     """Return whether two committed entries belong to different histories: terms never fall within
     one."""
-    (term, index), (other_term, other_index) = sorted((one, other))
+    (term, index), (other_term, other_index) = (one, other) if one < other else (other, one)
     return index > other_index or (index == other_index and term != other_term)
 
 

@@ -88,7 +88,7 @@ class PeerPermissions:
         fingerprint, _ = self.table.get(node, ("", ""))
         if not fingerprint:
             return not self.members and not self.welcomed  # a founder that has just connected
-        return self._has_key(node, fingerprint)
+        return node in self.peers and self.peers[node].fingerprint == fingerprint
 
     def is_voter(self, node: str) -> bool:
         """Return whether the peer that is connected as *node* is a voter according to this node."""
@@ -137,11 +137,12 @@ class PeerPermissions:
         if not self.members and not self.welcomed:
             return self.is_bound(node)
         is_named = self.is_voter(node)
+        voters = [other for other, (_, role) in self.table.items() if role in VOTING]
+        has_vote = self._own in self.raft_voters or self._own in voters
+        if is_named and (has_vote + 1) * 2 > len(voters):
+            return True
         agreeing = sum(self._agrees(other, node, is_named) for other in self._others(node))
-        if not is_named and not agreeing:
-            return False
-        voters = sum(role in VOTING for _, role in self.table.values())
-        return (self._has_vote() + is_named + agreeing) * 2 > voters
+        return (is_named or agreeing > 0) and (has_vote + is_named + agreeing) * 2 > len(voters)
 
     def names(self, node: str, fingerprint: str) -> bool:
         """Return whether the key belongs to member *node*, according to this node's table or to
@@ -184,14 +185,8 @@ class PeerPermissions:
             return False
         return None
 
-    def _has_vote(self) -> bool:
-        return self._own in self.raft_voters or self._role(self._own) in VOTING
-
     def _role(self, node: str) -> str:
         return self.table.get(node, ("", ""))[1]
-
-    def _has_key(self, node: str, fingerprint: str) -> bool:
-        return node in self.peers and self.peers[node].fingerprint == fingerprint
 
     def _others(self, node: str) -> list[str]:
         """Return the voters in the table other than this node and *node*."""

@@ -282,19 +282,20 @@ class Proposer:
     @property
     def waiting(self) -> int:
         """How many commands wait for the next log entry; each KiB counts as one."""
-        return max(len(self._queue), self._queue.octets >> 10)
+        return max(self._queue.count, self._queue.octets >> 10)
 
     def next_entry(self) -> bytes | None:
         """Return the payload of the next log entry: waiting commands, up to an entry's size."""
-        if not self._queue:
-            return None
         commands: list[msgspec.Raw] = []
         octets, load_octets = 16, 0
-        while self._queue and octets + len(self._queue.first().octets) <= ENTRY_SIZE_OCTETS_MAX:
-            load_octets += self._queue.first().load_octets
+        for _ in range(len(self._queue)):
+            queued = self._queue.first()
+            load_octets += queued.load_octets
+            if octets + len(queued.octets) > ENTRY_SIZE_OCTETS_MAX:
+                break
             if commands and load_octets > ENTRY_LOAD_OCTETS_MAX:
                 break
-            queued = self._queue.take()
+            self._queue.take()
             if queued.is_withdrawn:
                 continue
             octets += len(queued.octets)

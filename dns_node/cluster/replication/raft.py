@@ -16,7 +16,7 @@ import pysyncobj.pickle as core_pickle
 import pysyncobj.syncobj as core_module
 import pysyncobj.version
 from pysyncobj import FAIL_REASON, SyncObj, SyncObjConf, replicated
-from pysyncobj.node import Node
+from pysyncobj.node import Node as CoreNode
 from pysyncobj.transport import Transport
 
 from dns_node.cluster.operations.codec import Codec, change_voters, parse_membership
@@ -44,10 +44,20 @@ TERM_BY_TIME_MAX = 1 << 31
 """A clock that is far ahead never raises the term so much that others distrust it."""
 IDLE_S = 0.02
 """How long the core may do without a tick while it has nothing to do but watch the time."""
+_LEADER = core_module._RAFT_STATE.LEADER
 
 assert pysyncobj.version.VERSION == VERSION, (
     f"pysyncobj is {pysyncobj.version.VERSION}; this release of dns-node is proven with {VERSION}"
 )
+
+
+class Node(str, CoreNode):
+    """A node as the core has it.  The core compares and hashes nodes dozens of times for each
+    change; as strings they need no Python for that."""
+
+    __init__ = object.__init__
+    id: Any = property(str.__str__)
+
 
 _codec = Codec(Node)
 core_pickle.dumps, core_pickle.loads = _codec.dumps, _codec.loads
@@ -117,6 +127,13 @@ def find_new_term(term: int, now_ms: int) -> int:
 
 class _RaftCore(SyncObj):
     now_ms: Callable[[], int] = staticmethod(lambda: 0)
+    told_index = told_commit_index = 0
+    """The end of the log and the commit index when this node last spoke as the leader."""
+
+    def _SyncObj__sendAppendEntries(self) -> None:  # noqa: N802
+        self.told_index = self._SyncObj__raftLog.last_index
+        self.told_commit_index = self._SyncObj__raftCommitIndex
+        super()._SyncObj__sendAppendEntries()
 
     def _SyncObj__setCurrentTerm(self, term: int, voted_for: str | None) -> None:  # noqa: N802
         if voted_for == self.selfNode.id:  # This node stands for election.
@@ -218,7 +235,7 @@ class RaftCore:
     def _conf(self) -> SyncObjConf:
         return SyncObjConf(
             autoTick=False,
-            appendEntriesUseBatch=False,
+            appendEntriesUseBatch=True,  # `tick` and `tell_commit` say when to send.
             appendEntriesPeriod=HEARTBEAT_S,
             raftMinTimeout=ELECTION_MIN_S,
             raftMaxTimeout=ELECTION_MAX_S,
@@ -254,10 +271,10 @@ class RaftCore:
         core, voters = self._core, self._others.ids
         return Facts(
             self._seconds(),
-            core.raftCurrentTerm,
-            core.raftCommitIndex,
-            core.raftLastApplied,
-            core._isLeader(),
+            core._SyncObj__raftCurrentTerm,
+            core._SyncObj__raftCommitIndex,
+            core._SyncObj__raftLastApplied,
+            core._SyncObj__raftState == _LEADER,
             self.is_voter,
             voters,
             voters | self._reported_readonly if self._reported_readonly else voters,
@@ -266,17 +283,17 @@ class RaftCore:
     @property
     def term(self) -> int:
         """The current term."""
-        return int(self._core.raftCurrentTerm)
+        return self._core._SyncObj__raftCurrentTerm
 
     @property
     def commit_index(self) -> int:
         """The last entry that is known to be committed."""
-        return int(self._core.raftCommitIndex)
+        return self._core._SyncObj__raftCommitIndex
 
     @property
     def is_leader(self) -> bool:
         """Whether the core believes that it leads."""
-        return bool(self._core._isLeader())
+        return self._core._SyncObj__raftState == _LEADER
 
     @property
     def election_s(self) -> float:
@@ -285,7 +302,8 @@ class RaftCore:
 
     def leader(self) -> str | None:
         """Return the leader that the core believes in."""
-        return getattr(self._core._getLeader(), "id", None)
+        leader = self._core._SyncObj__raftLeader
+        return None if leader is None else leader.id
 
     def match_index(self, node: str) -> int:
         """Return the index up to which the log of *node* is known to match (0: unknown)."""
@@ -302,21 +320,37 @@ class RaftCore:
         if not self.has_work and now_s - self._ticked_s < IDLE_S:
             return
         self._ticked_s = now_s
+        core = self._core
         with self._entered:
-            self._core.doTick()
+            core.doTick()
+            if core._SyncObj__raftState == _LEADER and core.told_index < self._journal.last_index:
+                core._SyncObj__sendAppendEntries()
             self._hold_membership()
         self.has_work = self._is_behind()
         self._report()
 
+    @property
+    def has_news(self) -> bool:
+        """Whether this node leads, and has committed entries since it last spoke to the others."""
+        core = self._core
+        is_leader = core._SyncObj__raftState == _LEADER
+        return is_leader and core.told_commit_index < core._SyncObj__raftCommitIndex
+
+    def tell_news(self) -> None:
+        """Tell the followers how far the log is committed; this node must lead."""
+        with self._entered:
+            self._core._SyncObj__sendAppendEntries()
+
     def _is_behind(self) -> bool:
         """Return whether the next tick applies entries; alone, it commits them as well."""
-        known = self.commit_index if self._others else self._journal.last_index
-        return bool(known > self._core.raftLastApplied)
+        core = self._core
+        known = core._SyncObj__raftCommitIndex if self._others else self._journal.last_index
+        return known > core._SyncObj__raftLastApplied
 
     def deliver(self, node: str, message: RaftMessage, is_rollback: bool = False) -> None:
         """Give a message to the core; the guard has approved it."""
-        is_new = self.leader() != node or isinstance(message, TimeoutNow)
-        if isinstance(message, AppendEntries):
+        is_new = self._core._SyncObj__raftLeader != node or isinstance(message, TimeoutNow)
+        if self._reported_readonly and isinstance(message, AppendEntries):
             self._withdraw_readonly(message, is_rollback)
         self._journal.is_whole = is_rollback
         try:
@@ -344,7 +378,7 @@ class RaftCore:
     def submit(self, payload: bytes) -> None:
         """Queue a payload: the next tick appends it if this node still leads."""
         self.has_work = True
-        self._core.cmd(payload, callback=_ignore)
+        self._core.cmd(payload)  # The store thread answers, by operation id.
 
     def change_voter(self, node: str, is_added: bool, on_end: Callable[[str], None]) -> None:
         """Queue the addition or removal of a voter.  ``on_end("")`` is called when it is committed.
@@ -445,10 +479,6 @@ class RaftCore:
                 self._port._onReadonlyNodeDisconnected(Node(change[1]))
                 self._reported_readonly.discard(change[1])
                 self._told = None
-
-
-def _ignore(result: object, reason: int) -> None:
-    """Ignore the core's answer: the store thread answers by operation id."""
 
 
 def _reason_text(reason: int) -> str:

@@ -33,7 +33,7 @@ from dns_node.cluster.replication.leadership import Leadership
 from dns_node.cluster.replication.log_compaction import ABSENT_S_MAX, LOG_OCTETS_MAX, REACH_S
 from dns_node.cluster.replication.member_progress import ProgressTracker, Visible
 from dns_node.cluster.replication.memory import LostRevisions, VoterMemory
-from dns_node.cluster.replication.pace import Pace
+from dns_node.cluster.replication.pace import Pace, Stream
 from dns_node.cluster.replication.participants import Participants
 from dns_node.cluster.replication.parts import Parts
 from dns_node.cluster.replication.peer_faults import PeerFaults
@@ -59,6 +59,9 @@ AWAKE_S = 0.5
 RESTING_HEARTBEAT_S = 0.25
 """A quarter of the shortest election timeout, and of `QUORUM_CONTACT_S`."""
 RESTING_S = 1.0
+NEWS_S = 0.002
+"""While commands wait, the message that entries are committed waits so long for the next entry,
+which says it as well."""
 RETRY_S_MAX = 30.0
 LEADER_SILENT_S = 2.0
 
@@ -140,6 +143,9 @@ class Replica:
         self._is_kicked = self._is_stopped = False
         self._installing: Deferred[None] | None = None
         self._retry_s = 1.0
+        self._stream = Stream()
+        self._is_gathering = False
+        """Whether this follower leaves committed entries for its next tick."""
         self._pulse = Pulse(reactor, self._tick, self._find_rest_s, TICK_S, AWAKE_S)
         self._kept_house_s = self._seconds()
 
@@ -178,7 +184,7 @@ class Replica:
                 self._directory / "journal",
                 self._new_executor("journal"),
                 call_in_reactor,
-                self._kick,
+                self._step_now,
                 self._fail,
             )
             opened.callback(self.journal.close)
@@ -197,6 +203,8 @@ class Replica:
         self.forked_from: str | None = None
         """The leader, while this node has applied other entries than it has."""
         self._pace = Pace()
+        self._committed_s: float | None = None
+        """Since when this leader has news for its followers."""
         self._next_sync_s = 0.0
         self.progress.own_applied = self.progress.own_durable = self.applier.applied_index
         self._opening = opening
@@ -250,6 +258,7 @@ class Replica:
             self.proposer,
             self.faults,
             self._seconds,
+            self._hurry,
             self._take_other,
             lambda node, why: self.on_expel(node, why),
             self._forked,
@@ -429,6 +438,8 @@ class Replica:
         certain, Unknown is not.  The deadline is per log entry.  *is_new*: it is proposed first."""
         command = structs.replace(command, node=self.node)
         self._pulse.stir()
+        if self.is_open and not self.leadership.is_leading:
+            self._hurry()
         return self.proposer.propose(command, deadline_s, is_new=is_new)
 
     def wait_visible(self, revision: int, mode: str, deadline_s: float) -> "Deferred[Visible]":
@@ -437,6 +448,7 @@ class Replica:
         waiting: Deferred[Visible] = Deferred()
         index = self.progress.find_entry(revision)
         self._pulse.stir()
+        self._hurry()
         self.progress.wait(index, mode, deadline_s, waiting.callback)
         if self.is_open:
             self.reports.ask()
@@ -482,7 +494,7 @@ class Replica:
     def send(self, node: str, kind: str, body: bytes) -> bool:
         """Send a frame of *kind*, which `on_frame` receives on the other node; return False when it
         was dropped."""
-        if not self.is_open:
+        if self._opening is None:
             return False
         core = self.consensus.core
         is_telling = kind == "status" and core is not None and core.is_leader
@@ -511,7 +523,9 @@ class Replica:
         if not self.is_open:
             return
         try:
-            if self._incoming.take(peer.node, octets):
+            has_work = self._incoming.take(peer.node, octets)
+            # The journal takes the next step when it has written the new entries.
+            if has_work and (not self._is_gathering or self.journal.is_durable):
                 self._kick()
         except Exception as error:
             self._fault(error)
@@ -533,11 +547,21 @@ class Replica:
     # Steps
 
     def _kick(self) -> None:
-        """Run a step soon: something has arrived or become durable."""
+        """Run a step soon: something has arrived."""
         self._pulse.stir()
         self._step_soon()
 
+    def _step_now(self) -> None:
+        self._pulse.stir()
+        self._try_step()
+
+    def _hurry(self) -> None:
+        """Put nothing off for a while: somebody waits for a change to reach another node."""
+        if self._stream.interrupt():
+            self._kick()
+
     def _tick(self) -> None:
+        self._is_gathering = False
         now_s, is_resting = self._seconds(), self._pulse.is_resting
         period_s = RESTING_S if is_resting else HOUSEKEEPING_S
         if now_s // period_s != self._kept_house_s // period_s:
@@ -548,7 +572,7 @@ class Replica:
                 follower.stir()
         core = self._core()
         if is_resting and core is not None and (core.is_leader or now_s < core.election_s):
-            self._kicked()
+            self._try_step()
         else:
             self._step_soon()  # After a pause, the frames that are waiting come first.
 
@@ -577,6 +601,9 @@ class Replica:
 
     def _kicked(self) -> None:
         self._is_kicked = False
+        self._try_step()
+
+    def _try_step(self) -> None:
         if self.is_open and not self.failure:
             try:
                 self._step()
@@ -593,15 +620,19 @@ class Replica:
         if core is None:
             return
         core.allow_to_stand(self.memory.may_stand(self.journal))
-        if self.consensus.may_propose(QUORUM_CONTACT_S):
+        if self.proposer.waiting and self.consensus.may_propose(QUORUM_CONTACT_S):
             self._append_proposals(core)
         self.consensus.step()
         if self.consensus.core is not core:
             return
         self.participants.expect()
         facts = core.facts()
-        self.applier.advance(min(facts.applied_index, self.journal.durable_index))
-        self.consensus.tell_news(is_more_waiting=self.proposer.waiting > 0)
+        is_steady = self._stream.is_steady(self.journal.last_index, facts.now_s)
+        if not (is_steady and self._is_gathering):
+            self.applier.advance(min(facts.applied_index, self.journal.durable_index))
+        self._is_gathering = is_steady and not facts.is_leader
+        if facts.is_leader and not is_steady:
+            self._tell_news(core, facts.now_s)
         self._follow(self._find_leader(core), facts.term, facts.is_leader)
         self.reports.tell_leader()
         # A membership change is in effect once it is appended (Raft section 6).
@@ -609,6 +640,16 @@ class Replica:
         is_voter = self.node in voters
         if is_voter != core.is_voter:
             core.set_voter(is_voter)
+
+    def _tell_news(self, core: RaftCore, now_s: float) -> None:
+        """Tell the followers what is committed, unless the next entry will in a moment."""
+        since_s, self._committed_s = self._committed_s, None
+        if core.has_news:
+            since_s = now_s if since_s is None else since_s
+            if self.proposer.waiting and now_s - since_s < NEWS_S:
+                self._committed_s = since_s
+            else:
+                core.tell_news()
 
     def _append_proposals(self, core: RaftCore) -> None:
         now_s = self._seconds()
@@ -626,8 +667,8 @@ class Replica:
         leader = core.leader()
         is_silent = (
             leader not in (None, self.node)
-            and not self.memory.may_stand(self.journal)
             and not self.progress.is_heard(str(leader), LEADER_SILENT_S)
+            and not self.memory.may_stand(self.journal)
         )
         return None if is_silent else leader
 

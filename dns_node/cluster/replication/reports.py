@@ -16,7 +16,7 @@ from dns_node.cluster.replication.raft_messages import (
     parse_health_report,
 )
 
-STATUS_EVERY_S = 0.02
+STATUS_EVERY_S = 0.1
 """A follower reports to the leader at most this often: changes come much faster, and every report
 costs both about as much as a small change."""
 ROSTER_EVERY_S = 1.0
@@ -76,10 +76,9 @@ class Reports:
 
     def tell_leader(self) -> None:
         """Tell the leader, if it is another node, how this one is, if that has changed."""
-        leader = self._leadership.other
         now_s, is_disk_low = self._seconds(), bool(self._progress.disk_alarm)
         is_due = self.is_due or self._told_disk_low != is_disk_low
-        if is_due and leader is not None and now_s >= self._next_s:
+        if is_due and now_s >= self._next_s and (leader := self._leadership.other) is not None:
             self._next_s = now_s + STATUS_EVERY_S
             self.is_due = not self._tell(leader)
             self._told_disk_low = is_disk_low
