@@ -6,6 +6,8 @@ return None, and the caller uses the full parser.
 """
 
 import re
+import struct
+from itertools import repeat
 from typing import Any
 
 import dns.exception
@@ -25,6 +27,18 @@ _TYPES = {"A": A, "AAAA": AAAA, "NS": NS, "CNAME": CNAME, "PTR": PTR, "MX": MX, 
 ADDRESSES: dict[int, Any] = {A: dns.ipv4, AAAA: dns.ipv6}
 """Addresses are what changes most, and need neither tokenizer nor objects."""
 
+_IPV4 = re.compile(r"\.".join([r"(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])"] * 4))
+_GROUP = re.compile(r"[0-9A-Fa-f]{1,4}")
+_IPV6 = re.compile("(G(?::G){0,7})?(?:::(G(?::G){0,6})?)?".replace("G", _GROUP.pattern))
+_GROUPS = struct.Struct("!8H")
+_HOST = r"[A-Za-z0-9_*.-]+"
+TYPED = {
+    **dict.fromkeys((NS, CNAME, PTR), re.compile(_HOST)),
+    MX: re.compile(rf"[0-9]{{1,5}} {_HOST}"),
+    TXT: re.compile(r'"[ !#-\[\]-~]{1,255}"'),
+}
+"""The data that `plain_rdata` can also read outside a file, by type."""
+
 _PREFERENCE_MAX = 65_535
 
 
@@ -38,7 +52,7 @@ def split_plain(line: str) -> tuple[str, int | None, int, str] | None:
 
 
 def plain_rdata(rrtype: int, text: str, origin: bytes) -> bytes | None:
-    """Return the spelled rdata of *text*, which `split_plain` gave, or None."""
+    """Return the spelled rdata of *text*, which `split_plain` gave or `TYPED` matches, or None."""
     if rrtype in ADDRESSES:
         return plain_address(rrtype, text)
     try:
@@ -58,6 +72,14 @@ def plain_rdata(rrtype: int, text: str, origin: bytes) -> bytes | None:
 def plain_address(rrtype: int, text: str) -> bytes | None:
     """Return the octets of an address of type A or AAAA (RFC 4291 section 2.2), None for what is
     written otherwise."""
+    if rrtype == A:
+        found = _IPV4.fullmatch(text)
+        return None if found is None else bytes(map(int, found.groups()))
+    if found := _IPV6.fullmatch(text):
+        before, after = map(_GROUP.findall, found.groups(""))
+        missing = 8 - len(before) - len(after)
+        if missing > 0 if "::" in text else missing == 0:
+            return _GROUPS.pack(*map(int, before + ["0"] * missing + after, repeat(16)))
     try:
         octets: bytes = ADDRESSES[rrtype].inet_aton(text)
     except dns.exception.DNSException:

@@ -24,7 +24,7 @@ from dns_node.diagnostics.utf8 import describe_octet, escape_octets
 from dns_node.dns.wire.names import ROOT, BadName, BadText, spell_name
 from dns_node.dns.wire.own_types import REPLACED_BY_MX
 from dns_node.dns.wire.pasted_text import is_quoted, straighten_quotes
-from dns_node.dns.wire.plain_record import ADDRESSES, plain_address
+from dns_node.dns.wire.plain_record import ADDRESSES, TYPED, plain_rdata
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import (
     AAAA,
@@ -122,12 +122,13 @@ def spell_rdata(rrtype: int, text: str, origin: bytes | None = None) -> bytes:
     stands as one string.  Strings of over 255 octets are split; those of TXT may hold octets that
     are not UTF-8.  Raises BadType, BadRdata.
     """
-    check_data_type(rrtype)
     text = text.strip()
+    is_plain = rrtype in ADDRESSES or (rrtype in TYPED and TYPED[rrtype].fullmatch(text))
+    if is_plain and (plain := plain_rdata(rrtype, text, origin or ROOT)) is not None:
+        return plain
+    check_data_type(rrtype)
     if "\n" in text:  # The following lines would be left out silently.
         raise BadRdata("the data of a record stand on one line")
-    if rrtype in ADDRESSES and (address := plain_address(rrtype, text)) is not None:
-        return address
     if text.startswith("[") and rrtype in (MX, SOA):
         return _parse_list(rrtype, text, origin)
     if rrtype not in (TXT, SPF) or is_quoted(text):
