@@ -1,7 +1,7 @@
 """Requests that change records, zones, keys and settings: one write path for all of them."""
 
 from dataclasses import asdict
-from functools import partial
+from functools import lru_cache, partial
 
 from msgspec import UNSET
 
@@ -25,6 +25,8 @@ from dns_node.doors.http.problems import HttpError, from_answer
 
 ChangeOptions = messages.ChangeOptions
 
+_apex_text = lru_cache(maxsize=1024)(name_text)
+
 
 async def change(call: Call) -> Changed:
     """Make several edits, over any zones, as one change."""
@@ -32,9 +34,9 @@ async def change(call: Call) -> Changed:
     reader = EditReader(call.api.settings.default_ttl_s)
     operations = await reader.operations(body.changes)
     conditions: tuple[Precondition, ...] = ()
-    if any(isinstance(each, messages.SettingIs) for each in body.preconditions):
-        call.require(Need("settings"))  # A refusal tells something about the value.
     if body.preconditions:
+        if any(isinstance(each, messages.SettingIs) for each in body.preconditions):
+            call.require(Need("settings"))  # A refusal tells something about the value.
         with call.api.store.view() as view:
             conditions = reader.conditions(
                 view, call.api.settings, body.preconditions, partial(_check_known, call)
@@ -54,9 +56,11 @@ async def put_records(call: Call) -> Changed:
     records: messages.Records = call.body
     name, rrtype = call.path["name"], call.path["type"]
     edit = messages.Replace(name, rrtype, records.records, records.ttl, view=call.query.view)
-    operations = await _read(call, edit)
+    operations = _read(call, edit)
+    if not call.is_new_only:
+        return await make(call, Edits(operations), call.query)
     where = call.name("name"), call.rrtype(), call.query.view
-    absent = absence_of(call.api.store.shared_view(), *where) if call.is_new_only else ()
+    absent = absence_of(call.api.store.shared_view(), *where)
     with only_new(call, f"The record set {name} {rrtype}", *absent) as conditions:
         return await make(call, Edits(operations, conditions), call.query)
 
@@ -64,19 +68,22 @@ async def put_records(call: Call) -> Changed:
 async def delete_records(call: Call) -> Changed:
     """Remove all records of one type at a name; with `view`, that view's own."""
     edit = messages.Remove(call.path["name"], call.path["type"], view=call.query.view)
-    return await make(call, Edits(await _read(call, edit)), call.query)
+    return await make(call, Edits(_read(call, edit)), call.query)
 
 
 async def delete_zone(call: Call) -> Changed:
     """Delete a zone; undoing the revision brings it back."""
-    return await make(call, Edits(await _read(call, messages.Drop(call.path["zone"]))), call.query)
+    return await make(call, Edits(_read(call, messages.Drop(call.path["zone"]))), call.query)
 
 
 async def put_key(call: Call) -> Changed:
     """Set a key of the key-value store."""
     key = call.path["key"]
+    operations = (PutKey(key, call.body.value),)
+    if not call.is_new_only:
+        return await make(call, Edits(operations), call.query)
     with only_new(call, f"The key {key[:80]}", KeyIs(key, None)) as conditions:
-        return await make(call, Edits((PutKey(key, call.body.value),), conditions), call.query)
+        return await make(call, Edits(operations, conditions), call.query)
 
 
 async def delete_key(call: Call) -> Changed:
@@ -87,7 +94,7 @@ async def delete_key(call: Call) -> Changed:
 async def put_setting(call: Call) -> Changed:
     """Change a setting of the whole cluster."""
     edit = messages.SetSetting(call.path["name"], call.body.value)
-    return await make(call, Edits(await _read(call, edit)), call.query)
+    return await make(call, Edits(_read(call, edit)), call.query)
 
 
 async def undo(call: Call) -> Changed:
@@ -118,8 +125,8 @@ def _find_revision(call: Call) -> int:
     return int(revision)
 
 
-async def _read(call: Call, edit: messages.Edit) -> tuple[Operation, ...]:
-    return await EditReader(call.api.settings.default_ttl_s).operations((edit,), "")
+def _read(call: Call, edit: messages.Edit) -> tuple[Operation, ...]:
+    return (EditReader(call.api.settings.default_ttl_s).operation(edit),)
 
 
 async def make(call: Call, request: Request, wanted: ChangeOptions) -> Changed:
@@ -145,20 +152,15 @@ def changed(answer: Answer) -> Changed:
     """Return the reply to a change that was made; raises HttpError for another *answer*."""
     if not isinstance(answer, Done):
         raise from_answer(answer)
-    visibility = answer.visibility
-    return Changed(
-        answer.revision,
-        answer.has_changed,
-        [
-            ZoneSerial(name_text(apex), None if serial < 0 else serial)
-            for apex, serial in answer.zones
-        ],
-        remarks_on(answer),
-        None if visibility is None else list(visibility.on),
-        [] if visibility is None else list(visibility.not_on),
-        [] if visibility is None else list(visibility.unreachable),
-        describe_extent(answer.extent),
-    )
+    zones = []
+    for apex, serial in answer.zones:
+        zones.append(ZoneSerial(_apex_text(apex), None if serial < 0 else serial))
+    remarks = remarks_on(answer) if answer.notes or answer.consequences else []
+    extent = describe_extent(answer.extent)
+    if (seen := answer.visibility) is None:
+        return Changed(answer.revision, answer.has_changed, zones, remarks, None, [], [], extent)
+    reach = list(seen.on), list(seen.not_on), list(seen.unreachable)
+    return Changed(answer.revision, answer.has_changed, zones, remarks, *reach, extent)
 
 
 def describe_extent(extent: Extent | None) -> messages.Extent | None:

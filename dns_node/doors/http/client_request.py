@@ -2,9 +2,11 @@
 
 from collections.abc import Callable, Mapping
 from io import BytesIO
+from itertools import repeat
 from tempfile import SpooledTemporaryFile
 from typing import Any, Final, Protocol
 
+import msgspec
 from twisted.internet import reactor as _reactor
 
 from dns_node.control.access.login_limits import network_of
@@ -30,6 +32,7 @@ _TOO_LARGE: Final = refuse(
     b"A body has at most %d MiB, a file %d MiB, and without a valid token %d KiB."
     % (BODY_OCTETS_MAX >> 20, FILE_OCTETS_MAX >> 20, STRANGERS_OCTETS_MAX >> 10),
 )
+_LATIN_1: Final = repeat("latin-1")
 _TOO_SLOW: Final = HttpResponse(408, ())
 _TOO_MANY: Final = HttpResponse(503, ())
 
@@ -67,40 +70,52 @@ class Carrier(Protocol):
         """End *request*; a client that still waits for a reply gets *response*."""
 
 
+class Head(msgspec.Struct, frozen=True):
+    """The *fields* of a request as *headers*.  *is_file*: its body is a file, and not JSON."""
+
+    fields: Mapping[bytes, bytes]
+    headers: Mapping[str, str]
+    is_file: bool
+
+
+def read_head(fields: Mapping[bytes, bytes]) -> Head:
+    """Return what the *fields* of a request say."""
+    names, values = map(str, fields, _LATIN_1), map(str, fields.values(), _LATIN_1)
+    headers = dict(zip(names, values, strict=True))
+    if ":authority" in headers:  # RFC 9113 section 8.3.1
+        headers["host"] = headers[":authority"]
+    kind = headers.get("content-type", "").partition(";")[0]
+    return Head(fields, headers, kind.strip().lower() == UPLOADED)
+
+
 class ClientRequest:
     """A request that is cut off when its body is too large, or takes too long to arrive, or when
     its sender holds more than others and there is no room."""
 
+    is_whole = is_started = is_lost = False
+    """Whether all of it is there, whether the reply has begun, and whether nobody waits for that
+    any more."""
+    on_loss: Callable[[], object] | None = None
+    _size_octets = _checked_octets = 0
+    _holds_reply = False
+    _account: str | None = None
+    _deadline: Any = None
+
     def __init__(
-        self, connection: Carrier, stream: int, method: bytes, target: bytes,
-        fields: Mapping[bytes, bytes], size_octets: int | None,
+        self, connection: Carrier, stream: int, method: bytes, target: bytes, head: Head,
+        size_octets: int | None,
     ):  # fmt: skip
         self.connection, self.stream = connection, stream
         self.method, self.target = method.decode("latin-1"), target.decode("latin-1")
-        self.headers = {
-            name.decode("latin-1"): value.decode("latin-1") for name, value in fields.items()
-        }
-        if ":authority" in self.headers:  # RFC 9113 section 8.3.1
-            self.headers["host"] = self.headers[":authority"]
-        kind = self.headers.get("content-type", "")
-        self.is_file = kind.partition(";")[0].strip().lower() == UPLOADED
-        """Whether the body is a file, and not JSON."""
-        self._octets_max = FILE_OCTETS_MAX if self.is_file else BODY_OCTETS_MAX
-        if size_octets is not None and size_octets > self._octets_max:
-            raise Refusal(_TOO_LARGE)
-        is_small = size_octets is not None and size_octets <= SPOOLED_OCTETS and not self.is_file
-        self.content: Any = (
-            BytesIO() if is_small else SpooledTemporaryFile(SPOOLED_OCTETS)  # noqa: SIM115
-        )
-        self.is_whole = self.is_started = self.is_lost = False
-        """Whether all of it is there, whether the reply has begun, and whether nobody waits for
-        that any more."""
-        self.on_loss: Callable[[], object] | None = None
-        self._size_octets = self._checked_octets = 0
-        self._account: str | None = None
+        self.headers, self.is_file = head.headers, head.is_file
+        if size_octets is not None and size_octets <= SPOOLED_OCTETS and not head.is_file:
+            self.content: Any = BytesIO()
+        else:
+            if size_octets is not None and size_octets > self._octets_max:
+                raise Refusal(_TOO_LARGE)
+            self.content = SpooledTemporaryFile(SPOOLED_OCTETS)  # noqa: SIM115
         connection.requests[self] = None
         REQUESTS.take(self)
-        self._deadline: Any = None
 
     # Who asks
 
@@ -120,12 +135,14 @@ class ClientRequest:
 
     # The body
 
+    @property
+    def _octets_max(self) -> int:
+        return FILE_OCTETS_MAX if self.is_file else BODY_OCTETS_MAX
+
     def take(self, octets: bytes) -> bool:
         """Keep a part of the body, if there is room.  Strangers get little."""
-        before = self._size_octets
-        self._size_octets += len(octets)
-        is_large = before <= STRANGERS_OCTETS_MAX < self._size_octets
-        if self._size_octets > self._octets_max or (is_large and not self.is_known):
+        self._size_octets = size = self._size_octets + len(octets)
+        if size > STRANGERS_OCTETS_MAX and (size > self._octets_max or not self.is_known):
             self.lose()
             raise Refusal(_TOO_LARGE)
         BODIES.take(self, len(octets))
@@ -145,12 +162,13 @@ class ClientRequest:
         self._deadline = reactor.callLater(ARRIVAL_S, self._check_progress)
 
     def _end_wait(self) -> None:
-        if self._deadline is not None and self._deadline.active():
+        if self._deadline.active():
             self._deadline.cancel()
 
     def complete(self) -> None:
         """Note that all of it is there."""
-        self._end_wait()
+        if self._deadline is not None:
+            self._end_wait()
         self.is_whole = True
         self.content.seek(0)
 
@@ -158,14 +176,18 @@ class ClientRequest:
 
     def hold_reply(self, size_octets: int) -> None:
         """Count a reply that is in memory until the client has taken it."""
+        self._holds_reply = True
         REPLIES.take(self, size_octets)
 
     def forget(self) -> None:
         """Hold nothing any more: the client has the reply, or is gone."""
-        self._end_wait()
+        if self._deadline is not None:
+            self._end_wait()
         self.connection.requests.pop(self, None)
-        for shared in (REQUESTS, BODIES, REPLIES):
-            shared.leave(self)
+        REQUESTS.leave(self)
+        BODIES.leave(self)
+        if self._holds_reply:
+            REPLIES.leave(self)
 
     def lose(self) -> None:
         """Note that the client does not wait any more."""

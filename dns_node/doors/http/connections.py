@@ -1,5 +1,6 @@
 """The connections of a port, by HTTP and HTTPS: above the limit, some make room for a new one."""
 
+from functools import cached_property
 from itertools import islice
 from typing import Any, Final
 
@@ -12,7 +13,8 @@ from twisted.python.failure import Failure
 from zope.interface import implementer
 
 from dns_node.control.access.login_limits import network_of
-from dns_node.doors.http.client_request import ClientRequest, Service
+from dns_node.dns.answer.access import Networks
+from dns_node.doors.http.client_request import ClientRequest, Service, read_head
 from dns_node.doors.http.shares import KNOWN_WEIGHT, STRANGER_WEIGHT, greediest_first
 from dns_node.transports.http.messages import HttpResponse
 from dns_node.transports.http.server import Server, begin_server
@@ -35,6 +37,8 @@ BLOCKED_OCTETS_MAX: Final = 8 << 20
 of all clients."""
 UNREAD_OCTETS_MAX: Final = 16_384
 """A client that sends more than this behind a request has to wait until that is answered."""
+
+LOOPBACK: Final = Networks(("127.0.0.0/8", "::1"))
 
 _HANDSHAKE: Final = 0x16
 """The first octet of a TLS connection (RFC 8446 section 5.1)."""
@@ -62,6 +66,8 @@ class Connection(Protocol):
         self.requests: dict[ClientRequest, None] = {}
         self._begun: list[ClientRequest] = []
         """Those whose heads have just been read."""
+        self._head = read_head({})
+        """That of the last request; the next one often has the same."""
         self.is_secure = False
         self._secured: Any = None
         self._carrier: Any = None
@@ -89,6 +95,8 @@ class Connection(Protocol):
     def connectionMade(self) -> None:  # noqa: N802
         """Called when the connection stands."""
         self.client, self.own = self.transport.getPeer(), self.transport.getHost()
+        self.ends = (self.client.host, self.client.port), (self.own.host, self.own.port)
+        self.is_at_loopback = LOOPBACK.lists(self.own.host)
         self._active_s = reactor.seconds()
         self._timer = reactor.callLater(IDLE_S, self._check_idle)
 
@@ -124,17 +132,21 @@ class Connection(Protocol):
         if not (blocked_octets or http.is_in_head):
             self._active_s = reactor.seconds()
         http.receive(data)
-        if http.blocked_octets < blocked_octets:
+        if blocked_octets and http.blocked_octets < blocked_octets:
             self._active_s = reactor.seconds()
         self._take_requests(http)
-        self._wake()
+        if self._waiting:
+            self._wake()
 
     def _begin(
         self, stream: int, method: bytes, target: bytes, fields: dict[bytes, bytes],
         size_octets: int | None,
     ) -> ClientRequest:  # fmt: skip
-        self._begun.append(ClientRequest(self, stream, method, target, fields, size_octets))
-        return self._begun[-1]
+        if fields is not self._head.fields:
+            self._head = read_head(fields)
+        request = ClientRequest(self, stream, method, target, self._head, size_octets)
+        self._begun.append(request)
+        return request
 
     def _take_requests(self, http: Server[ClientRequest]) -> None:
         """Have all requests answered whose turn it is."""
@@ -150,7 +162,8 @@ class Connection(Protocol):
             request.watch_arrival()
         self._begun.clear()
         self.flush()
-        self._close_if_over(CLOSING_S)
+        if http.is_over:
+            self._close_if_over(CLOSING_S)
         is_held_up = http.unread_octets > UNREAD_OCTETS_MAX
         if is_held_up != self._is_held_up and not self._is_closing:
             self._is_held_up = is_held_up
@@ -161,7 +174,7 @@ class Connection(Protocol):
 
     # What it gets
 
-    @property
+    @cached_property
     def http(self) -> Server[ClientRequest]:
         """The protocol, for a connection that has had a request."""
         assert self._http is not None, "there was a request"
@@ -174,7 +187,8 @@ class Connection(Protocol):
             return
         if not (output := self._http.take_output()):
             return
-        self._has_buffered = self._has_buffered or not is_urgent
+        if not is_urgent:
+            self._has_buffered = True
         if not (self.is_secure or self._has_buffered):
             write_now(self.transport, b"".join(output))
             return
@@ -183,12 +197,12 @@ class Connection(Protocol):
             send_now(self.transport)
 
     def finish(self) -> None:
-        """Go on after a reply."""
-        self.flush()
-        self._active_s = reactor.seconds()
-        self._close_if_over(None)
-        if not self._is_closing:
-            self._take_requests(self.http)
+        """Go on after a reply that has been flushed."""
+        self._active_s, http = reactor.seconds(), self.http
+        if http.is_over:
+            self._close_if_over(None)
+        elif (http.unread_octets or self._is_held_up) and not self._is_closing:
+            self._take_requests(http)
 
     async def has_room(self, request: ClientRequest, patience_s: float) -> bool:
         """Return whether the client takes more of the reply to *request*, after *patience_s* at the

@@ -13,7 +13,8 @@ from twisted.internet.defer import ensureDeferred
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.dns.answer.access import Networks
 from dns_node.doors.http.client_request import ClientRequest
-from dns_node.doors.http.connections import Connection, Connections
+from dns_node.doors.http.connections import LOOPBACK, Connection, Connections
+from dns_node.doors.http.detached import run_detached
 from dns_node.doors.http.https import ServerCertificate
 from dns_node.doors.http.request_queue import RequestQueue
 from dns_node.doors.http.router import HttpReply, HttpRequest
@@ -34,7 +35,6 @@ FIXED: Final = (
     ("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'"),
 )
 """Headers of all replies."""
-LOOPBACK: Final = Networks(("127.0.0.0/8", "::1"))
 
 
 class Answerer(Protocol):
@@ -62,40 +62,34 @@ class _Service:
     def serve(self, request: ClientRequest) -> None:
         """Answer as soon as the router does; clients elsewhere are sent to HTTPS first."""
         connection: Any = request.connection
-        peer, own, headers = connection.client, connection.own, request.headers
-        address, ends, is_secure = "", None, connection.is_secure
-        is_proxied = self._proxies is not None and self._proxies().lists(peer.host)
-        if is_proxied:
-            address = _forwarded_for(headers.get("x-forwarded-for", ""))
+        headers, file = request.headers, request.content if request.is_file else None
+        body = request.content.read() if file is None else b""
+        address, ends, is_secure = connection.client.host, connection.ends, connection.is_secure
+        is_at_loopback = connection.is_at_loopback
+        if self._proxies is not None and self._proxies().lists(address):
+            address = _forwarded_for(headers.get("x-forwarded-for", "")) or address
             is_secure = headers.get("x-forwarded-proto") == "https"
-        else:
-            ends = (peer.host, peer.port), (own.host, own.port)
-        is_redirected = self._redirects and not is_proxied
-        asked = HttpRequest(
-            request.method,
-            request.target,
-            headers,
-            b"" if request.is_file else request.content.read(),
-            address or peer.host,
-            not is_proxied and LOOPBACK.lists(own.host),
-            is_secure,
-            request.content if request.is_file else None,
-            ends,
-        )
-        if is_redirected and needs_https(is_secure, peer.host, request.target.partition("?")[0]):
+            ends, is_at_loopback = None, False
+        elif self._redirects and needs_https(is_secure, address, request.target):
             location = f"https://{headers.get('host', '')}{request.target}"
             reply = HttpReply(308, b"", "", (("Location", location),))
-            ensureDeferred(_send(connection, request, reply))
+            run_detached(_send(connection, request, reply))
             return
+        asked = HttpRequest(
+            request.method, request.target, headers, body, address, is_at_loopback, is_secure, file,
+            ends,
+        )  # fmt: skip
         self._queue.put(
             lambda: request.owner,
             connection,
-            lambda: request.is_lost or ensureDeferred(self._answer(connection, request, asked)),
+            lambda: run_detached(self._answer(connection, request, asked)),
         )
 
     async def _answer(
         self, connection: Connection, request: ClientRequest, asked: HttpRequest
     ) -> None:
+        if request.is_lost:
+            return
         if request.target == "*":  # RFC 9110 section 9.3.7
             reply = HttpReply(200 if request.method == "OPTIONS" else 405, b"", "")
         elif request.method == "GET":  # Once nobody waits for it any more, it ends.
@@ -157,6 +151,7 @@ async def _finish(connection: Connection, request: ClientRequest, size_octets: i
         if not await connection.has_room(request, STUCK_S):
             request.cut()
             return
+        connection.flush()
     request.forget()
     connection.finish()
 
@@ -178,9 +173,9 @@ def _compose_fields(
     return tuple((name.encode(), value.encode("latin-1")) for name, value in found.values())
 
 
-def needs_https(is_secure: bool, client: str, path: str) -> bool:
-    """Return whether a request to *path* from the address *client* must come by HTTPS first."""
-    return not (is_secure or LOOPBACK.lists(client) or path.startswith("/health/"))
+def needs_https(is_secure: bool, client: str, target: str) -> bool:
+    """Return whether a request to *target* from the address *client* must come by HTTPS first."""
+    return not (is_secure or LOOPBACK.lists(client) or target.startswith("/health/"))
 
 
 def _forwarded_for(header: str) -> str:

@@ -53,26 +53,37 @@ class EditReader:
         self._default_ttl_s = default_ttl_s
         self.problems: list[ProblemItem] = []
 
-    async def operations(
-        self, edits: Sequence[messages.Edit], pointer: str = "/changes"
-    ) -> tuple[Operation, ...]:
-        """Return what *edits*, which stand at *pointer*, ask for.  Raises HttpError with all
-        problems that were found so far."""
+    async def operations(self, edits: Sequence[messages.Edit]) -> tuple[Operation, ...]:
+        """Return what the *edits* of a change ask for.  Raises HttpError with all problems that
+        were found so far."""
         found, slices = [], Slices()
         for n, edit in enumerate(edits):
-            await slices.rest()
-            made = self._operation(edit, f"{pointer}/{n}")
-            zone = getattr(edit, "zone", None)
-            if isinstance(made, Add | Remove | Replace | Hide | PutComments) and zone is not None:
-                made = replace(made, zone=self.name(zone, f"{pointer}/{n}/zone"))
-            if isinstance(made, Add | Remove | Replace) and (name := getattr(edit, "view", None)):
-                made = InView(name, made)
-            found.append(made)
+            if n:
+                await slices.rest()
+            if (made := self._placed(edit, f"/changes/{n}")) is not None:
+                found.append(made)
             if len(self.problems) >= PROBLEMS_MAX:
                 break
         if self.problems:
             raise HttpError(422, *self.problems)
-        return tuple(each for each in found if each is not None)
+        return tuple(found)
+
+    def operation(self, edit: messages.Edit) -> Operation:
+        """Return what a request with one *edit* asks for.  Raises HttpError with all problems."""
+        made = self._placed(edit, "/0")
+        if made is None or self.problems:
+            raise HttpError(422, *self.problems)
+        return made
+
+    def _placed(self, edit: messages.Edit, at: str) -> Operation | None:
+        """Return the operation for *edit*, in the zone and the view that it names."""
+        made = self._operation(edit, at)
+        zone = getattr(edit, "zone", None)
+        if zone is not None and isinstance(made, Add | Remove | Replace | Hide | PutComments):
+            made = replace(made, zone=self.name(zone, f"{at}/zone"))
+        if (name := getattr(edit, "view", None)) and isinstance(made, Add | Remove | Replace):
+            return InView(name, made)
+        return made
 
     def _operation(self, edit: messages.Edit, at: str) -> Operation | None:
         match edit:
@@ -122,12 +133,12 @@ class EditReader:
         number = self._read(parse_type, rrtype, f"{at}/type")
         if owner is None or number is None:
             return None
-        rdatas = []
+        rdatas, spell = [], partial(spell_rdata, number)
         for n, text in enumerate(records):
-            if len(self.problems) >= PROBLEMS_MAX:
+            if (rdata := self._read(spell, text, f"{at}/records/{n}")) is not None:
+                rdatas.append(rdata)
+            elif len(self.problems) >= PROBLEMS_MAX:
                 break
-            rdata = self._read(lambda text: spell_rdata(number, text), text, f"{at}/records/{n}")
-            rdatas += [] if rdata is None else [rdata]
         return owner, number, tuple(rdatas)
 
     def name(self, text: str, at: str) -> WireName | None:

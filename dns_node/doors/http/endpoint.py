@@ -21,6 +21,9 @@ from dns_node.doors.http.problems import HttpError
 from dns_node.doors.zone_files.managed_files import ManagedFiles
 from dns_node.store.history import HistoryRow
 
+FIXED_PARTS = 3
+"""The first parts of a path, the empty one included, are never variable."""
+
 
 class NoQuery(msgspec.Struct, forbid_unknown_fields=True):
     """No parameters."""
@@ -57,12 +60,10 @@ class Upload:
 
 class Call(msgspec.Struct, frozen=True):
     """One request: who asks whom, the variable parts of the path, the parameters and the body.
-    *operation* is the id that its Idempotency-Key stands for, *last_event* its Last-Event-ID.
+    *operation* is the id that its Idempotency-Key stands for; *headers* have lower-case names.
     *session* is the secret of the session, '' for a token, and *is_secure* says whether the client
     uses HTTPS; *ends* are those of its connection, None behind a proxy.  Long requests tell
-    *progress* what is done, and how much there is in all if that is known.  *is_new_only*: it has
-    `If-None-Match: *` (`creation.only_new`).  *accepts* are the headers Accept and
-    Accept-Encoding."""
+    *progress* what is done, and how much there is in all if that is known."""
 
     api: NodeApi
     files: ManagedFiles
@@ -71,13 +72,16 @@ class Call(msgspec.Struct, frozen=True):
     query: Any = None
     body: Any = None
     operation: bytes | None = None
-    last_event: str = ""
+    headers: Mapping[str, str] = {}
     session: str = ""
     is_secure: bool = False
     ends: tuple[Place, Place] | None = None
     progress: NoteProgress = note_nothing
-    is_new_only: bool = False
-    accepts: tuple[str, str] = ("", "")
+
+    @property
+    def is_new_only(self) -> bool:
+        """Whether it has `If-None-Match: *` (`creation.only_new`)."""
+        return self.headers.get("if-none-match", "").strip() == "*"
 
     def origin(self) -> str:
         """Return the address of the client, or which user it is if that is one of this machine:
@@ -143,21 +147,22 @@ class Endpoint:
     may_create: bool = False
     parts: tuple[str, ...] = field(init=False)
     """The path, split at its slashes."""
-    _variables: tuple[str, ...] = field(init=False)
-    """For each part, the name of its variable; '' for a fixed one."""
+    _rest: tuple[tuple[int, str], ...] = field(init=False)
+    """For each part behind `FIXED_PARTS`, its place and the name of its variable ('': none)."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "parts", tuple(self.path.split("/")))
-        names = (part[1:-1] if part.startswith("{") else "" for part in self.parts)
-        object.__setattr__(self, "_variables", tuple(names))
+        names = [part[1:-1] if part.startswith("{") else "" for part in self.parts]
+        assert not any(names[:FIXED_PARTS]), "the router finds endpoints by these parts"
+        object.__setattr__(self, "_rest", tuple(enumerate(names))[FIXED_PARTS:])
 
     def match(self, parts: list[str]) -> dict[str, str] | None:
-        """Return the variable parts of a path that was split at its slashes; None for another
-        path."""
+        """Return the variable parts of a path that was split at its slashes, and whose
+        `FIXED_PARTS` are those of this endpoint; None for another path."""
         if len(self.parts) != len(parts):
             return None
         found = {}
-        for at, variable in enumerate(self._variables):
+        for at, variable in self._rest:
             if variable and parts[at]:
                 found[variable] = parts[at]
             elif parts[at] != self.parts[at]:

@@ -63,8 +63,9 @@ async def _events(call: Call) -> AsyncGenerator[bytes, None]:
     jobs = _jobs(call)
     with call.api.store.view() as view:
         told, rights = view.revision(), _rights(call, view)
-    if call.last_event.isascii() and call.last_event.isdigit() and len(call.last_event) < 19:
-        told = max(min(int(call.last_event), told), told - CAUGHT_UP_MAX)
+    last = call.headers.get("last-event-id", "")
+    if last.isascii() and last.isdigit() and len(last) < 19:
+        told = max(min(int(last), told), told - CAUGHT_UP_MAX)
     while True:
         found = []
         with call.api.store.view() as view:

@@ -25,7 +25,7 @@ async def metrics(call: Call) -> WithHeaders:
     from dns_node.doors.http.metrics_page import CLASSIC, OPENMETRICS, list_rows, prepare_metrics
 
     call.require(Need("read"))
-    form = OPENMETRICS if prefers_openmetrics(call.accepts[0]) else CLASSIC
+    form = OPENMETRICS if prefers_openmetrics(call.headers.get("accept", "")) else CLASSIC
 
     async def compose() -> bytes:
         return await deferToThread(prepare_metrics(call.api, await list_rows(call.api), form))

@@ -96,7 +96,7 @@ def _as_accepted(
     call: Call, compressed: bytes, content_type: str, *headers: tuple[str, str]
 ) -> WithHeaders:
     """Return the reply with what *compressed* holds, for browsers as it is."""
-    if prefers_gzip(call.accepts[1]):
+    if prefers_gzip(call.headers.get("accept-encoding", "")):
         headers = (*headers, ("Content-Encoding", "gzip"))
     else:
         compressed = gzip.decompress(compressed)

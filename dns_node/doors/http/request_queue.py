@@ -15,24 +15,23 @@ Begin = Callable[[], object]
 
 
 class RequestQueue:
-    """Calls what it is given, on the reactor *clock*: at once while the slice of this turn lasts.
+    """Calls what it is given, on the reactor *clock*: at once while the slice lasts.
     Of those that have to wait, it calls one of each owner in turn, of these one of each connection
     in turn, and in order for each connection."""
 
     def __init__(self, clock: Any):
         self._clock = clock
         self._waiting: OrderedDict[str, OrderedDict[Hashable, deque[Begin]]] = OrderedDict()
-        self._is_running = False
-        self._until_s = 0.0
+        self._left_s = SLICE_S
+        """What the requests have left of the slice.  It lasts until they have used it up, however
+        many turns that takes: so most requests need no timer."""
+        self._is_due = False
+        """Whether the next slice begins in the next turn."""
 
     def put(self, find_owner: Callable[[], str], connection: Hashable, begin: Begin) -> None:
         """Have *begin* called, now or soon; *find_owner* returns who asks."""
-        now_s = self._clock.seconds()
-        if not self._is_running:
-            self._is_running, self._until_s = True, now_s + SLICE_S
-            self._clock.callLater(0, self._run)
-        if not self._waiting and now_s < self._until_s:
-            begin()
+        if not self._waiting and not self._is_due:
+            self._call(begin)
             return
         own = self._waiting.setdefault(find_owner(), OrderedDict())
         own.setdefault(connection, deque()).append(begin)
@@ -49,11 +48,15 @@ class RequestQueue:
             del self._waiting[owner]
         return begin
 
+    def _call(self, begin: Begin) -> None:
+        began_s = self._clock.seconds()
+        begin()
+        self._left_s -= self._clock.seconds() - began_s
+        if self._left_s <= 0 and not self._is_due:
+            self._is_due = True
+            self._clock.callLater(0, self._run)
+
     def _run(self) -> None:
-        self._until_s = self._clock.seconds() + SLICE_S
-        while self._waiting:
-            self._next()()
-            if self._clock.seconds() >= self._until_s:
-                self._clock.callLater(0, self._run)
-                return
-        self._is_running = False
+        self._left_s, self._is_due = SLICE_S, False
+        while self._waiting and not self._is_due:
+            self._call(self._next())

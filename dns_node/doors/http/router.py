@@ -4,7 +4,7 @@ import base64
 import binascii
 import functools
 import os
-from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping, Sequence
+from collections.abc import AsyncGenerator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, BinaryIO
 from urllib.parse import parse_qsl, unquote
@@ -49,7 +49,15 @@ from dns_node.doors.http import (
     zones,
 )
 from dns_node.doors.http.cookies import KEY_HEADER, find_secrets, refuse_other_sites
-from dns_node.doors.http.endpoint import Call, Endpoint, Stream, Text, Upload, WithHeaders
+from dns_node.doors.http.endpoint import (
+    FIXED_PARTS,
+    Call,
+    Endpoint,
+    Stream,
+    Text,
+    Upload,
+    WithHeaders,
+)
 from dns_node.doors.http.host_name import check_host
 from dns_node.doors.http.json_body import parse_body
 from dns_node.doors.http.openapi import UPLOADED, compose_document
@@ -116,6 +124,9 @@ class HttpReply(msgspec.Struct, frozen=True):
     size_octets: int | None = None
 
 
+_NOT_PLAIN = (WithHeaders, HttpReply, Stream, Text)
+
+
 class Router:
     """Answers requests to *endpoints* from the node of *api*.  *door* is what the log calls
     them."""
@@ -130,12 +141,21 @@ class Router:
         self._api, self._files, self._door = api, files, door
         self._endpoints: dict[tuple[str, ...], list[Endpoint]] = {}
         for endpoint in endpoints:
-            self._endpoints.setdefault(_beginning(endpoint.parts), []).append(endpoint)
+            self._endpoints.setdefault(endpoint.parts[:FIXED_PARTS], []).append(endpoint)
         self._searches, self._surveys = Searches(), Searches()
 
     async def answer(self, request: HttpRequest) -> HttpReply:
         """Return the reply; never raises."""
-        return await _reply_of(self._run(request), functools.partial(self._tell, request))
+        try:
+            return _reply_with(await self._run(request))
+        except Exception as error:
+            return self._refuse(request, error)
+
+    def _refuse(self, request: HttpRequest, error: Exception) -> HttpReply:
+        """Return the reply to a request that has ended with *error*."""
+        answer = problems.from_exception(error)
+        self._tell(request, answer)
+        return _refusal(answer)
 
     def _tell(self, request: HttpRequest, error: HttpError) -> None:
         """Tell the operator if *error* refuses a login or a right."""
@@ -185,19 +205,15 @@ class Router:
                 raise HttpError.of(422, what)
         elif endpoint.body is not None:
             body = parse_body(request.body, endpoint.body)
-        wanted = _parameters(endpoint, query)
         call = Call(
-            self._api, self._files, actor, parts, wanted, body, operation,
-            request.headers.get("last-event-id", ""), session, request.is_secure, request.ends,
-            is_new_only=request.headers.get("if-none-match", "").strip() == "*",
-            accepts=(request.headers.get("accept", ""), request.headers.get("accept-encoding", "")),
+            self._api, self._files, actor, parts, _parameters(endpoint, query), body, operation,
+            request.headers, session, request.is_secure, request.ends,
         )  # fmt: skip
         if endpoint.is_long and jobs.is_wanted(request.headers.get("prefer", "")):
-            tell = functools.partial(self._tell, request)
-            return self._begin_job(endpoint, call, f"{endpoint.method} {path}", tell)
+            return self._begin_job(endpoint, call, request, f"{endpoint.method} {path}")
         if endpoint.is_search or endpoint.is_survey:
             turns = self._searches if endpoint.is_search else self._surveys
-            return await turns.run(actor.name, lambda: endpoint.run(call))
+            return await turns.run(actor.name, functools.partial(endpoint.run, call))
         return await endpoint.run(call)
 
     async def _find_earlier(
@@ -215,7 +231,7 @@ class Router:
         return operation, again
 
     def _begin_job(
-        self, endpoint: Endpoint, call: Call, request: str, tell: Callable[[HttpError], None]
+        self, endpoint: Endpoint, call: Call, request: HttpRequest, name: str
     ) -> HttpReply:
         """Return the job that carries the request out, or the reply if there is one at once."""
         known, key = self._api.jobs, call.operation
@@ -228,10 +244,8 @@ class Router:
                 call = replace(call, body=os.fdopen(os.dup(call.body.fileno()), "rb"))
             job = known.start(
                 call.actor.name,
-                request,
-                lambda job: _reply_of(
-                    _run_to_end(endpoint, replace(call, progress=job.note)), tell
-                ),
+                name,
+                lambda job: self._run_job(endpoint, replace(call, progress=job.note), request),
                 key,
                 call.actor.account,
             )
@@ -239,6 +253,16 @@ class Router:
                 return job.outcome
         headers = ("Location", f"/v1/jobs/{job.number}"), ("Preference-Applied", "respond-async")
         return HttpReply(202, _encoder.encode(jobs.describe_job(job)), headers=headers)
+
+    async def _run_job(self, endpoint: Endpoint, call: Call, request: HttpRequest) -> HttpReply:
+        """Return the reply of *endpoint*, and close the file that *call* may have; never raises."""
+        try:
+            return _reply_with(await endpoint.run(call))
+        except Exception as error:
+            return self._refuse(request, error)
+        finally:
+            if endpoint.body is Upload:
+                call.body.close()
 
     def _require_membership(self) -> None:
         """Return if this node hears of accounts that are deleted; otherwise raise HttpError."""
@@ -275,24 +299,10 @@ class Router:
         return ""
 
 
-async def _run_to_end(endpoint: Endpoint, call: Call) -> Any:
-    """Return what *endpoint* does, and close the file that *call* may have."""
-    try:
-        return await endpoint.run(call)
-    finally:
-        if endpoint.body is Upload:
-            call.body.close()
-
-
-async def _reply_of(running: Awaitable[Any], tell: Callable[[HttpError], None]) -> HttpReply:
-    """Return the reply to a request that is being carried out, and *tell* of an error; never
-    raises."""
-    try:
-        found = await running
-    except Exception as error:
-        answer = problems.from_exception(error)
-        tell(answer)
-        return _refusal(answer)
+def _reply_with(found: Any) -> HttpReply:
+    """Return the reply with what an endpoint has *found*."""
+    if not isinstance(found, _NOT_PLAIN):
+        return HttpReply(200, _encoder.encode(found))
     headers: tuple[tuple[str, str], ...] = ()
     if isinstance(found, WithHeaders):
         found, headers = found.reply, found.headers
@@ -304,11 +314,6 @@ async def _reply_of(running: Awaitable[Any], tell: Callable[[HttpError], None]) 
         case Text(octets, content_type):
             return HttpReply(200, octets, content_type, headers)
     return HttpReply(200, _encoder.encode(found), JSON, headers)
-
-
-def _beginning(parts: Sequence[str]) -> tuple[str, ...]:
-    """Return the parts of a path that no endpoint has as variables."""
-    return tuple(parts[:3])
 
 
 def _find(
@@ -324,7 +329,7 @@ def _find(
     except UnicodeDecodeError:
         raise HttpError.of(400, "The path is not UTF-8.") from None
     wanted = "GET" if method == "HEAD" else method
-    alike = endpoints.get(_beginning(parts), ())
+    alike = endpoints.get(tuple(parts[:FIXED_PARTS]), ())
     for endpoint in alike:
         if endpoint.method == wanted and (found := endpoint.match(parts)) is not None:
             return endpoint, found
@@ -347,12 +352,12 @@ def _token(authorization: str) -> str:
 
 def _parameters(endpoint: Endpoint, query: str) -> Any:
     try:
-        pairs = []
+        found = {}
         if query:
             pairs = parse_qsl(query, keep_blank_values=True, errors="strict", max_num_fields=50)
-        found = dict(pairs)
-        if len(found) < len(pairs):
-            raise HttpError.of(400, "A parameter is there twice.")
+            found = dict(pairs)
+            if len(found) < len(pairs):
+                raise HttpError.of(400, "A parameter is there twice.")
         return msgspec.convert(found, endpoint.query, strict=False)
     except msgspec.ValidationError as error:
         raise problems.from_validation(error) from None

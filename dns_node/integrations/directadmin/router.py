@@ -31,8 +31,8 @@ from dns_node.diagnostics.printable import printable
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.zone.panel import DOOR, Panel, Sending
 from dns_node.doors.console.replies import warnings_on
+from dns_node.doors.http.connections import LOOPBACK
 from dns_node.doors.http.cookies import refuse_other_sites
-from dns_node.doors.http.door import LOOPBACK
 from dns_node.doors.http.problems import HttpError
 from dns_node.doors.http.router import HttpReply, HttpRequest
 from dns_node.doors.zone_files.managed_files import ManagedFiles, guard_owner

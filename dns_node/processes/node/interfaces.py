@@ -37,6 +37,8 @@ class Interfaces:
 
     async def answer(self, request: HttpRequest) -> HttpReply:
         """Return the reply; never raises."""
+        if request.target.startswith("/v1/"):  # As most do.
+            return await self._own.answer(request)
         first = request.target.partition("?")[0].split("/")[1:2]
         found = self._others.get(first[0]) if first else None
         if found is None:

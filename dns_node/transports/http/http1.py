@@ -8,6 +8,8 @@ from functools import lru_cache
 from http.client import responses
 from typing import Final, Generic
 
+import msgspec
+
 from dns_node.transports.http.messages import (
     HEAD_OCTETS_MAX,
     Begin,
@@ -23,9 +25,8 @@ _END: Final = b"\r\n\r\n"
 _TOKEN: Final = rb"[!#$%&'*+.^_`|~0-9A-Za-z-]+"
 _TEXT: Final = rb"[\t -~\x80-\xff]*"
 # A client may send an empty line before a request (section 2.2).
-_HEAD: Final = re.compile(
-    rb"(?:\r\n)?(%b) ([!-~\x80-\xff]+) HTTP/1\.([01])\r\n((?:%b:%b\r\n)*)" % (_TOKEN, _TOKEN, _TEXT)
-)
+_HEAD: Final = re.compile(rb"(?s)(?:\r\n)?(%b) ([!-~\x80-\xff]+) HTTP/1\.([01])\r\n(.*)" % _TOKEN)
+_LINES: Final = re.compile(rb"(?:%b:%b\r\n)*" % (_TOKEN, _TEXT))
 _FIELD: Final = re.compile(rb"(%b):(%b)\r\n" % (_TOKEN, _TEXT))
 _CHUNK: Final = re.compile(rb"([0-9A-Fa-f]{1,15})[\t ]*(?:;%b)?" % _TEXT)
 _SINGLE: Final = frozenset((b"content-length", b"transfer-encoding", b"host"))
@@ -33,6 +34,17 @@ _SINGLE: Final = frozenset((b"content-length", b"transfer-encoding", b"host"))
 
 _MALFORMED: Final = refuse(400, b"That is no request of HTTP/1.1.")
 _TOO_LONG: Final = refuse(431, b"The header fields are too long.")
+
+
+class _Fields(msgspec.Struct, frozen=True):
+    """The *lines* behind the first one of a request, as *fields*, and what they say about the size
+    of its body (None: it comes in chunks) and about the connection."""
+
+    lines: bytes
+    fields: dict[bytes, bytes]
+    size_octets: int | None
+    is_last: bool = False
+    awaits_continue: bool = False
 
 
 class Http1(Generic[R]):
@@ -51,7 +63,7 @@ class Http1(Generic[R]):
         """What has yet to come of the body, or of the chunk and the end of its line."""
         self._is_chunked = self._is_reply_chunked = False
         self._is_waiting = self._is_old = self._is_last = False
-        self._known: tuple[bytes, dict[bytes, bytes]] = b"", {}
+        self._known = _Fields(b"", {}, 0)
         """The fields of the last request, which are often those of the next one too."""
 
     @property
@@ -73,14 +85,19 @@ class Http1(Generic[R]):
         if self._is_waiting or self.is_over:
             return []
         try:
-            if self._request is None:
-                self._request = self._read_head()
-            if self._request is None or not self._read_body(self._request):
+            if (request := self._request) is None:
+                request = self._request = self._read_head()
+            if request is None:
+                return []
+            if self._is_chunked:
+                if not self._read_chunks(request):
+                    return []
+            elif self._left_octets and not self._hand_over(request, self._left_octets):
                 return []
         except Refusal as refusal:
             self.refuse(0, refusal.response)
             return []
-        request, self._request = self._request, None
+        self._request = None
         self._is_waiting = True
         return [request]
 
@@ -102,9 +119,10 @@ class Http1(Generic[R]):
     def respond(self, stream: int, response: HttpResponse) -> None:
         """Send *response*; there is one *stream*."""
         assert not stream, "requests have no number"
-        size = b"" if response.status == 204 else b"Content-Length: %d\r\n" % len(response.body)
-        body = b"" if response.is_head else response.body
-        self._output.append(self._compose_head(response, size) + body)
+        body = response.body
+        size = b"" if response.status == 204 else b"Content-Length: %d\r\n" % len(body)
+        head = self._compose_head(response, size)
+        self._output.append(head if response.is_head else head + body)
         self._finish()
 
     def refuse(self, stream: int, response: HttpResponse) -> None:
@@ -140,66 +158,52 @@ class Http1(Generic[R]):
 
     def _compose_head(self, response: HttpResponse, size: bytes) -> bytes:
         head = _compose_lines(response.status, response.fields) + size
-        is_closing = self._is_last or self.is_over
-        return head + (b"Connection: close\r\n\r\n" if is_closing else b"\r\n")
+        return head + (b"Connection: close\r\n\r\n" if self._is_last or self.is_over else b"\r\n")
 
     def _finish(self) -> None:
         self._is_waiting = False
-        self.is_over = self.is_over or self._is_last
+        if self._is_last:
+            self.is_over = True
 
     # Requests
 
     def _read_head(self) -> R | None:
         """Return the request that begins in the buffer; None: more of it has to come."""
-        end = self._buffer.find(_END, 0, HEAD_OCTETS_MAX)
-        if end < 0:
-            if len(self._buffer) >= HEAD_OCTETS_MAX:
+        buffer = self._buffer
+        if (end := buffer.find(_END, 0, HEAD_OCTETS_MAX)) < 0:
+            if len(buffer) >= HEAD_OCTETS_MAX:
                 raise Refusal(_TOO_LONG)
             return None
-        found = _HEAD.fullmatch(bytes(self._buffer[: end + 2]))
-        if found is None:
-            raise Refusal(_MALFORMED)  # a proxy may see another line there
-        del self._buffer[: end + len(_END)]
+        if (found := _HEAD.fullmatch(buffer, 0, end + 2)) is None:
+            raise Refusal(_MALFORMED)
         method, target, minor, lines = found.groups()
-        if lines != self._known[0]:
-            self._known = lines, _read_fields(lines)
-        fields = self._known[1]
-        try:
-            size = read_size(fields)
-        except ValueError:
-            raise Refusal(_MALFORMED) from None
-        self._is_old = minor == b"0"
-        self._is_last = self._is_old or b"close" in fields.get(b"connection", b"").lower()
-        coding = fields.get(b"transfer-encoding")
-        self._is_chunked = coding is not None
-        if coding is None:
-            size = size or 0
-        elif size is not None or coding.lower() != b"chunked" or self._is_old:
+        del buffer[: end + 4]
+        if lines != (known := self._known).lines:
+            known = self._known = _read_fields(lines)
+        size = known.size_octets
+        self._is_old = is_old = minor == b"0"
+        self._is_last = is_old or known.is_last
+        self._is_chunked = size is None
+        if is_old and size is None:
             raise Refusal(_MALFORMED)
         self._left_octets = size or 0
-        request = self._begin(0, method, target, fields, size)
-        if fields.get(b"expect", b"").lower() == b"100-continue" and not self._buffer:
+        request = self._begin(0, method, target, known.fields, size)
+        if known.awaits_continue and not buffer:
             self._output.append(b"HTTP/1.1 100 Continue\r\n\r\n")
         return request
 
-    def _read_body(self, request: R) -> bool:
-        """Hand over what has come of the body; return whether that was the end."""
-        if self._is_chunked:
-            return self._read_chunks(request)
-        if self._left_octets and self._buffer:
-            self._hand_over(request, self._left_octets)
+    def _hand_over(self, request: R, octets_max: int) -> bool:
+        """Hand over what has come of the next *octets_max*; return whether nothing is left."""
+        if part := bytes(self._buffer[:octets_max]):
+            del self._buffer[:octets_max]
+            self._left_octets -= len(part)
+            request.take(part)
         return not self._left_octets
 
-    def _hand_over(self, request: R, octets_max: int) -> None:
-        part = bytes(self._buffer[:octets_max])
-        del self._buffer[:octets_max]
-        self._left_octets -= len(part)
-        request.take(part)
-
     def _read_chunks(self, request: R) -> bool:
-        """Do the same with chunks (section 7.1)."""
+        """Hand over what has come of the chunks (section 7.1); return whether that was the end."""
         while True:
-            if self._left_octets > 2 and self._buffer:
+            if self._left_octets > 2:
                 self._hand_over(request, self._left_octets - 2)
             if self._left_octets:
                 if self._left_octets > 2 or len(self._buffer) < 2:
@@ -231,14 +235,26 @@ class Http1(Generic[R]):
         return found
 
 
-def _read_fields(lines: bytes) -> dict[bytes, bytes]:
-    found = [(name.lower(), value.strip(b" \t")) for name, value in _FIELD.findall(lines)]
-    fields = dict(found)
-    if len(fields) < len(found):
-        names = [name for name, _ in found]
-        if any(names.count(name) > 1 for name in _SINGLE):
-            raise Refusal(_MALFORMED)
-    return fields
+def _read_fields(lines: bytes) -> _Fields:
+    """Return what the *lines* of a head say; raises Refusal if they are malformed."""
+    if not _LINES.fullmatch(lines):
+        raise Refusal(_MALFORMED)  # a proxy may see another line there
+    parts = _FIELD.split(lines)  # nothing, a name, its value, and so on
+    names = list(map(bytes.lower, parts[1::3]))
+    fields = dict(zip(names, map(bytes.strip, parts[2::3]), strict=True))
+    if len(fields) < len(names) and any(names.count(name) > 1 for name in _SINGLE):
+        raise Refusal(_MALFORMED)
+    try:
+        size = read_size(fields)
+    except ValueError:
+        raise Refusal(_MALFORMED) from None
+    if (coding := fields.get(b"transfer-encoding")) is None:
+        size = size or 0
+    elif size is not None or coding.lower() != b"chunked":
+        raise Refusal(_MALFORMED)
+    is_last = b"close" in fields.get(b"connection", b"").lower()
+    awaits_continue = fields.get(b"expect", b"").lower() == b"100-continue"
+    return _Fields(lines, fields, size, is_last, awaits_continue)
 
 
 @lru_cache(maxsize=256)

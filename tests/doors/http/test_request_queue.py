@@ -44,9 +44,22 @@ def test_a_request_that_others_wait_for_is_not_overtaken():
     clock, begun = Clock(), []
     queue = RequestQueue(clock)
     queue.put(str, "a", lambda: setattr(clock, "rightNow", SLICE_S))
+    queue.put(str, "a", lambda: queue.put(str, "a", lambda: begun.append(2)))
     queue.put(str, "a", lambda: begun.append(1))
-    clock.rightNow = 0.0
-    queue.put(str, "a", lambda: begun.append(2))
     assert begun == []
     clock.advance(0)
     assert begun == [1, 2]
+
+
+def test_a_client_that_asks_now_and_then_never_waits():
+    clock, begun = Clock(), []
+    queue = RequestQueue(clock)
+
+    def begin():
+        begun.append(True)
+        clock.rightNow += SLICE_S / 3
+
+    for number in range(1, 20):
+        queue.put(str, "a", begin)
+        assert len(begun) == number
+        clock.advance(1)

@@ -1,0 +1,33 @@
+"""Runs a coroutine whose result nobody waits for.
+
+`ensureDeferred` also provides a result, cancellation and a context of its own, and takes five times
+as long for it.  Every request would pay for that.
+"""
+
+import logging
+from collections.abc import Coroutine
+from typing import Any
+
+from twisted.python.failure import Failure
+
+_log = logging.getLogger("dns_node.http")
+
+
+def run_detached(coroutine: Coroutine[Any, Any, None]) -> None:
+    """Run *coroutine*, which awaits Deferreds, to its end.  An exception is logged, not raised."""
+    _go_on(None, coroutine)
+
+
+def _go_on(result: Any, coroutine: Any) -> None:
+    try:
+        if isinstance(result, Failure):
+            awaited = result.throwExceptionIntoGenerator(coroutine)
+        else:
+            awaited = coroutine.send(result)
+    except StopIteration:
+        return
+    except Exception:
+        _log.exception("an HTTP request ended with an unexpected error")
+        return
+    # A Deferred is yielded only while it has no result, so this does not recurse.
+    awaited.addBoth(_go_on, coroutine)
