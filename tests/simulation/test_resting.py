@@ -13,7 +13,7 @@ def rested(new_cluster, count):
     return cluster, leader
 
 
-@pytest.mark.parametrize(("count", "wake_ups_max"), [(1, 1), (3, 4)])
+@pytest.mark.parametrize(("count", "wake_ups_max"), [(1, 1), (3, 2)])
 def test_a_node_at_rest_wakes_up_only_for_heartbeats(new_cluster, count, wake_ups_max):
     cluster, _ = rested(new_cluster, count)
     times = {node: set() for node in cluster.hosts}
@@ -31,7 +31,7 @@ def test_members_at_rest_hear_of_each_other_every_second(new_cluster):
         for status in (replica.status() for replica in cluster.replicas.values()):
             assert (status.leader, status.obstacle) == (leader, "")
             # Followers hear of each other from the leader, whose news is one heartbeat old.
-            assert max(member.silence_s for member in status.members) < 1.3
+            assert max(member.silence_s for member in status.members) < 1.6
 
 
 def test_a_silent_leader_is_given_up_within_the_election_timeout(new_cluster):

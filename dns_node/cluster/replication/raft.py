@@ -36,6 +36,9 @@ from dns_node.store.private_files import write_file
 VERSION = "0.3.17"
 HEARTBEAT_S = 0.1
 ELECTION_MIN_S, ELECTION_MAX_S = 1.0, 2.0
+RESTING_HEARTBEAT_S = 0.5
+RESTING_ELECTION_MIN_S = 1.25
+"""At rest, a heartbeat may be three quarters of a second late."""
 FALLBACK_S = 3.0
 APPEND_OCTETS_MAX = 1 << 20
 TERMS_SINCE_S = 1_767_225_600
@@ -374,6 +377,10 @@ class RaftCore:
         if may_stand != self._may_stand:
             self._may_stand = may_stand
             self._report()
+
+    def set_resting(self, is_resting: bool) -> None:
+        """Note whether heartbeats come only every `RESTING_HEARTBEAT_S`."""
+        self._core.conf.raftMinTimeout = RESTING_ELECTION_MIN_S if is_resting else ELECTION_MIN_S
 
     def submit(self, payload: bytes) -> None:
         """Queue a payload: the next tick appends it if this node still leads."""

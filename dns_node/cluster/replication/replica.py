@@ -40,7 +40,7 @@ from dns_node.cluster.replication.peer_faults import PeerFaults
 from dns_node.cluster.replication.peer_permissions import IdentifiedPeer, PeerPermissions
 from dns_node.cluster.replication.proposer import DEADLINE_S, Proposer
 from dns_node.cluster.replication.pulse import Pulse, until_next
-from dns_node.cluster.replication.raft import RaftCore
+from dns_node.cluster.replication.raft import RESTING_HEARTBEAT_S, RaftCore
 from dns_node.cluster.replication.raft_messages import (
     AppendEntries,
     Envelope,
@@ -56,8 +56,6 @@ TICK_S = 0.025
 HOUSEKEEPING_S = 0.1
 AWAKE_S = 0.5
 """For so long after anything but heartbeats, the replica ticks and keeps house at these rates."""
-RESTING_HEARTBEAT_S = 0.25
-"""A quarter of the shortest election timeout, and of `QUORUM_CONTACT_S`."""
 RESTING_S = 1.0
 NEWS_S = 0.002
 """While commands wait, the message that entries are committed waits so long for the next entry,
@@ -571,6 +569,8 @@ class Replica:
             for follower in self.followers:
                 follower.stir()
         core = self._core()
+        if core is not None:
+            core.set_resting(is_resting)
         if is_resting and core is not None and (core.is_leader or now_s < core.election_s):
             self._try_step()
         else:
@@ -713,7 +713,7 @@ class Replica:
             if self.memory.look(self.journal, self._seconds()):
                 self.reports.remind_all()
             self.reports.tell_table()
-            self.reports.repeat()
+            self.reports.repeat(self._pulse.is_resting)
             self.progress.check_waits()
         self.proposer.tick()
 

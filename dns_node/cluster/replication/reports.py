@@ -106,16 +106,19 @@ class Reports:
         self.digests.keep(self._progress.members)
         self._next_roster_s = 0.0
 
-    def repeat(self) -> None:
-        """Tell again what peers may have missed, and what they have not taken."""
+    def repeat(self, is_resting: bool) -> None:
+        """Tell again what peers may have missed, and what they have not taken.  A leader that
+        *is_resting* and its followers know the same, and hear each other anyway."""
         for node in self._unreminded & self._permissions.up.keys():
             self._remind(node)
         now_s = self._seconds()
         if now_s >= self._next_roster_s:
             # At round times, when a replica at rest wakes up.
             self._next_roster_s = (now_s // ROSTER_EVERY_S + 1) * ROSTER_EVERY_S
+            leadership = self._leadership
             for node in list(self._permissions.up):
-                self._tell_roster(node)
+                if not (is_resting and (leadership.is_leading or node == leadership.heard)):
+                    self._tell_roster(node)
 
     def _role(self) -> str:
         return self._permissions.members.get(self._leadership.node, ("", ""))[1]
