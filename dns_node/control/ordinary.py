@@ -12,7 +12,9 @@ from dns_node.cluster.operations.operation import ITEM_OCTETS, RECORDS_MIN
 from dns_node.cluster.operations.records import ZONE_SINCE, Add, Remove, Replace
 from dns_node.control.request import Edits, Options
 from dns_node.control.signing.large_signing import CLOSING
+from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import ANY, DS
+from dns_node.dns.zone.view import ZoneHeader
 from dns_node.store.reader import LmdbReader
 
 ITEMS_MAX: Final = 32
@@ -20,15 +22,17 @@ ITEMS_MAX: Final = 32
 ROWS_OCTETS_MAX: Final = 32 * ITEM_OCTETS
 """Reading more rows to count their records would hold up the node."""
 
+_REMOVED_LIMIT: Final = RECORDS_MIN // 2
+"""As in `mass_removal.removes_little`."""
 _OF_KEYS: Final = (PutKey, DeleteKey)
 _OF_RECORDS: Final = (Add, Remove, Replace)
 
 
 def is_ordinary(view: LmdbReader, edits: Edits, options: Options) -> bool:
     """Return whether *edits* are an ordinary change in the store that *view* shows."""
-    if options.is_dry_run or edits.loss is not None or edits.large or not edits.operations:
+    if options.is_dry_run or edits.loss is not None or edits.large:
         return False
-    if len(edits.operations) + len(edits.preconditions) > ITEMS_MAX:
+    if not 0 < len(edits.operations) <= ITEMS_MAX - len(edits.preconditions):
         return False
     zone, octets, removed = None, 0, 0
     for each in edits.operations:
@@ -44,7 +48,7 @@ def is_ordinary(view: LmdbReader, edits: Edits, options: Options) -> bool:
             return False
         if zone is None:
             zone = found
-            if zone[1].layers or view.secret(secret_name(zone[0])) is not None:
+            if not _is_plain(view, *zone):
                 return False
         elif found[0] != zone[0]:
             return False
@@ -54,7 +58,10 @@ def is_ordinary(view: LmdbReader, edits: Edits, options: Options) -> bool:
                 return False
             rrset = (view.node(zone[1].zone_id, each.owner) or {}).get(each.rrtype)
             removed += len(rrset.rdatas) if rrset else 0
-    # While signed rows are about to be published, changes of their zone have to wait.
-    if zone is not None and (removed >= RECORDS_MIN // 2 or view.stage(CLOSING) is not None):
-        return False
-    return view.cluster_uuid() != ""
+    return removed < _REMOVED_LIMIT and view.cluster_uuid() != ""
+
+
+def _is_plain(view: LmdbReader, apex: WireName, header: ZoneHeader) -> bool:
+    """Return whether the zone has neither layers nor keys, and no zone is about to get its signed
+    rows: changes of that one have to wait."""
+    return not (header.layers or view.secret(secret_name(apex)) is not None or view.stage(CLOSING))

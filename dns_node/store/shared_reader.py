@@ -4,7 +4,7 @@ from dns_node.dns.wire.rrset import Node, WireName
 from dns_node.dns.zone.view import ZoneHeader
 from dns_node.store.known_rows import KnownRows
 from dns_node.store.reader import LmdbReader
-from dns_node.store.rows import AccountRow, Meta
+from dns_node.store.rows import AccountRow, Meta, StageHeader
 
 
 class SharedReader(LmdbReader):
@@ -17,6 +17,9 @@ class SharedReader(LmdbReader):
         self._accounts: dict[str, AccountRow | None] = {}
         self._enclosing: dict[WireName, tuple[WireName, ZoneHeader] | None] = {}
         self._nodes: dict[tuple[int, WireName], Node | None] = {}
+        self._secrets: dict[str, str | None] = {}
+        self._stages: dict[bytes, StageHeader | None] = {}
+        self._cluster_uuid: str | None = None
         self._meta: Meta | None = None
         self._key_octets: int | None = None
 
@@ -25,6 +28,24 @@ class SharedReader(LmdbReader):
         if self._meta is None:
             self._meta = super().meta()
         return self._meta
+
+    def cluster_uuid(self) -> str:
+        """Return the uuid of the cluster, '' before it is formed."""
+        if self._cluster_uuid is None:
+            self._cluster_uuid = super().cluster_uuid()
+        return self._cluster_uuid
+
+    def secret(self, name: str) -> str | None:
+        """Return the secret *name* in sealed form, None when there is no such secret."""
+        if name not in self._secrets:
+            self._secrets[name] = super().secret(name)
+        return self._secrets[name]
+
+    def stage(self, stage: bytes) -> StageHeader | None:
+        """Return the stage, None when there is none."""
+        if stage not in self._stages:
+            self._stages[stage] = super().stage(stage)
+        return self._stages[stage]
 
     def node(self, zone_id: int, owner: WireName) -> Node | None:
         """Return the RRsets at *owner*, which the caller must not change."""

@@ -21,6 +21,7 @@ from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrtypes import ANY, DS, NS, TXT, A
 from tests.cluster.operations.keyrings import first_keyring
 from tests.doors.fake_node import ME, NOW_MS, FakeNode, ask, session_at
+from tests.examples import examples
 
 KEYS = first_keyring()[1]
 CROWDS = {"a.plain.test": 45, "b.plain.test": 45, "c.plain.test": 45, "big.plain.test": 200}
@@ -77,10 +78,11 @@ options = st.builds(
 )
 
 
+@examples(500)
 @given(changes, options, st.integers(0, len(RULES) + 1))
 def test_an_ordinary_change_is_prepared_as_any_other(world, edits, options, who):
     node, actors = world
-    with node.store.view() as view:
+    with node.store.shared_view() as view:
         if not is_ordinary(view, edits, options):
             return
         event("ordinary")

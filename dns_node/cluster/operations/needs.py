@@ -44,6 +44,7 @@ class Need(msgspec.Struct, frozen=True):
     is_key: bool = False
 
 
+@lru_cache(maxsize=4096)
 def plain(name: WireName) -> str:
     """Return *name* as rules write it: without the final dot."""
     return name_text(name).removesuffix(".") or "."

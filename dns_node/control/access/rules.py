@@ -87,7 +87,7 @@ class Rule:
 
 
 def _is_listed(patterns: tuple[str, ...], text: str | None) -> bool:
-    if not patterns:
+    if not patterns or text in patterns:
         return True
     return text is not None and any(matches(pattern, text) for pattern in patterns)
 

@@ -106,18 +106,27 @@ async def _send(connection: Connection, request: ClientRequest, reply: HttpReply
     """Send *reply*, no faster than the client reads it."""
     if request.is_lost:
         return
-    octets, size_octets, is_head = reply.octets, reply.size_octets, request.method == "HEAD"
+    octets, is_head, request.is_started = reply.octets, request.method == "HEAD", True
     fields = _compose_fields(reply.content_type, reply.headers, int(time()))
-    http, stream, request.is_started = connection.http, request.stream, True
-    if isinstance(octets, bytes):
-        size_octets = len(octets)
-        if is_head or (size_octets <= PART_OCTETS and not connection.is_stuck(request)):
-            http.respond(stream, HttpResponse(reply.status, fields, octets, is_head))
-            await _finish(connection, request, size_octets)
-            return
-        request.hold_reply(size_octets)
-        octets = _in_parts(octets)
-    http.start(stream, HttpResponse(reply.status, fields, b"", is_head), size_octets)
+    if not isinstance(octets, bytes):
+        head = HttpResponse(reply.status, fields, b"", is_head)
+        await _send_parts(connection, request, head, octets, reply.size_octets)
+    elif is_head or (len(octets) <= PART_OCTETS and not connection.is_stuck(request)):
+        connection.http.respond(request.stream, HttpResponse(reply.status, fields, octets, is_head))
+        await _finish(connection, request, len(octets))
+    else:
+        request.hold_reply(len(octets))
+        head = HttpResponse(reply.status, fields)
+        await _send_parts(connection, request, head, _in_parts(octets), len(octets))
+
+
+async def _send_parts(
+    connection: Connection, request: ClientRequest, head: HttpResponse,
+    octets: AsyncGenerator[bytes, None], size_octets: int | None,
+) -> None:  # fmt: skip
+    """Send *head*, then *octets* as the client takes them."""
+    http, stream, is_head = connection.http, request.stream, head.is_head
+    http.start(stream, head, size_octets)
     is_whole, is_patient = is_head, size_octets is not None
     try:
         if not is_head:
