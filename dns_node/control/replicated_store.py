@@ -50,6 +50,7 @@ from dns_node.control.preparation import Circumstances, is_quick, prepare, prepa
 from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options, Request, Undo
 from dns_node.control.sealed_settings import has_passwords
 from dns_node.control.signing.large_signing import LargeSigning
+from dns_node.control.signing.under_way import UnderWay
 from dns_node.control.signing.zone_signing import concerns_signed_zone, find_zones
 from dns_node.control.turns import Turns
 from dns_node.control.view_guard import find_view_effects
@@ -114,9 +115,8 @@ class ReplicatedStore:
         self._replica, self._machine, self._settings = replica, machine, settings
         self._large_work = LargeWork()
         self._collisions = Turns(reactor)
-        """Changes that have collided with another one, or would, are made one at a time."""
-        self._signed: list[WireName] = []
-        """The zones for which this node has proposed signed rows, and awaits the outcome."""
+        """Changes that have collided with another one, or would, take turns."""
+        self._under_way = UnderWay(reactor)
         self._turns: WeakValueDictionary[WireName, DeferredLock] = WeakValueDictionary()
         self.large_signing = LargeSigning(self)
         self._chance = b""
@@ -233,7 +233,16 @@ class ReplicatedStore:
             for number in range(TRIES_MAX if options.operation is None else 1):
                 if number and not has_turn:
                     has_turn = await self._collisions.take()
-                found, is_outdated = await self._try_change(actor, request, options)
+                found: Answer | Edits
+                is_first = has_turn and not number
+                if is_first and (command := await self._sign_on_top(actor, request, options)):
+                    has_turn = False
+                    self._collisions.end()
+                    found, is_outdated = await self._propose(command, options), True
+                else:
+                    if has_turn:
+                        await self._under_way.let_pass(TURN_WAIT_S)
+                    found, is_outdated = await self._try_change(actor, request, options)
                 if isinstance(found, Edits):
                     large = found
                     break
@@ -252,12 +261,29 @@ class ReplicatedStore:
     def _would_collide(self, request: Request, options: Options) -> bool:
         """Return whether *request* would be signed in vain now, because another change of its zone
         is under way."""
-        if not self._signed or not isinstance(request, Edits) or options.is_dry_run:
+        busy = self._under_way.zones
+        if not busy or not isinstance(request, Edits) or options.is_dry_run:
             return False
         with suppress(StoreError):
             zones = find_zones(self.shared_view(), request.operations[:1])
-            return any(found and found[0] in self._signed for found in zones)
+            return any(found and found[0] in busy for found in zones)
         return False
+
+    async def _sign_on_top(
+        self, actor: Actor, request: Request, options: Options
+    ) -> Command | None:
+        """Return what `UnderWay.sign_on_top` does.  A change that takes long to prepare has to
+        wait, and so has one whose only operation id a refusal would use up."""
+        if not isinstance(request, Edits) or (options.operation and not options.has_more_ids):
+            return None
+        with suppress(InputError, StoreError, BadSignatureError):  # The next try reports them.
+            await self.large_signing.let_pass(request)
+            view, given = self.shared_view(), self._find_circumstances()
+            if is_quick(view, request, options):
+                return self._under_way.sign_on_top(
+                    view, request, lambda ahead: prepare(ahead, actor, request, options, given)
+                )
+        return None
 
     def find_turn(self, apex: WireName) -> DeferredLock:
         """Return the lock for doors that try changes of the zone at *apex* again by themselves."""
@@ -374,6 +400,10 @@ class ReplicatedStore:
             view, actor, request, options, self._settings(), now_ms, self._new_id()
         )
 
+    def _find_circumstances(self) -> Circumstances:
+        settings, now_ms = self._settings(), self.now_ms()
+        return Circumstances(settings, now_ms, self._new_id(), self.keys(), self.host)
+
     async def _prepare(
         self, actor: Actor, request: Request, options: Options
     ) -> Command | Answer | Edits:
@@ -381,9 +411,7 @@ class ReplicatedStore:
         goes on."""
         has_secrets = isinstance(request, Edits) and has_passwords(request.operations)
         await self.begin(with_keys=has_secrets)
-        given = Circumstances(
-            self._settings(), self.now_ms(), self._new_id(), self.keys(), self.host
-        )
+        given = self._find_circumstances()
         await self.large_signing.let_pass(request)
         view = self.shared_view()
         if is_quick(view, request, options):
@@ -399,12 +427,14 @@ class ReplicatedStore:
         deadline_s = float(self._settings().cluster.command_timeout_s)
         is_new = options.operation is None
         signed = [each.apex for each in command.operations if isinstance(each, PutSigned)]
-        self._signed += signed
+        outcome = None
+        if signed:
+            self._under_way.begin(signed, command)
         try:
             outcome = await self._replica.propose(command, deadline_s, is_new=is_new)
         finally:
-            for apex in signed:
-                self._signed.remove(apex)
+            if signed:
+                self._under_way.end(signed, is_made=isinstance(outcome, log.Applied))
         if not isinstance(outcome, log.Applied):
             return answer_to(outcome)
         visibility = await self.wait_visible(outcome.revision, options.wait)

@@ -158,7 +158,8 @@ class Options(msgspec.Struct, frozen=True):
     *is_forced* allows it to take much away: records, the signatures of a zone, the names of others.
     *is_name_only*: a zone that is made for a new name holds only that name.  *operation* repeats an
     earlier change whose outcome was unknown: it is made only once.  *is_measured*: the answer says
-    how much has changed, as that to a dry run does.
+    how much has changed, as that to a dry run does.  *has_more_ids*: after a temporary refusal, the
+    caller tries again with another *operation*.
     """
 
     wait: str = "node"
@@ -169,6 +170,7 @@ class Options(msgspec.Struct, frozen=True):
     reason: str = ""
     operation: bytes | None = None
     is_measured: bool = False
+    has_more_ids: bool = False
 
 
 NO_OPTIONS = Options()

@@ -8,12 +8,13 @@ from twisted.internet.defer import Deferred
 
 class Turns:
     """A lock whose callers are served in order, by the reactor *clock*.  Unlike with a
-    `DeferredLock`, any number of them may end their turns at once without deepening the stack."""
+    `DeferredLock`, any number of them may end their turns at once without deepening the stack.
+    With *is_taken*, whoever makes it has the first turn."""
 
-    def __init__(self, clock: Any):
+    def __init__(self, clock: Any, *, is_taken: bool = False):
         self._clock = clock
         self._waiting: deque[Deferred[bool]] = deque()
-        self._is_taken = self._is_calling = False
+        self._is_taken, self._is_calling = is_taken, False
 
     async def take(self, patience_s: float | None = None) -> bool:
         """Return True when it is the caller's turn, which it has to `end`; False if that takes

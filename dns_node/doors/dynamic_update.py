@@ -48,13 +48,14 @@ async def update(
             edits = Edits(()) if operation is None else read_update(view, message, view_name)
             if not edits.operations:
                 return Done(revision, has_changed=False)
-            # Of changes that are signed at the same time, all but one would be signed in vain.
-            if not has_turn and concerns_signed_zone(view, edits.operations[:1], store.keys()):
-                return None
-        answer = await store.change(actor, edits, Options(operation=operation))
+        options = Options(operation=operation, has_more_ids=not has_turn)
+        answer = await store.change(actor, edits, options)
         if not isinstance(answer, Refused) or answer.is_forbidden:
             return answer
         with store.view() as view:
+            may_be_on_top = answer.is_temporary and not has_turn
+            if may_be_on_top and concerns_signed_zone(view, edits.operations[:1], store.keys()):
+                return None  # The change that it was signed on top of may have been refused.
             if view.revision() == revision:
                 return answer
             is_final = not answer.is_temporary and _is_same(view, message, view_name, edits)

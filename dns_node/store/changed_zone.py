@@ -1,13 +1,12 @@
 """A stored zone as a change would leave it."""
 
-from bisect import bisect_left, bisect_right
+from bisect import bisect_left, bisect_right, insort
 from collections.abc import Iterator, Mapping
 from typing import Final, Protocol
 
 from dns_node.dns.dnssec.nsec3 import LIST_BIT, listed_names
-from dns_node.dns.wire.names import canonical_key
 from dns_node.dns.wire.rrset import Node, WireName
-from dns_node.dns.zone.node_row import compose_node, parse_node, parse_owner_key
+from dns_node.dns.zone.node_row import compose_node, owner_key, parse_node, parse_owner_key
 from dns_node.dns.zone.nsec_chain import SignedRows
 from dns_node.store.layout import compose_name_key
 
@@ -53,22 +52,42 @@ def walk_changed(
             yield parse_owner_key(key[4:]), parse_node(row)
 
 
-class ChangedRows:
-    """The rows of *zone_id* with the *changed* nodes in place of the old ones, and the list of
-    NSEC3 hashes that belongs to them, for looking up single names."""
+class NodeChanges:
+    """The *nodes* that take the place of those of *zone_id*; empty ones are gone."""
 
-    def __init__(self, view: SignedRows, zone_id: int, changed: Mapping[WireName, Node]):
-        self._view, self._changed = view, changed
-        listed: dict[WireName, bool] = {}
+    def __init__(self, zone_id: int):
+        self.zone_id = zone_id
+        self.nodes: dict[WireName, Node] = {}
+        self.is_there: dict[int, dict[WireName, bool]] = {zone_id: {}, zone_id | LIST_BIT: {}}
+        """The changed names of the zone, and those of its list of NSEC3 hashes."""
+        self.fresh: dict[int, list[WireName]] = {zone_id: [], zone_id | LIST_BIT: []}
+        """Those of them that are there, in canonical order."""
+
+    def add(self, view: SignedRows, changed: Mapping[WireName, Node]) -> None:
+        """Add the *changed* nodes, which take the place of those in *view*."""
         for owner, node in changed.items():
-            listed.update(dict.fromkeys(listed_names(owner, view.node(zone_id, owner)), False))
-            listed.update(dict.fromkeys(listed_names(owner, node), True))
-        named = {owner: bool(node) for owner, node in changed.items()}
-        self._is_there = {zone_id: named, zone_id | LIST_BIT: listed}
-        self._fresh = {
-            number: sorted((canonical_key(name), name) for name in names if names[name])
-            for number, names in self._is_there.items()
-        }
+            self._note(self.zone_id, owner, is_there=bool(node))
+            listed = listed_names(owner, node)
+            for name in listed | listed_names(owner, view.node(self.zone_id, owner)):
+                self._note(self.zone_id | LIST_BIT, name, is_there=name in listed)
+        self.nodes.update(changed)
+
+    def _note(self, number: int, name: WireName, *, is_there: bool) -> None:
+        was_there = self.is_there[number].get(name, False)
+        self.is_there[number][name] = is_there
+        if is_there and not was_there:
+            insort(self.fresh[number], name, key=owner_key)
+        elif was_there and not is_there:
+            self.fresh[number].remove(name)
+
+
+class ChangedRows:
+    """The rows of a zone in *view* after *changes*, and the list of NSEC3 hashes that belongs to
+    them, for looking up single names."""
+
+    def __init__(self, view: SignedRows, changes: NodeChanges):
+        self._view, self._changed = view, changes.nodes
+        self._is_there, self._fresh = changes.is_there, changes.fresh
 
     def node(self, zone_id: int, owner: WireName) -> Node | None:
         """Return the RRsets at *owner*."""
@@ -79,21 +98,21 @@ class ChangedRows:
     def successor(self, zone_id: int, owner: WireName) -> WireName | None:
         """Return the first owner name after *owner*."""
         fresh = self._fresh[zone_id]
-        at = bisect_right(fresh, (canonical_key(owner), owner))
+        at = bisect_right(fresh, owner_key(owner), key=owner_key)
         found = fresh[at : at + 1]
         stored = self._view.successor(zone_id, owner)
         while stored is not None and not self._is_there[zone_id].get(stored, True):
             stored = self._view.successor(zone_id, stored)
-        found += [] if stored is None else [(canonical_key(stored), stored)]
-        return min(found)[1] if found else None
+        found += [] if stored is None else [stored]
+        return min(found, key=owner_key, default=None)
 
     def predecessor(self, zone_id: int, owner: WireName) -> WireName | None:
         """Return the last owner name before *owner*."""
         fresh = self._fresh[zone_id]
-        at = bisect_left(fresh, (canonical_key(owner), owner))
+        at = bisect_left(fresh, owner_key(owner), key=owner_key)
         found = fresh[max(at - 1, 0) : at]
         stored = self._view.predecessor(zone_id, owner)
         while stored is not None and not self._is_there[zone_id].get(stored, True):
             stored = self._view.predecessor(zone_id, stored)
-        found += [] if stored is None else [(canonical_key(stored), stored)]
-        return max(found)[1] if found else None
+        found += [] if stored is None else [stored]
+        return max(found, key=owner_key, default=None)

@@ -7,6 +7,7 @@ import time
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.control.answer import Done
 from dns_node.control.reading import rrsets_of
+from dns_node.control.replicated_store import ReplicatedStore
 from dns_node.control.request import Edits, Options
 from dns_node.control.signing import signing_orders
 from dns_node.control.signing.parent_ds import ParentDs
@@ -21,6 +22,13 @@ from tests.doors.fake_node import ME, FakeNode, ask, session_at
 
 HOUR_S, DAY_S = 3600, 86_400
 VERIFIERS = ("dnssec-verify", "ldns-verify-zone", "kzonecheck")
+
+
+def other_node(node):
+    """Return the write path of another node, which has the same log and store as *node*."""
+    store = ReplicatedStore(node.replica, lambda: node.machine, lambda: node.settings)
+    store.keys = node.store.keys
+    return store
 
 
 class SignedNode(FakeNode):

@@ -24,6 +24,7 @@ from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrset import RRset
 from dns_node.dns.wire.rrtypes import NS, SOA, TXT, A
 from tests.cluster.operations.keyrings import first_keyring
+from tests.control.signed_node import other_node
 from tests.doors.fake_node import ME, FakeNode
 
 APEX = parse_name("example.com")
@@ -235,7 +236,7 @@ def test_changes_of_others_are_held_back_if_they_are_always_quicker(large, monke
                 held.append(view.stage(CLOSING) is not None)
             if not held[-1]:
                 edits = Edits((Add(name("new"), TXT, 60, (b"\1%c" % len(held),)),))
-                assert isinstance(await large.store.change(ME, edits), Done)
+                assert isinstance(await other_node(large).change(ME, edits), Done)
         return await propose(command, deadline_s)
 
     monkeypatch.setattr(large.replica, "propose", others_are_quicker)

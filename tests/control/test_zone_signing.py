@@ -4,7 +4,6 @@ import asyncio
 
 import msgspec
 import pytest
-from twisted.internet.defer import Deferred, ensureDeferred
 
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.records import Add
@@ -14,7 +13,6 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.control.answer import Done, Refused
 from dns_node.control.preparation import is_quick
-from dns_node.control.replicated_store import TRIES_MAX
 from dns_node.control.request import Actor, Edits, Options, Undo
 from dns_node.control.signing import signing_orders
 from dns_node.control.signing.large_signing import CLOSING
@@ -27,6 +25,7 @@ from dns_node.dns.wire.rrset import RRset
 from dns_node.dns.wire.rrtypes import DNSKEY, NS, SOA, TXT, A
 from dns_node.dns.zone.view import SourceKey
 from tests.cluster.operations.keyrings import first_keyring
+from tests.control.signed_node import other_node
 from tests.doors.fake_node import ME, FakeNode
 from tests.resolver.signed_zone import SignedZone, UnsignedZone
 
@@ -109,28 +108,6 @@ def test_a_file_that_was_signed_elsewhere_is_taken_only_if_that_is_forced(node):
     assert rdatas(node, APEX, DNSKEY) == key
 
 
-def test_changes_that_come_at_once_wait_for_each_other(node):
-    """Only one in each round can be made: the others were signed for a zone that has changed."""
-    propose, waiting = node.replica.propose, []
-
-    async def wait_and_propose(command, deadline_s, **options):
-        waiting.append(gate := Deferred())
-        await gate
-        return await propose(command, deadline_s)
-
-    node.replica.propose = wait_and_propose
-    count, before = TRIES_MAX + 10, len(node.replica.commands)
-    names = [parse_name(f"n{number}.example.com") for number in range(count)]
-    changes = [Add(name, A, 60, (bytes(4),)) for name in names]
-    answers = [ensureDeferred(node.store.change(ME, Edits((each,)))) for each in changes]
-    while waiting:
-        gates, waiting[:] = list(waiting), []
-        for gate in gates:
-            gate.callback(None)
-    assert all(isinstance(each.result, Done) for each in answers)
-    assert len(node.replica.commands) - before <= count + 1, "the others were not signed in vain"
-
-
 @pytest.mark.parametrize("what", ["roll", "nsec3", "manual", "off", "on"])
 def test_an_order_is_carried_out_however_often_others_change_the_zone(node, monkeypatch, what):
     if what == "on":
@@ -143,7 +120,8 @@ def test_an_order_is_carried_out_however_often_others_change_the_zone(node, monk
                 held.append(view.stage(CLOSING) is not None)
             if not held[-1]:
                 record = Add(WWW, TXT, 60, (b"\1%c" % len(held),))
-                assert isinstance(await node.store.change(Actor("quick"), Edits((record,))), Done)
+                answer = await other_node(node).change(Actor("quick"), Edits((record,)))
+                assert isinstance(answer, Done)
         return await propose(command, deadline_s)
 
     monkeypatch.setattr(node.replica, "propose", others_are_quicker)

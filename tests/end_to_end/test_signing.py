@@ -92,6 +92,27 @@ def test_changes_on_all_nodes_at_once_are_all_made_and_signed(
         assert cluster.values(0, f"n{number}.x{number % 4}.s.example") == [f"192.0.2.{number}"]
 
 
+def test_changes_that_are_signed_on_top_of_each_other_survive_a_new_leader(
+    cluster: Cluster, tmp_path: Path
+) -> None:
+    def change(number: int) -> int:
+        rrtype = "CNAME" if number % 7 == 3 else "TXT"  # Beside the address, it is refused.
+        name = f"{'ns' if rrtype == 'CNAME' else f'l{number}'}.s.example"
+        return cluster.say(others[number % 2], "ADD:", name, rrtype, "x.example.").status
+
+    leader = next(n for n in cluster.ports if cluster.status(n)["role"].startswith("leader"))
+    others = [n for n in cluster.ports if n != leader]
+    with ThreadPoolExecutor(12) as threads:
+        answers = [threads.submit(change, number) for number in range(6 * CHANGES)]
+        answers[CHANGES].result()
+        cluster.down(leader)
+    cluster.restart(leader)
+    cluster.wait_equal()
+    verify(cluster, leader, tmp_path)
+    made = [number for number, answer in enumerate(answers) if answer.result() == 0]
+    assert made and all(cluster.values(leader, f"l{number}.s.example", "TXT") for number in made)
+
+
 def test_cuts_wildcards_and_undo_keep_the_zone_valid(cluster: Cluster, tmp_path: Path) -> None:
     for words in (
         ("ADD:", "b.c.s.example", "NS", "ns.other.example"),  # It hides a.b.c.

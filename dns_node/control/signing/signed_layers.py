@@ -31,7 +31,7 @@ from dns_node.dns.zone.overlay import Overlay, published_row
 from dns_node.dns.zone.pool_choices import POOLS, compose_choices, parse_choices
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.view import Layer
-from dns_node.store.changed_zone import ChangedRows
+from dns_node.store.changed_zone import ChangedRows, NodeChanges
 from dns_node.store.reader import LmdbReader
 
 _SIGNED: Final = (PutSigned, PublishRows, RestoreZone)
@@ -138,9 +138,13 @@ class _LayeredZone:
         return {**stored, **change.edited}
 
     def _sign_view(self, layer: Layer, own: Nodes) -> Nodes:
-        rows: SignedRows = ChangedRows(self._view, self._zone_id, self._changed)
+        rows: SignedRows
         zone_id = self._zone_id
-        if not self._is_whole:
+        if self._is_whole:
+            changes = NodeChanges(zone_id)
+            changes.add(self._view, self._changed)
+            rows = ChangedRows(self._view, changes)
+        else:
             rows = seen = Overlay(self._view, layer.name)
             header = seen.zone(self.apex)
             assert header is not None

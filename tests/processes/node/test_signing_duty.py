@@ -18,6 +18,7 @@ from dns_node.dns.wire.rrtypes import DNSKEY, TXT, A
 from dns_node.processes.node import signing_duty
 from dns_node.processes.node.signing_duty import SigningDuty
 from tests.cluster.operations.keyrings import first_keyring
+from tests.control.signed_node import other_node
 from tests.doors.fake_node import ME, NOW_MS, FakeNode, ask, session_at
 
 
@@ -58,7 +59,7 @@ def test_a_rollover_goes_on_however_often_others_change_the_zone(tmp_path, monke
     async def change_first(command, deadline_s=5.0, **options):
         if command.door == "signer" and len(quicker) < 2:
             quicker.append(Add(record.owner, TXT, 60, (b"\1%c" % len(quicker),)))
-            assert isinstance(await node.store.change(ME, Edits((quicker[-1],))), Done)
+            assert isinstance(await other_node(node).change(ME, Edits((quicker[-1],))), Done)
         return await propose(command, deadline_s)
 
     monkeypatch.setattr(node.replica, "propose", change_first)

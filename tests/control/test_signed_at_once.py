@@ -1,0 +1,200 @@
+"""Changes of a signed zone share the rounds of the log, and the zone is valid whichever is made."""
+
+import random
+
+import dns.update
+import pytest
+from twisted.internet.defer import Deferred, ensureDeferred
+
+from dns_node.cluster.operations.command import new_operation_id
+from dns_node.cluster.operations.key_values import PutKey
+from dns_node.cluster.operations.records import Add, Remove
+from dns_node.control.answer import Done, Refused
+from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options
+from dns_node.control.signing.under_way import AT_ONCE_MAX
+from dns_node.dns.wire.codes import NOERROR
+from dns_node.dns.wire.messages import BULK_LIMITS, parse
+from dns_node.dns.wire.names import parse_name
+from dns_node.dns.wire.rrtypes import ANY, CNAME, NS, TXT, A
+from dns_node.doors.dynamic_update import update
+from tests.control.signed_node import VERIFIERS, SignedNode, other_node
+from tests.doors.fake_node import ME
+
+ZONE = "z.example"
+
+pytestmark = pytest.mark.needs(*VERIFIERS)
+
+
+class Log:
+    """Holds the commands that are proposed to the replica of *node*, and counts them."""
+
+    def __init__(self, node):
+        self._propose, node.replica.propose = node.replica.propose, self._hold
+        self.waiting, self.commands, self.rounds = [], 0, 0
+
+    def _hold(self, command, deadline_s, **options):
+        self.commands += 1
+        self.waiting.append((command, outcome := Deferred()))
+        return outcome
+
+    def commit(self):
+        """Apply what waits as one entry, then tell the outcomes."""
+        entry, self.waiting = self.waiting, []
+        self.rounds += 1
+        outcomes = [ensureDeferred(self._propose(command)).result for command, _ in entry]
+        for (_, waiting), outcome in zip(entry, outcomes, strict=True):
+            waiting.callback(outcome)
+
+    def finish(self):
+        while self.waiting:
+            self.commit()
+
+
+@pytest.fixture
+def node(tmp_path, monkeypatch):
+    made = SignedNode(tmp_path, monkeypatch)
+    made.do(f"ADD: www.{ZONE} A 192.0.2.1")
+    yield made
+    made.close()
+
+
+def sign(node, *orders):
+    node.do(*(f"DNSSEC {ZONE} {each}" for each in orders or ["on"]))
+    return Log(node)
+
+
+def name(label):
+    return parse_name(f"{label}.{ZONE}")
+
+
+def add(label):
+    return Add(name(label), A, 60, (bytes(4),))
+
+
+def begin(store, *operations, actor=ME, options=NO_OPTIONS):
+    return ensureDeferred(store.change(actor, Edits(operations), options))
+
+
+def are_done(answers):
+    return all(isinstance(each.result, Done) and each.result.has_changed for each in answers)
+
+
+@pytest.mark.parametrize("orders", [["on"], ["on separate"], ["on", "nsec3"], ["on", "opt-out"]])
+def test_changes_share_one_round_and_each_has_its_own_revision(node, orders):
+    log = sign(node, *orders)
+    actors = [Actor("test", f"user{number}") for number in range(30)]
+    answers = [begin(node.store, add(f"{each.name}.x"), actor=each) for each in actors]
+    log.finish()
+    assert are_done(answers) and (log.rounds, log.commands) == (1, len(actors))
+    with node.store.view() as view:
+        rows = [view.history(each.result.revision) for each in answers]
+    assert [row.actor for row in rows] == [each.name for each in actors]
+    node.verify(ZONE)
+
+
+def test_any_number_of_changes_is_made_in_few_rounds(node):
+    log, count = sign(node), 2 * AT_ONCE_MAX + 10
+    answers = [begin(node.store, add(f"n{number}")) for number in range(count)]
+    log.finish()
+    assert are_done(answers) and log.commands == count and log.rounds <= 5
+    node.verify(ZONE)
+
+
+@pytest.mark.parametrize("orders", [["on ED25519"], ["on", "zonemd"]])
+def test_changes_that_have_to_wait_for_each_other_are_not_signed_in_vain(node, orders):
+    log = sign(node, *orders)
+    answers = [begin(node.store, add(f"n{number}")) for number in range(30)]
+    log.finish()
+    assert are_done(answers) and log.commands == len(answers)
+    node.verify(ZONE, ["ldns-verify-zone"])
+
+
+@pytest.mark.parametrize("algorithm", ["ECDSAP256SHA256", "ED25519"])
+@pytest.mark.parametrize("theirs", [["b"], ["a", "b"]], ids=["another", "the same and more"])
+def test_a_change_is_signed_again_if_another_node_has_taken_the_serial_before_it(
+    node, algorithm, theirs
+):
+    log = sign(node, f"on {algorithm}")
+    answers = [begin(other_node(node), *map(add, theirs))]
+    answers += [begin(node.store, add(label)) for label in "ac"]
+    log.finish()
+    assert all(isinstance(each.result, Done) for each in answers)
+    assert all(node.rdatas(f"{label}.{ZONE}", "A") for label in "abc")
+    node.verify(ZONE)
+
+
+@pytest.mark.parametrize("second", [add("a"), Add(name("a"), CNAME, 60, (name("www"),))])
+def test_no_answer_rests_on_a_change_that_is_not_made(node, second):
+    log = sign(node)
+    with node.store.view() as view:
+        options = Options(if_revision=view.revision())
+    begin(node.store, PutKey("comes", "first"))
+    first, later = begin(node.store, add("a"), options=options), begin(node.store, second)
+    log.finish()
+    assert isinstance(first.result, Refused) and are_done([later])
+    node.verify(ZONE)
+
+
+def test_an_operation_id_is_not_used_up_by_the_refusal_of_another_change(node):
+    log = sign(node)
+    with node.store.view() as view:
+        options = Options(if_revision=view.revision())
+    begin(node.store, PutKey("comes", "first"))
+    begin(node.store, add("a"), options=options)
+    later = begin(node.store, add("b"), options=Options(operation=new_operation_id(9, bytes(16))))
+    log.finish()
+    assert are_done([later])
+
+
+@pytest.mark.parametrize("has_rival", [False, True])
+def test_dynamic_updates_share_a_round_too(node, has_rival):
+    log, answers = sign(node), []
+    if has_rival:
+        begin(other_node(node), add("rival"))
+    for number in range(10):
+        message = dns.update.UpdateMessage(ZONE)
+        message.add(f"n{number}", 60, "A", "192.0.2.1")
+        octets = message.to_wire()
+        made = update(node.store, ME, octets, parse(octets, BULK_LIMITS), "node")
+        answers.append(ensureDeferred(made))
+    log.finish()
+    assert {each.result.rcode for each in answers} == {NOERROR}
+    assert has_rival or log.rounds == 1
+    assert all(node.rdatas(f"n{number}.{ZONE}", "A") for number in range(10))
+    node.verify(ZONE)
+
+
+def draw_edit(chance):
+    owner = name(".".join(chance.choices("abc", k=chance.randint(1, 3))))
+    text = Add(owner, TXT, 60, (b"\1%c" % chance.randrange(256),))
+    cut = Add(owner, NS, 60, (parse_name("ns.q"),))
+    alias = Add(owner, CNAME, 60, (name("www"),))
+    return chance.choice([text, text, text, cut, alias, Remove(owner, ANY), Remove(owner, ANY)])
+
+
+@pytest.mark.parametrize("denial", ["nsec", "nsec3", "opt-out"])
+@pytest.mark.parametrize("seed", range(2))
+def test_the_zone_is_valid_and_as_its_history_says_in_any_order_of_the_log(node, denial, seed):
+    chance, stores, asked = random.Random(seed), [node.store, other_node(node)], []
+    log = sign(node, "on", *([] if denial == "nsec" else [denial]))
+    for _ in range(15):
+        for _ in range(8):
+            edit, store = draw_edit(chance), stores[chance.random() < 0.15]
+            asked.append((edit, begin(store, edit)))
+        if chance.random() < 0.3:
+            chance.shuffle(log.waiting)
+        log.commit()
+        if chance.random() < 0.7:
+            log.finish()
+    log.finish()
+    node.verify(ZONE)
+    made = [(answer.result.revision, edit) for edit, answer in asked if are_done([answer])]
+    wanted = {name("www"): {A}}
+    for _, edit in sorted(made):
+        if isinstance(edit, Remove):
+            del wanted[edit.owner]
+        else:
+            wanted.setdefault(edit.owner, set()).add(edit.rrtype)
+    found = {owner: {A, TXT, NS, CNAME} & set(rrsets) for owner, rrsets in node.nodes(ZONE).items()}
+    del found[parse_name(ZONE)]
+    assert {owner: types for owner, types in found.items() if types} == wanted
