@@ -96,6 +96,7 @@ class _Queued:
     attempt: int
     pending: _Pending | None = None
     is_withdrawn: bool = False
+    arrival: int = 0
 
 
 def _parse(body: bytes, kind: type[_Frame]) -> _Frame:
@@ -124,7 +125,7 @@ class Proposer:
         self._pending: dict[bytes, _Pending] = {}
         self._queue: FairQueue[_Queued] = FairQueue()
         self._pending_octets = 0
-        self._attempt = 0
+        self._attempt = self._arrivals = 0
         self._leader: str | None = None
         self._term = 0
         self._leaderless_s = seconds()
@@ -285,25 +286,27 @@ class Proposer:
         return max(self._queue.count, self._queue.octets >> 10)
 
     def next_entry(self) -> bytes | None:
-        """Return the payload of the next log entry: waiting commands, up to an entry's size."""
-        commands: list[msgspec.Raw] = []
+        """Return the payload of the next log entry: waiting commands, up to an entry's size.  They
+        stand in the order in which they came, since one may be signed on top of another."""
+        taken: dict[int, msgspec.Raw] = {}
         octets, load_octets = 16, 0
         for _ in range(len(self._queue)):
             queued = self._queue.first()
             load_octets += queued.load_octets
             if octets + len(queued.octets) > ENTRY_SIZE_OCTETS_MAX:
                 break
-            if commands and load_octets > ENTRY_LOAD_OCTETS_MAX:
+            if taken and load_octets > ENTRY_LOAD_OCTETS_MAX:
                 break
             self._queue.take()
             if queued.is_withdrawn:
                 continue
             octets += len(queued.octets)
-            commands.append(msgspec.Raw(queued.octets))
+            taken[queued.arrival] = msgspec.Raw(queued.octets)
             if queued.pending is not None:
                 queued.pending.attempts.add(queued.attempt)
                 queued.pending.queued = None
-        return compose_entry(tuple(commands), self.find_schema()) if commands else None
+        commands = tuple(map(taken.__getitem__, sorted(taken)))
+        return compose_entry(commands, self.find_schema()) if commands else None
 
     def on_forward(self, node: str, body: bytes) -> None:
         """The member *node* hands on a command; refused at once when this node can't take it.
@@ -352,6 +355,7 @@ class Proposer:
                 self._answer(pending, NotTaken((text,)))
 
     def _enqueue(self, queued: _Queued) -> None:
+        queued.arrival = self._arrivals = self._arrivals + 1
         self._queue.put(queued)
         self._kick()
 

@@ -80,6 +80,14 @@ def test_the_leader_puts_what_waits_into_one_entry(desk):
     assert answers == [[], [Applied(1, True)], []]
 
 
+def test_an_entry_has_the_commands_of_all_actors_in_the_order_in_which_they_came(desk):
+    desk.proposer.on_leader("0", 1)
+    commands = tuple(structs.replace(command(n), actor=actor) for n, actor in enumerate("aaabba"))
+    for each in commands:
+        desk.proposer.propose(each)
+    assert parse_entry(desk.proposer.next_entry()) == commands
+
+
 def test_an_entry_is_at_most_256_kib(desk):
     desk.proposer.on_leader("0", 1)
     for number in range(8):
