@@ -116,7 +116,7 @@ class _Zone:
 
 
 class UnderWay:
-    """What is under way, by the apexes of the *zones*.  Waiting is timed by the reactor *clock*."""
+    """The *zones* with changes under way, by their apexes.  *clock* is the reactor."""
 
     def __init__(self, clock: Any):
         self._clock = clock
