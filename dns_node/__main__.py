@@ -215,8 +215,7 @@ def _check(words: list[str]) -> int:
             raise InputError(problems)
     if options.node is not None:
         prepare(node_arguments(options))
-    for advice in settings.advice:
-        say(f"{options.config}: {advice}")
+    warnings = list(settings.advice)
     from dns_node.transports.certificate import find_problem
 
     # Only advice: the check may run on another machine, or as another user.
@@ -224,8 +223,10 @@ def _check(words: list[str]) -> int:
         named = getattr(settings, section)
         paths = [path for path in (named.certificate, named.key) if path]
         if named.certificate and (problem := find_problem(paths)):
-            say(f"{options.config}: {section}: can't use {' and '.join(paths)}: {problem}.")
-    say(f"{options.config}: good, {counted(len(settings.nodes), 'node')}.")
+            warnings.append(f"{section}: can't use {' and '.join(paths)}: {problem}.")
+    verdict = f"no mistakes, {counted(len(warnings), 'warning')}" if warnings else "good"
+    for line in (*warnings, f"{verdict}, {counted(len(settings.nodes), 'node')}."):
+        say(f"{options.config}: {line}")
     return 0
 
 

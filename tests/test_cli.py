@@ -59,6 +59,7 @@ def test_check_names_a_certificate_that_cannot_be_used(tmp_path, text, section):
         (tmp_path / "dns.pem").write_text(text)
     done = run("check", "-c", "c.json", cwd=tmp_path)
     assert done.returncode == 0 and "dns.pem" in done.stdout
+    assert "good" not in done.stdout.splitlines()[-1]
 
 
 def test_check_says_every_problem_with_its_file_and_path_and_starts_nothing(tmp_path):
