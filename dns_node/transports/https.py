@@ -1,6 +1,5 @@
 """Answering over HTTPS (RFC 8484), by HTTP/2 and HTTP/1.1."""
 
-import time
 from functools import partial
 from typing import Final
 
@@ -9,17 +8,16 @@ import msgspec
 from dns_node.diagnostics.metrics import INDEX
 from dns_node.dns.wire.transport import HTTP3, HTTPS
 from dns_node.native_module import find_module
+from dns_node.transports.answering import Send
 from dns_node.transports.doh import NOT_DNS, HttpRequest, offer_http3, read_query, respond_with
-from dns_node.transports.framing import frame, take_message
 from dns_node.transports.http.http2 import Http2
 from dns_node.transports.http.messages import Field, HttpResponse
 from dns_node.transports.http.server import Server, begin_server
 from dns_node.transports.plain_doh import Asked, PlainDoh
 from dns_node.transports.tcp import PENDING_MAX, TcpConnection, TcpFactory
+from dns_node.transports.whole_queries import answer_all
 
-_QUERIES_TCP: Final = INDEX["queries_tcp"]
 _QUERIES_HTTPS: Final = INDEX["queries_https"]
-_REPLIES_TCP: Final = INDEX["replies_tcp"]
 
 
 class HttpsConnection(TcpConnection):
@@ -43,12 +41,12 @@ class HttpsConnection(TcpConnection):
             consumed, streams, queries = http.take_plain(octets)
             if streams:
                 octets, done = octets[consumed:], len(streams)
-                self._answer_plain(http, streams, queries, began_s)
+                self._answer_plain(http, streams, queries)
         if octets:
             http.receive(octets)
         while self._may_answer and (requests := http.take_requests()):
             done += len(requests)
-            self._answer_requests(http, requests, began_s)
+            self._answer_requests(http, requests)
         self._flush(http)
         return done, False
 
@@ -61,9 +59,7 @@ class HttpsConnection(TcpConnection):
             return PlainDoh(native)
         return http
 
-    def _answer_plain(
-        self, http: PlainDoh, streams: list[int], queries: bytes, began_s: float
-    ) -> None:
+    def _answer_plain(self, http: PlainDoh, streams: list[int], queries: bytes) -> None:
         """Have the core answer; what is left takes the way of other requests."""
         answering = self.factory.answering
         answering.counters.add(_QUERIES_HTTPS, len(streams))
@@ -73,12 +69,9 @@ class HttpsConnection(TcpConnection):
         sent, sent_octets = http.respond_plainly(streams, replies)
         if sent < len(streams):
             asked = http.hand_up(streams, queries, sent)
-            asked = self._pass_on(http, asked, done - sent, replies[sent_octets:], end)
-            self._answer_asked(http, asked, began_s)
+            self._answer_asked(asked, (done - sent, replies[sent_octets:], end))
 
-    def _answer_requests(
-        self, http: Server[HttpRequest], requests: list[HttpRequest], began_s: float
-    ) -> None:
+    def _answer_requests(self, http: Server[HttpRequest], requests: list[HttpRequest]) -> None:
         asked: list[Asked] = []
         for request in requests:
             query = read_query(request)
@@ -87,68 +80,29 @@ class HttpsConnection(TcpConnection):
             else:
                 asked.append((request, query))
         self.factory.answering.counters.add(_QUERIES_HTTPS, len(asked))
-        self._answer_asked(http, asked, began_s)
+        self._answer_asked(asked)
 
-    def _answer_asked(self, http: Server[HttpRequest], asked: list[Asked], began_s: float) -> None:
-        answering = self.factory.answering
-        while asked and answering.native is not None:
-            octets = b"".join([frame(query) for _, query in asked])
-            _, done, replies, end = answering.serve_stream(
-                octets, self._client, self._local, len(asked)
-            )
-            asked = self._pass_on(http, asked, done, replies, end)
-        if asked:
-            self._answer_all(http, asked)
-            answering.counters.add_latency(time.perf_counter() - began_s, len(asked))
+    def _answer_asked(
+        self, asked: list[Asked], served: tuple[int, bytes, str] | None = None
+    ) -> None:
+        answering, client = self.factory.answering, self._client
+        answer_all(answering, asked, client, self._local, self._send, self._put_off, served)
 
-    def _pass_on(
-        self, http: Server[HttpRequest], asked: list[Asked], done: int, replies: bytes, end: str
-    ) -> list[Asked]:
-        """Send the core's *replies* to the first *done* requests, and have the definition answer
-        the one that it handed up; return the rest."""
-        left = bytearray(replies)
-        for request, _ in asked[:done]:
-            reply = take_message(left)
-            response = NOT_DNS if reply is None else respond_with(reply, request.method)
-            self._respond(http, request, response)
-        if end != "punt":
-            return asked[done:]
-        self._answer_all(http, asked[done : done + 1])
-        return asked[done + 1 :]
+    def _send(self, request: HttpRequest, reply: bytes | None) -> None:
+        assert self._http is not None, "there was a request"
+        response = NOT_DNS if reply is None else respond_with(reply, request.method)
+        self._respond(self._http, request, response)
 
-    def _answer_all(self, http: Server[HttpRequest], asked: list[Asked]) -> None:
-        """Answer by the definition."""
-        answering = self.factory.answering
-        answering.counters.add(_QUERIES_TCP, len(asked))
-        answering.begin()
-        try:
-            for request, query in asked:
-                reply = answering.answer(query, self._client, self._local)
-                if reply is None:
-                    self._respond(http, request, NOT_DNS)
-                elif isinstance(reply, bytes):
-                    answering.counters.add(_REPLIES_TCP)
-                    self._respond(http, request, respond_with(reply, request.method))
-                else:
-                    # A zone transfer is refused, as over UDP: the reply is one message.
-                    self._pending += 1
-                    send = partial(self._respond_later, request, time.perf_counter())
-                    answering.reply_later(reply, query, self._local, send)
-        finally:
-            answering.end()
+    def _put_off(self, request: HttpRequest) -> Send:
+        self._pending += 1
+        return partial(self._respond_later, request)
 
-    def _respond_later(self, request: HttpRequest, began_s: float, reply: bytes | None) -> None:
+    def _respond_later(self, request: HttpRequest, reply: bytes | None) -> None:
         """Send a reply that took its time."""
         http = self._http
         assert http is not None, "there was a request"
         if not self._is_closing:
-            if reply is None:
-                self._respond(http, request, NOT_DNS)
-            else:
-                counters = self.factory.answering.counters
-                counters.add(_REPLIES_TCP)
-                counters.add_latency(time.perf_counter() - began_s, 1)
-                self._respond(http, request, respond_with(reply, request.method))
+            self._send(request, reply)
             self._flush(http)
         self._end_pending(self._pending == PENDING_MAX or http.unread_octets > 0)
 

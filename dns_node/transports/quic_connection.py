@@ -1,6 +1,5 @@
 """One client's QUIC connection, on which each query has a stream: its limits and its answers."""
 
-import time
 from abc import ABC, abstractmethod
 from collections import OrderedDict
 from functools import partial
@@ -11,12 +10,13 @@ from aioquic.quic.packet import QuicErrorCode, QuicFrameType
 
 from dns_node.diagnostics.metrics import INDEX
 from dns_node.dns.answer.respond import Client
+from dns_node.transports.answering import Send
 from dns_node.transports.connection_limits import Place
-from dns_node.transports.framing import frame
 from dns_node.transports.quic_port import QuicPort
 from dns_node.transports.quic_state import QuicState
 from dns_node.transports.tcp import PENDING_MAX
 from dns_node.transports.udp import Ancillary, Peer
+from dns_node.transports.whole_queries import answer_all
 
 RECEIVED_OCTETS_MAX: Final = 131_072
 """The size of a connection's queries that have not been taken up; with more, it is closed."""
@@ -30,8 +30,6 @@ QUERIES_MAX: Final = 100_000
 LAST_REPLIES_S: Final = 0.5
 """How long a connection that ends waits for the client to acknowledge its replies."""
 
-_QUERIES: Final = INDEX["queries_tcp"]
-_REPLIES: Final = INDEX["replies_tcp"]
 _IDLE_CLOSED: Final = INDEX["tcp_idle_closed"]
 _HANDSHAKES: Final = INDEX["quic_handshakes"]
 _FAILED: Final = INDEX["quic_failed"]
@@ -192,43 +190,20 @@ class QuicConnection(ABC):
             self._is_ending |= self._queries >= QUERIES_MAX
             self._note_activity()
             self._counters.add(INDEX[self._client.transport.counter])
-            self._answer(stream, query)
+            asked, local = [(stream, query)], self._port.local
+            answer_all(self._answering, asked, self._client, local, self._send, self._put_off)
 
-    def _answer(self, stream: int, query: bytes) -> None:
-        answering, client, local = self._answering, self._client, self._port.local
-        if answering.native is not None:
-            _, done, framed, _ = answering.serve_stream(frame(query), client, local, 1)
-            if done:
-                self._send(stream, framed[2:] or None)
-                return
-        began_s = time.perf_counter()
-        self._counters.add(_QUERIES)
-        answering.begin()
-        try:
-            reply = answering.answer(query, client, local)
-            if reply is None or isinstance(reply, bytes):
-                self._count_reply(reply, began_s)
-                self._send(stream, reply)
-            else:
-                self._pending += 1
-                send = partial(self._send_later, stream, began_s)
-                answering.reply_later(reply, query, local, send)
-        finally:
-            answering.end()
+    def _put_off(self, stream: int) -> Send:
+        self._pending += 1
+        return partial(self._send_later, stream)
 
-    def _send_later(self, stream: int, began_s: float, reply: bytes | None) -> None:
+    def _send_later(self, stream: int, reply: bytes | None) -> None:
         self._pending -= 1
         if self._is_over:
             return
         self._note_activity()
-        self._count_reply(reply, began_s)
         self._send(stream, reply)
         self._wake_at(0)  # Not at once: this may be called from within a turn.
-
-    def _count_reply(self, reply: bytes | None, began_s: float) -> None:
-        if reply is not None:
-            self._counters.add(_REPLIES)
-            self._counters.add_latency(time.perf_counter() - began_s, 1)
 
     def _send(self, stream: int, reply: bytes | None) -> None:
         if self._state.can_send_stream_data(stream) and not self._state.is_closing():

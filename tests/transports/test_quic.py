@@ -4,6 +4,7 @@ import json
 import random
 import select
 from contextlib import ExitStack
+from functools import partial
 
 import dns.edns
 import dns.message
@@ -21,6 +22,8 @@ from tests.dns.answer.dict_view import zone_from_text
 from tests.end_to_end.waiting import eventually
 from tests.transports.quic_client import QuicClient, question
 from tests.transports.secure_client import make_certificate
+from tests.transports.test_logs import Collector, fields
+from tests.transports.test_views import OFFICE, QUERY, ZONE
 from tests.transports.worker_process import DEADLINE_S, WorkerProcess, fill, framed
 
 
@@ -61,6 +64,26 @@ def test_more_queries_than_streams_at_once_are_answered_and_counted(quic_worker,
     after = quic_worker.count()
     for name in ("queries_quic", "queries_tcp", "replies_tcp", "noerror"):
         assert after[name] - before[name] == 200, name
+
+
+@pytest.mark.parametrize(("kind", "protocol"), [("quic", 7), ("http3", 4)])
+def test_a_client_has_its_view_and_dnstap_names_it(tmp_path, data_path, kind, protocol):
+    fill(tmp_path, zone_from_text("corp.example.", ZONE))
+    trust = {"verify": str(make_certificate(tmp_path)), "timeout": DEADLINE_S}
+    collector, query = Collector(tmp_path / "tap"), dns.message.from_wire(QUERY)
+    with WorkerProcess(tmp_path, quic=True, views=[OFFICE], dnstap=str(tmp_path / "tap")) as worker:
+        port = port_of(worker, kind)
+        ask = partial(dns.query.quic, query, "127.0.0.1", port=port)
+        if kind == "http3":
+            url = f"https://127.0.0.1:{port}/dns-query"
+            ask = partial(dns.query.https, query, url, http_version=dns.query.HTTPVersion.H3)
+        replies = [ask(source=f"127.0.0.{n}", **trust) for n in (2, 3)]
+        eventually(lambda: len(collector.frames) == 4, DEADLINE_S, "the frames")
+    assert [each.rcode() for each in replies] == [dns.rcode.NOERROR, dns.rcode.REFUSED]
+    told = [dict(fields(dict(fields(each))[14])) for each in collector.frames[1::2]]
+    assert [(each[3], each[4][-1], each[7], each[14]) for each in told] == [
+        (protocol, n, port, reply.wire) for n, reply in zip((2, 3), replies, strict=True)
+    ]
 
 
 KEEPALIVE = question(use_edns=0, options=[dns.edns.GenericOption(11, b"")])

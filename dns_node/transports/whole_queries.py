@@ -1,0 +1,82 @@
+"""Answering queries that each come in a request of their own, as over HTTP and QUIC."""
+
+import time
+from collections.abc import Callable
+from functools import partial
+from typing import Final, TypeVar
+
+from dns_node.diagnostics.metrics import INDEX
+from dns_node.dns.answer.respond import Client
+from dns_node.transports.answering import Answering, Local, Send
+from dns_node.transports.framing import frame, take_message
+
+_QUERIES: Final = INDEX["queries_tcp"]
+_REPLIES: Final = INDEX["replies_tcp"]
+
+Request = TypeVar("Request")
+
+
+def answer_all(
+    answering: Answering,
+    asked: list[tuple[Request, bytes]],
+    client: Client,
+    local: Local,
+    send: Callable[[Request, bytes | None], None],
+    put_off: Callable[[Request], Send],
+    served: tuple[int, bytes, str] | None = None,
+) -> None:
+    """Answer the queries of *asked* by the native core, and those that it hands up by Python.
+
+    *send* takes each reply that is ready, None for a message that gets none.  For one that takes
+    time, *put_off* returns what will take it.  If the core has had the queries already, *served* is
+    how many it answered, their framed replies, and why it ended (`Answering.serve_stream`).
+    """
+    while asked:
+        if served is None and answering.native is not None:
+            octets = b"".join([frame(query) for _, query in asked])
+            served = answering.serve_stream(octets, client, local, len(asked))[1:]
+        done, handed_up = 0, len(asked)
+        if served is not None:
+            (done, replies, end), served = served, None
+            left, handed_up = bytearray(replies), int(end == "punt")
+            for request, _ in asked[:done]:
+                send(request, take_message(left))
+        if handed_up:
+            _answer_in_python(
+                answering, asked[done : done + handed_up], client, local, send, put_off
+            )
+        asked = asked[done + handed_up :]
+
+
+def _answer_in_python(
+    answering: Answering,
+    asked: list[tuple[Request, bytes]],
+    client: Client,
+    local: Local,
+    send: Callable[[Request, bytes | None], None],
+    put_off: Callable[[Request], Send],
+) -> None:
+    counters, began_s, replies = answering.counters, time.perf_counter(), 0
+
+    def send_later(take: Send, reply: bytes | None) -> None:
+        if reply is not None:
+            counters.add(_REPLIES)
+            counters.add_latency(time.perf_counter() - began_s, 1)
+        take(reply)
+
+    counters.add(_QUERIES, len(asked))
+    answering.begin()
+    try:
+        for request, query in asked:
+            reply = answering.answer(query, client, local)
+            if reply is None or isinstance(reply, bytes):
+                replies += reply is not None
+                send(request, reply)
+            else:
+                # A zone transfer is refused, as over UDP: the reply is one message.
+                answering.reply_later(reply, query, local, partial(send_later, put_off(request)))
+    finally:
+        answering.end()
+    if replies:
+        counters.add(_REPLIES, replies)
+        counters.add_latency(time.perf_counter() - began_s, replies)
