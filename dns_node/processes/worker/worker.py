@@ -34,6 +34,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 from twisted.internet.threads import deferToThread
 
+from dns_node.cluster.replication.pulse import until_next
 from dns_node.config.typed_values import for_node
 from dns_node.config.worker_settings import Logging, WorkerSettings
 from dns_node.diagnostics import logs
@@ -79,7 +80,10 @@ DESCRIPTORS: Final = 32_768
 """The number of open files for a worker: each query to another server uses its own socket."""
 
 STORE_CHECK_S: Final = 1.0
-"""How often to look at CURRENT, in case the message about a new generation was lost."""
+"""How often to look for new files, such as CURRENT: the message about it may have been lost."""
+
+FILES_S: Final = 10.0
+"""How often to read them although their directories seem unchanged."""
 
 CORE_STEP_S: Final = 1.0
 """The delay between two workers that switch to a newly built native core."""
@@ -99,6 +103,9 @@ class Worker:
         self._begin_logging(settings.logging)
         self._node = str(start.get("node", ""))
         self._data_directory = Path(start["store"]).parent
+        self._directories = str(self._data_directory), start["store"]
+        self._stamps: tuple[float, list[int]] | None = None
+        self._is_changed = False
         self._reported: dict[str, float] = {}
         counters = Counters(mmap.mmap(start["counters"], BLOCK_SIZE_OCTETS))
         counters.clear_gauges()
@@ -192,18 +199,31 @@ class Worker:
     def check_store(self) -> None:
         """Open the store, or its newest generation, if there is one; retry every second."""
         if not self._is_stopping:
-            reactor.callLater(STORE_CHECK_S, self.check_store)
-        self.follow_generation()
+            reactor.callLater(until_next(reactor.seconds(), STORE_CHECK_S), self.check_store)
+        if self._may_files_be_new() or self._answering.reader is None:
+            self.follow_generation()
+            self._follow_exchange()
+            self._follow_geo()
         if reactor.running:
             self._streams.refresh()
-        self._follow_exchange()
-        self._follow_geo()
         if self._awaits_core:
             self._look_for_core()
         if reactor.running and self._data_path == NATIVE and self._answering.native is None:
             self._data_path = f"{PYTHON} (the native one failed; see the log)"
             self._resolving.load().core_changed()
             self.say_ready()
+
+    def _may_files_be_new(self) -> bool:
+        """Return whether a file of the node may have come, gone or been replaced since the last
+        call.  None of them is changed in place."""
+        try:
+            stamps = [os.stat(directory).st_mtime_ns for directory in self._directories]
+        except OSError:
+            return True
+        before, self._stamps = self._stamps, (reactor.seconds() // FILES_S, stamps)
+        # A second change can bear the same time as the first, so look once more after each.
+        was_changed, self._is_changed = self._is_changed, not before or before[1] != stamps
+        return was_changed or before != self._stamps
 
     def _follow_exchange(self) -> None:
         has_relay, expired = self._exchange.is_there(), self._expired.read()

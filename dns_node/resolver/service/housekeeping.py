@@ -4,6 +4,7 @@ import time
 from collections.abc import Callable
 from typing import Any, Final
 
+from dns_node.cluster.replication.pulse import until_next
 from dns_node.diagnostics.metrics import INDEX, Counters
 from dns_node.resolver.service.outgoing_queries import Asks
 from dns_node.resolver.service.view_pipelines import Pipelines
@@ -14,11 +15,15 @@ TICK_S: Final = 0.2
 
 TICKS_PER_SWEEP: Final = 5
 
+EMPTY_SWEEP_S: Final = 10.0
+"""How often there is a sweep while nobody asks and the caches are empty."""
+
 SLOTS_MAX: Final = 2000
 """Entries of each cache that are looked at in one sweep."""
 
 _PREFETCHES: Final = INDEX["recursion_prefetches"]
 _QUERIES: Final = INDEX["message_cache_hits"], INDEX["message_cache_misses"]
+_UDP, _TCP = INDEX["queries_udp"], INDEX["queries_tcp"]
 _REMOVED: Final = INDEX["janitor_removed"]
 _JOINED: Final = INDEX["upstream_joined"]
 _UPSTREAM_IN_FLIGHT: Final = INDEX["upstream_in_flight"]
@@ -33,7 +38,7 @@ _GAUGES: Final = tuple(
 
 class Janitor:
     """Ticks for one worker, from `start` until `stop`; *often* is called at each tick, *also* at
-    each sweep."""
+    each sweep.  *has_work()* returns whether these two have work without queries."""
 
     def __init__(
         self,
@@ -44,6 +49,7 @@ class Janitor:
         report: Callable[[str, BaseException], None],
         often: Callable[[float], None],
         also: Callable[[float], None],
+        has_work: Callable[[], object],
     ):
         self._pipelines = pipelines
         self._asks = asks
@@ -52,10 +58,13 @@ class Janitor:
         self._report = report
         self._often = often
         self._also = also
+        self._has_work = has_work
         self._stage = Stage(counters, "janitor")
         self._metrics = Stage(counters, "metrics")
         self._ticks = 0
         self._queries: int | None = None
+        self._seen: tuple[int, ...] = ()
+        self._rest_until_s = 0.0
         self._timer: Any = None
 
     def start(self) -> None:
@@ -66,6 +75,18 @@ class Janitor:
         """Tick no more."""
         if self._timer is not None and self._timer.active():
             self._timer.cancel()
+
+    def _rest(self) -> None:
+        """Wait for a query, in the wake-ups of the worker's own timer."""
+        now_s = time.monotonic()
+        if now_s < self._rest_until_s and self._seen == self._look() and not self._has_work():
+            self._timer = self._clock.callLater(until_next(now_s, 1.0), self._rest)
+        else:
+            self._tick()
+
+    def _look(self) -> tuple[int, ...]:
+        numbers = self._counters.numbers
+        return numbers[_UDP], numbers[_TCP], len(self._asks)
 
     def _tick(self) -> None:
         # While nobody asks, nothing becomes due: then only the ticks with a sweep are left.
@@ -83,9 +104,18 @@ class Janitor:
                 self._stage.done(swept_s - began_s)
                 self.show()
                 self._metrics.done(time.perf_counter() - swept_s)
+                if ticks > 1:
+                    self._rest_if_empty()
         except Exception as error:
             self._stage.fail()
             self._report("the caches could not be swept", error)
+
+    def _rest_if_empty(self) -> None:
+        now_s, before, self._seen = time.monotonic(), self._seen, self._look()
+        if before == self._seen and not any(self._counters.numbers[at] for at in _GAUGES):
+            self._rest_until_s = now_s + EMPTY_SWEEP_S
+            self.stop()
+            self._timer = self._clock.callLater(until_next(now_s, 1.0), self._rest)
 
     def _has_been_idle(self) -> bool:
         """Return whether no query has come since the last call, and no server is being asked."""

@@ -28,7 +28,7 @@ class Sharing:
     def __init__(self, pipeline: Pipeline, reactor: Any, directory: Path, counters: Counters):
         self._pipeline = pipeline
         self._counters = counters
-        self._is_wanted = False
+        self.is_wanted = False
         self._counted = 0, 0.0
         """The questions of this worker at the last look, and when that was."""
 
@@ -40,14 +40,14 @@ class Sharing:
 
     def apply(self, section: SharedCacheSection) -> None:
         """Share by *section* from now on."""
-        self._is_wanted = bool(section.servers)
+        self.is_wanted = bool(section.servers)
         self.link.wait_s = section.wait_ms / 1000
 
     def look(self, now_s: float, native: NativeMiss | None, more: Sequence[Resolver] = ()) -> None:
         """Tell the others what was learnt, and find out whether they can be asked.  Views have
         *more* resolvers, for which the core never asks."""
         resolver, link = self._pipeline.resolver, self.link
-        link.look(self._is_wanted)
+        link.look(self.is_wanted)
         for each in (resolver, *more):
             if link.is_connected:
                 link.tell(each.group, take_learnt(each, now_s))

@@ -266,7 +266,14 @@ class Resolving:
         if self._directory is not None:
             self.sharing = Sharing(first, clock, self._directory, counters)
         self._janitor = Janitor(
-            self.pipelines, asks, counters, clock, report, self._look_around, self._also
+            self.pipelines,
+            asks,
+            counters,
+            clock,
+            report,
+            self._look_around,
+            self._also,
+            self._has_work,
         )
         self._janitor.start()
         with contextlib.suppress(StoreError):  # the worker's own look reports it
@@ -364,6 +371,18 @@ class Resolving:
                 self._native_miss.start(self._clock)
             self._native_miss.messages = messages
             pipeline.shortcut = self._native_miss
+
+    def _has_work(self) -> object:
+        """Return whether the next query depends on something that the janitor has to follow."""
+        sets = () if self.pipeline is None else self.pipeline.resolver.server_sets
+        return (
+            self._tables is not None
+            or self._policy_until[0] != float("inf")
+            or self.answering.settings.views.sections
+            or (self.sharing is not None and self.sharing.is_wanted)
+            or self.answering.block.outage[0]
+            or any(each.unanswered or each.is_lost for each in sets)
+        )
 
     def _also(self, now_s: float) -> None:
         """Do the other regular work, with each sweep of the janitor."""
