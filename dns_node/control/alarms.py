@@ -55,7 +55,8 @@ class Alarms:
         ``trimming the history``; None: it went well.  A fault is logged with its traceback."""
         subject = f"duty {duty}"
         if error is None:
-            self.note(subject, "", f"{duty} works again")
+            if subject in self._alarms:
+                self.note(subject, "", f"{duty} works again")
             return
         if subject not in self._alarms and not isinstance(error, DnsNodeError):
             _log.error("a fault in the program", exc_info=error)
@@ -73,6 +74,10 @@ class Alarms:
     def is_on(self, subject: str) -> bool:
         """Return whether there is an alarm about *subject*."""
         return subject in self._alarms
+
+    def is_any_on(self, beginnings: tuple[str, ...]) -> bool:
+        """Return whether there is an alarm whose subject has one of these *beginnings*."""
+        return any(subject.startswith(beginnings) for subject in self._alarms)
 
     def listed(self) -> list[Alarm]:
         """Return the alarms that are on, the most important one first.  On a node that was removed

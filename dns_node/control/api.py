@@ -256,7 +256,7 @@ class NodeApi:
 
     def counters(self) -> dict[str, int]:
         """Return the counters of all workers together (`dns_node.diagnostics.metrics`)."""
-        return dict(self._workers.totals())
+        return self._workers.totals()
 
     def _find_delay(self, leader: str | None) -> list[str]:
         """Return what is not as it should be, and no alarm as it may pass in a moment."""

@@ -115,13 +115,15 @@ class CookieSecretKeeper:
         self._sealed: str | None = None
         self._pause_s = self._left_s = 0
 
-    async def step(self) -> None:
-        """Do what is to be done now: called every second, one call at a time."""
+    async def step(self) -> bool:
+        """Do what is to be done now, one call at a time.  Return whether all is well; if not, call
+        it again in a second."""
         if self._left_s > 0:
             self._left_s -= 1
-            return
+            return False
         is_done = await self._step()
         self._left_s = self._pause_s = 0 if is_done else min(PAUSE_S_MAX, self._pause_s * 2 + 1)
+        return is_done
 
     async def _step(self) -> bool:
         """Return whether all is well."""

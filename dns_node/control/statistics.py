@@ -7,7 +7,6 @@ import os
 import time
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
 from typing import Annotated, Final
 
 import msgspec
@@ -31,6 +30,7 @@ COUNTED: Final = (
 """The counters that people look at first."""
 
 _RATED: Final = tuple(name for name in COUNTED if name != "recursion_in_flight")
+_SAMPLED: Final = (*COUNTED, *LATENCIES)
 
 _Name = Annotated[str, Meta(max_length=64)]
 _ZoneName = Annotated[str, Meta(max_length=1100)]
@@ -101,33 +101,29 @@ def add_readings(every: Iterable[Readings]) -> Readings:
     )
 
 
-@dataclass(frozen=True, slots=True)
-class ProcessUsage:
-    """What a process has used: processor time since its start, and memory of its own now."""
-
-    cpu_s: float
-    memory_octets: int
-
-
-def read_usage(pid: int) -> ProcessUsage | None:
-    """Return what the process *pid* uses; None where the system doesn't tell."""
+def read_cpu_s(pid: int) -> float | None:
+    """Return the processor time of the process *pid*; None where the system doesn't tell."""
     try:
-        with open(f"/proc/{pid}/stat", encoding="utf-8", errors="replace") as file:
-            fields = file.read().rpartition(")")[2].split()
-        with open(f"/proc/{pid}/statm", encoding="ascii") as file:
-            _, resident, shared, *_ = map(int, file.read().split())
+        return time.clock_gettime(~pid << 3 | 2)  # As clock_getcpuclockid(3), which Python lacks.
     except OSError:
         return None
-    ticks = int(fields[11]) + int(fields[12])
-    own_octets = max(0, resident - shared) * os.sysconf("SC_PAGE_SIZE")
-    return ProcessUsage(ticks / os.sysconf("SC_CLK_TCK"), own_octets)
 
 
-@dataclass(frozen=True, slots=True)
-class _Sample:
+def read_memory_octets(pid: int) -> int:
+    """Return the memory that the process *pid* does not share; 0 where the system doesn't tell."""
+    try:
+        with open(f"/proc/{pid}/statm", "rb") as file:
+            _, resident, shared, *_ = map(int, file.read().split())
+    except OSError:
+        return 0
+    return max(0, resident - shared) * os.sysconf("SC_PAGE_SIZE")
+
+
+class _Sample(Struct, frozen=True):
     at_s: float
     counters: Mapping[str, int]
-    usage: Mapping[int, ProcessUsage]
+    cpu_s: Mapping[int, float | None]
+    """By process id."""
 
 
 class OwnStatistics:
@@ -138,26 +134,26 @@ class OwnStatistics:
         self,
         workers: Workers,
         seconds: Callable[[], float] = time.monotonic,
-        find_usage: Callable[[int], ProcessUsage | None] = read_usage,
+        find_cpu_s: Callable[[int], float | None] = read_cpu_s,
     ):
-        self._workers, self._seconds, self._find_usage = workers, seconds, find_usage
+        self._workers, self._seconds, self._find_cpu_s = workers, seconds, find_cpu_s
         self._samples: deque[_Sample] = deque(maxlen=RECENT_S + 1)
+        self._memory_octets: int | None = None
 
     def sample(self) -> None:
         """Remember the counters of now."""
         self._samples.append(self._take())
+        self._memory_octets = None
 
     def _take(self) -> _Sample:
-        totals = self._workers.totals()
-        pids = [os.getpid(), *(worker.pid for worker in self._workers.status() if worker.pid)]
-        usage = {pid: found for pid in pids if (found := self._find_usage(pid)) is not None}
-        counters = {name: totals[name] for name in (*COUNTED, *LATENCIES)}
-        return _Sample(self._seconds(), counters, usage)
+        cpu_s = {pid: self._find_cpu_s(pid) for pid in (os.getpid(), *self._workers.pids())}
+        return _Sample(self._seconds(), self._workers.totals(_SAMPLED), cpu_s)
 
     def memory_octets(self) -> int:
-        """Return the memory that the processes had a moment ago."""
-        usage = self._samples[-1].usage if self._samples else {}
-        return sum(used.memory_octets for used in usage.values())
+        """Return the memory of the processes.  It is read at most once between two samples."""
+        if self._memory_octets is None:
+            self._memory_octets = sum(map(read_memory_octets, (os.getpid(), *self._workers.pids())))
+        return self._memory_octets
 
     def readings(self) -> Readings:
         """Return what this node has done lately."""
@@ -167,14 +163,14 @@ class OwnStatistics:
         # A counter falls when somebody exchanges its worker, and a process may be new.
         risen = {name: max(0, now.counters[name] - before.counters[name]) for name in now.counters}
         cpu_s = sum(
-            max(0.0, used.cpu_s - before.usage[pid].cpu_s)
-            for pid, used in now.usage.items()
-            if pid in before.usage
+            max(0.0, used_s - before_s)
+            for pid, used_s in now.cpu_s.items()
+            if used_s is not None and (before_s := before.cpu_s.get(pid)) is not None
         )
         return Readings(
             {name: now.counters[name] for name in COUNTED},
             {name: round(risen[name] / elapsed_s, 1) for name in _RATED},
             [risen[name] for name in LATENCIES],
-            sum(used.memory_octets for used in now.usage.values()),
+            self.memory_octets(),
             round(100 * cpu_s / elapsed_s, 1),
         )

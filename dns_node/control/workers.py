@@ -2,14 +2,14 @@
 
 import itertools
 import mmap
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Any
 
 from twisted.internet.defer import Deferred, ensureDeferred
 
 from dns_node.control.status import WorkerStatus
-from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS, GAUGES, NAMES, Counters
+from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS, GAUGES, INDEX, NAMES, Counters
 from dns_node.transports.control_channel import Channel
 
 
@@ -205,10 +205,19 @@ class Workers:
         """Return the state of each worker."""
         return tuple(worker.status() for worker in self._expected())
 
-    def totals(self) -> dict[str, int]:
-        """Return the counters of all workers together."""
-        found = [worker.count() for worker in self._workers]
-        return {name: sum(counters[name] for counters in found) for name in NAMES}
+    def pids(self) -> list[int]:
+        """Return the process ids of the workers that run."""
+        return [worker.pid for worker in self._workers if worker.pid]
+
+    def totals(self, names: Sequence[str] = NAMES) -> dict[str, int]:
+        """Return the counters called *names*, of all workers together."""
+        found = dict.fromkeys(names, 0)
+        for worker in self._workers:
+            numbers = worker.counters.numbers
+            for name in names:
+                if worker.pid or name not in GAUGES:  # See `WorkerLink.count`.
+                    found[name] += numbers[INDEX[name]]
+        return found
 
 
 def _unanswered(message: dict[str, Any]) -> dict[str, Any]:

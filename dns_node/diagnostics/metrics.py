@@ -266,7 +266,7 @@ NAMES: Final = tuple(sorted(COUNTERS, key=lambda name: COUNTERS[name].place))
 INDEX: Final = {name: counter.place for name, counter in COUNTERS.items()}
 """The position of each counter in the block."""
 
-GAUGES: Final = tuple(name for name, counter in COUNTERS.items() if counter.is_gauge)
+GAUGES: Final = frozenset(name for name, counter in COUNTERS.items() if counter.is_gauge)
 
 assert sorted(INDEX.values()) == list(range(len(NAMES))), "a place has no counter, or two"
 

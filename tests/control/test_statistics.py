@@ -1,5 +1,8 @@
 """Statistics of this node, and those that other members send."""
 
+import os
+import subprocess
+import time
 from types import SimpleNamespace
 
 import pytest
@@ -12,11 +15,11 @@ from dns_node.cluster.members.side_channel import ChannelClosedError
 from dns_node.control.cluster_statistics import FRESH_S, NO_ANSWER, WAIT_S, MemberStatistics
 from dns_node.control.statistics import (
     OwnStatistics,
-    ProcessUsage,
     Readings,
     add_readings,
     compose_readings,
     parse_readings,
+    read_cpu_s,
 )
 from dns_node.diagnostics.errors import WireError
 from dns_node.diagnostics.metrics import NAMES
@@ -27,8 +30,8 @@ NOTHING = add_readings(())
 def test_rates_and_latencies_are_those_of_the_last_seconds():
     clock, cpu_s = Clock(), 0.0
     counters = dict.fromkeys(NAMES, 0)
-    workers = SimpleNamespace(totals=lambda: counters, status=lambda: ())
-    own = OwnStatistics(workers, clock.seconds, lambda pid: ProcessUsage(cpu_s, 5))
+    workers = SimpleNamespace(totals=lambda names: dict(counters), pids=list)
+    own = OwnStatistics(workers, clock.seconds, lambda pid: cpu_s)
     for queries, latency in [(100, "latency_512us")] * 20 + [(7, "latency_8us")] * 20:
         own.sample()
         clock.advance(1.0)
@@ -38,7 +41,14 @@ def test_rates_and_latencies_are_those_of_the_last_seconds():
     found = own.readings()
     assert found.counters["queries_udp"] == 2140 and found.rates["queries_udp"] == 7.0
     assert found.latency_us(0.99) == 8, "the slow replies are long past"
-    assert (found.cpu_percent, found.memory_octets) == (50.0, 5)
+    assert found.cpu_percent == 50.0 and found.memory_octets > 1 << 20
+
+
+def test_processor_time_is_read_of_processes_that_run():
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as other:
+        before_s = time.process_time()
+        assert 0 <= read_cpu_s(other.pid) < before_s <= read_cpu_s(os.getpid())
+    assert read_cpu_s(other.pid) is None
 
 
 @given(st.binary() | st.sampled_from([b"{}", b"[]", compose_readings(NOTHING)[:-1]]))

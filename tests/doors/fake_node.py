@@ -2,6 +2,7 @@
 
 import asyncio
 import re
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
@@ -126,9 +127,13 @@ class FakeWorkers:
     def order(self, message: dict[str, Any]) -> None:
         """Take an order: they follow it."""
 
-    def totals(self) -> dict[str, int]:
+    def pids(self) -> list[int]:
+        """Return no process."""
+        return []
+
+    def totals(self, names: Sequence[str] = NAMES) -> dict[str, int]:
         """Return counters that have counted nothing."""
-        return dict.fromkeys(NAMES, 0)
+        return dict.fromkeys(names, 0)
 
     def status(self) -> tuple[WorkerStatus, ...]:
         """Return the one worker."""

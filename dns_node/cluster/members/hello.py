@@ -29,6 +29,7 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     ``edge``, ``joiner`` or ''.  *kind* is the purpose of the connection.  A node whose key is not
     in the member table yet proves that it may join: *founding* proves the founding secret, or
     *claim* the join token with the id *token_id* and the nonce *token_nonce* (`join_tokens`).
+    *calm* means that it has no alarms that the other members have to show.
     """
 
     format: int = FORMAT
@@ -46,6 +47,7 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     token_id: _Proof = b""
     token_nonce: _Proof = b""
     claim: _Proof = b""
+    calm: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,6 +74,7 @@ class Peer:
     token_id: bytes = b""
     token_nonce: bytes = b""
     claim: bytes = b""
+    is_calm: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -188,6 +191,7 @@ def peer_of(
         token_id=hello.token_id,
         token_nonce=hello.token_nonce,
         claim=hello.claim,
+        is_calm=hello.calm,
     )
 
 

@@ -89,6 +89,7 @@ class LocalMember:
         """Keeps the store before a snapshot replaces it that lacks its revisions from *first* to
         *last*."""
         self.snapshot_rate_octets_s: Callable[[], int] = lambda: 0
+        self._is_calm = True
         self.identity = open_identity(data_directory, node)
         self.key = open_key(data_directory)
         self.links = PeerLinks(reactor, raft_loc, self._hello, self.key, listen_at=raft_listen)
@@ -197,6 +198,12 @@ class LocalMember:
         here = {self._node, *self.links.peers()}
         return {node: at for node, at in self.members.locations.items() if node not in here}
 
+    def say_calm(self, *, is_calm: bool) -> None:
+        """Tell the peers whether this node is free of alarms that they have to show."""
+        if is_calm != self._is_calm:
+            self._is_calm = is_calm
+            self.links.say_hello()
+
     def kept_out(self) -> dict[str, int]:
         """Return how often traffic on the raft port was refused, cut off or dropped, by reason;
         reasons that never occurred are left out."""
@@ -253,6 +260,7 @@ class LocalMember:
             "node": self._node,
             "raft_loc": self.links.location,
             "term": self.replica.status().term if formed else 0,
+            "calm": self._is_calm,
             **self.members.hello_fields(),
         }
 

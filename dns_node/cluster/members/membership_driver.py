@@ -45,7 +45,7 @@ from dns_node.store.rows import Member
 STEP_S = 0.25
 AWAKE_S = 3.0
 """Steps follow each other so closely for this long after the log or a connection has changed."""
-RESTING_S = 5.0
+RESTING_S = 10.0
 LAG_ENTRIES_MAX = 64
 CAUGHT_UP_S = 1.0
 WELCOME_EVERY_S = 1.0

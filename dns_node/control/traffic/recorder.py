@@ -25,6 +25,9 @@ IDLE_SAVE_S: Final = 900.0
 PAUSE_S: Final = 30.0
 """After a longer time without a look and without a query, the node counts as having been away."""
 
+READ: Final = (*KEPT, "upstream_queries")
+"""The counters that a recorder needs."""
+
 Replies = Mapping[int, Mapping[str, Any]]
 
 

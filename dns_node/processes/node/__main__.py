@@ -146,9 +146,17 @@ class NodeProcess:
         self._protection = Protection(reactor, self._api, self._member, block)
         self._certificate = DnsCertificate(launch, lambda: self._api.settings)
         self._geo = GeoWatch(Path(node.data_dir), lambda: self._api.settings)
-        watch = Watch(reactor, self._member, self._api.alarms, self._find_problems)
+        watch = Watch(
+            reactor, self._member, self._api.alarms, self._find_problems, self._may_find_problems
+        )
         self._upkeep = Upkeep(
-            reactor, self._api, self._member, self._workers, watch, self._keeper.replace
+            reactor,
+            self._api,
+            self._member,
+            self._workers,
+            watch,
+            self._protection,
+            self._keeper.replace,
         )
 
     # Life
@@ -168,7 +176,7 @@ class NodeProcess:
         reactor.addReader(self._supervisor)
         self._workers.on_data_path = lambda found: self._say(f"data path: {found}")
         self._workers.start(reactor)
-        self._protection.start()
+        self._protection.keep_secrets()
         self._settings.start()
         if (zones := self._api.count_zones()) and self._addresses:
             self._keeper.serve()
@@ -295,7 +303,6 @@ class NodeProcess:
         self._files.stop()
         self._upkeep.stop()
         self._policy.stop()
-        self._protection.stop()
         if self._console is not None:
             self._console.stop()
         for door in self._doors:
@@ -328,6 +335,17 @@ class NodeProcess:
         found["geo database"] = self._geo.look()
         found["certificate"] = self._certificate.find_problem()
         return {subject: text for subject, text in found.items() if text}
+
+    def _may_find_problems(self) -> object:
+        """Return whether `_find_problems` can find a new one while the cluster does not change."""
+        return (
+            self._upkeep.may_find_problems()
+            or self._workers.absent()
+            or self._workers.unapplied
+            or self._policy.has_zones
+            or self._certificate.is_used
+            or self._api.settings.geo_database
+        )
 
     def _snapshot_rate_octets_s(self) -> int:
         return self._api.settings.cluster.snapshot_rate_mib_s << 20

@@ -70,11 +70,14 @@ class DiskReserve:
         that has space.  Raises StoreError when the file system can't be asked."""
         replica = self._replica
         try:
-            space = replace(self._space(self._path), reusable=self._reusable_octets())
+            space = self._space(self._path)
         except OSError as error:
             why = f"how much of {self._path} is free is not known: {error.strerror}."
             raise StoreError(why) from error
-        self.alarm = find_alarm(space, self._path, self._reserve_mib(), bool(self.alarm))
+        reserve_mib = self._reserve_mib()
+        if space.free < (reserve_mib << 20) * CLEARED_AT:  # Otherwise the store does not matter.
+            space = replace(space, reusable=self._reusable_octets())
+        self.alarm = find_alarm(space, self._path, reserve_mib, bool(self.alarm))
         replica.progress.disk_alarm = replica.proposer.reserve = self.alarm
         if self.alarm and replica.status().role == "leader":
             successors = replica.progress.find_successors()

@@ -26,6 +26,11 @@ class DnsCertificate:
             names = ["localhost", *launch.node.hosts]
             self._found = ServerCertificate(launch.node.data_dir, names, self._section)
 
+    @property
+    def is_used(self) -> bool:
+        """Whether the node has a port for encrypted DNS."""
+        return self._found is not None
+
     def _section(self) -> EncryptedDns | Http:
         settings = self._settings()
         return settings.encrypted_dns if settings.encrypted_dns.certificate else settings.http

@@ -1,4 +1,4 @@
-"""The log of rate-limited clients, and the loop that renews keys and cookie secrets."""
+"""The log of rate-limited clients, and the renewal of keys and cookie secrets."""
 
 import logging
 from typing import Any, Final
@@ -6,7 +6,6 @@ from typing import Any, Final
 from twisted.internet.defer import ensureDeferred
 
 from dns_node.cluster.members.local_member import LocalMember
-from dns_node.cluster.replication.pulse import Pulse
 from dns_node.control.api import NodeApi
 from dns_node.control.cluster_key_duty import KeyKeeper
 from dns_node.control.cookie_secrets import NAME, CookieSecretKeeper, replaced
@@ -14,14 +13,13 @@ from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.processes.node.rate_notices import NoticeLog
 
-STEP_S: Final = 1.0
 SECRETS: Final = "keeping the cluster's keys and secrets"
 
 _log = logging.getLogger("dns_node.protection")
 
 
 class Protection:
-    """Runs the loop over *block*, which the workers share."""
+    """Call `log_notices` and `keep_secrets` once a second.  The workers share *block*."""
 
     def __init__(self, reactor: Any, api: NodeApi, member: LocalMember, block: SharedBlock):
         self._reactor, self._member, self._alarms = reactor, member, api.alarms
@@ -32,7 +30,7 @@ class Protection:
             member.log.is_leading,
             {NAME: lambda plain: replaced(plain, api.store.now_ms() // 1000)},
         )
-        self._is_busy = False
+        self._is_busy = self._is_settled = False
         self._keeper = CookieSecretKeeper(
             api.node_id,
             api.store,
@@ -45,31 +43,29 @@ class Protection:
         api.logins.keys = api.store.keys = lambda: member.keys.keys
         api.store.awaits_keys = self._keys.awaits_keys
         self._notices = NoticeLog(block, lambda: _prefixes(api), _log.warning)
-        self._loop = Pulse.every(STEP_S, reactor, self._step)
 
     @property
     def key_alarm(self) -> str:
         """Why the cluster's secrets can't be opened anywhere, '' while they can."""
         return self._keys.alarm
 
-    def start(self) -> None:
-        """Begin, at once."""
-        self._loop.start()
-        self._step()
+    def has_work(self) -> bool:
+        """Return whether `keep_secrets` has left something undone."""
+        return not self._is_settled
 
-    def stop(self) -> None:
-        """End."""
-        self._loop.stop()
-
-    def _step(self) -> None:
+    def log_notices(self) -> None:
+        """Log which clients the workers have begun to limit."""
         self._notices.step(self._reactor.seconds())
+
+    def keep_secrets(self) -> None:
+        """Fetch the keys that this node lacks, and give the workers the cookie secrets.  On the
+        leader, also renew what is due."""
         if self._member.log.is_formed() and not self._is_busy:
-            self._is_busy = True
+            self._is_busy, self._is_settled = True, False
             ensureDeferred(self._keep()).addErrback(self._failed).addBoth(self._kept)
 
     async def _keep(self) -> None:
-        if await self._keys.step():
-            await self._keeper.step()
+        self._is_settled = await self._keys.step() and await self._keeper.step()
         self._alarms.note_duty(SECRETS, None)
 
     def _kept(self, _: Any) -> None:

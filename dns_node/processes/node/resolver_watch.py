@@ -7,11 +7,14 @@ import msgspec
 from twisted.internet.defer import ensureDeferred
 
 from dns_node.control.api import NodeApi
+from dns_node.control.workers import Workers
 from dns_node.resolver.server_sets import LostServers
 
 UNANSWERED_MIN: Final = 3
 """A machine without the Internet that serves its own zones may be asked for another name now and
 then: that is no fault."""
+
+_FAILURES: Final = "upstream_timeouts", "upstream_failures"
 
 
 def merge(found: Iterable[LostServers]) -> list[LostServers]:
@@ -49,16 +52,20 @@ def _subject(lost: LostServers) -> str:
 class ResolverWatch:
     """Call `look` every few seconds."""
 
-    def __init__(self, api: NodeApi):
-        self._api = api
+    def __init__(self, api: NodeApi, workers: Workers):
+        self._api, self._workers = api, workers
         self._failures = 0
         self._found: list[LostServers] = []
         self._is_busy = False
 
+    @property
+    def has_news(self) -> bool:
+        """Whether there may be `problems`."""
+        return bool(self._found)
+
     def look(self) -> None:
         """Ask the workers, if queries to servers have failed since the last look."""
-        counters = self._api.counters()
-        failures = counters["upstream_timeouts"] + counters["upstream_failures"]
+        failures = sum(self._workers.totals(_FAILURES).values())
         if not self._api.settings.is_resolving:
             self._found = []
         elif not self._is_busy and (self._found or failures != self._failures):

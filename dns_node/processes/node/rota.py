@@ -6,11 +6,13 @@ from typing import Any, Final
 
 from dns_node.cluster.replication.pulse import Pulse, until_next
 
-BUSY_S: Final = 0.05
-APART_S: Final = 0.045
-"""While the node is busy, the turns are spread: together they would hold up a request."""
+BUSY_S: Final = 0.25
+"""While the node is busy, the turns are spread over a second: together they would hold up a
+request."""
+RESTING_S: Final = 1.0
+"""At rest, the duties are asked this often whether they have work."""
 AWAKE_S: Final = 3.0
-SPARE_S: Final = 10.0
+SPARE_S: Final = 30.0
 """At rest, a duty without work still looks this often."""
 
 
@@ -18,8 +20,13 @@ SPARE_S: Final = 10.0
 class _Duty:
     step: Callable[[], object]
     interval_s: float
-    has_work: Callable[[], object]
+    has_work: Callable[[], object] | None
     last_s: float = 0.0
+
+    def take_turn(self, now_s: float, shift_s: float = 0.0) -> None:
+        if (now_s + shift_s) // self.interval_s != (self.last_s + shift_s) // self.interval_s:
+            self.last_s = now_s
+            self.step()
 
 
 class Rota:
@@ -29,7 +36,7 @@ class Rota:
     def __init__(self, clock: Any):
         self._clock = clock
         self._duties: list[_Duty] = []
-        self._working: list[_Duty] = []
+        self._intervals_s = {BUSY_S}
         self._spare_s = 0.0
         self.pulse = Pulse(clock, self._take_turns, self._find_rest_s, BUSY_S, AWAKE_S)
 
@@ -37,7 +44,7 @@ class Rota:
         self,
         step: Callable[[], object],
         interval_s: float,
-        has_work: Callable[[], object] = lambda: True,
+        has_work: Callable[[], object] | None = None,
     ) -> None:
         """Call *step* every *interval_s*; at rest, only while it *has_work()* without a change."""
         self._duties.append(_Duty(step, interval_s, has_work))
@@ -50,20 +57,21 @@ class Rota:
             duty.step()
 
     def _find_rest_s(self, now_s: float) -> float:
-        self._working = [duty for duty in self._duties if duty.has_work()]
-        intervals_s = {SPARE_S, *(duty.interval_s for duty in self._working)}
-        return min(until_next(now_s, interval_s) for interval_s in intervals_s)
+        return min([until_next(now_s, interval_s) for interval_s in self._intervals_s])
 
     def _take_turns(self) -> None:
         now_s = self._clock.seconds()
-        duties, apart_s = self._duties, APART_S
-        if self.pulse.is_resting:
-            apart_s = 0.0
-            if now_s // SPARE_S == self._spare_s // SPARE_S:
-                duties = self._working
-            self._spare_s = now_s
-        for number, duty in enumerate(duties):
-            shift_s = number * apart_s
-            if (now_s + shift_s) // duty.interval_s != (duty.last_s + shift_s) // duty.interval_s:
-                duty.last_s = now_s
-                duty.step()
+        if not self.pulse.is_resting:
+            self._intervals_s = {BUSY_S}
+            for number, duty in enumerate(self._duties):
+                duty.take_turn(now_s, number * BUSY_S)
+            return
+        is_spare, self._spare_s = now_s // SPARE_S != self._spare_s // SPARE_S, now_s
+        self._intervals_s = {RESTING_S}
+        for duty in self._duties:
+            if duty.has_work is None or duty.has_work():
+                if duty.interval_s < RESTING_S:
+                    self._intervals_s.add(duty.interval_s)
+                duty.take_turn(now_s)
+            elif is_spare:
+                duty.take_turn(now_s)

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from twisted.internet.defer import ensureDeferred
 
+from dns_node.cluster.members.local_member import LocalMember
 from dns_node.control.api import NodeApi
 
 SHARED: Final = (
@@ -43,27 +44,36 @@ def merge(own: Mapping[str, str], heard: Mapping[str, Mapping[str, str]]) -> dic
 
 
 class SharedAlarms:
-    """Call `look` every few seconds."""
+    """Call `look` once a second.  A question takes a connection of its own, so a node says in its
+    hello if it has nothing to tell."""
 
-    def __init__(self, reactor: Any, api: NodeApi):
-        self._reactor, self._api = reactor, api
+    def __init__(self, reactor: Any, api: NodeApi, member: LocalMember):
+        self._reactor, self._api, self._member = reactor, api, member
         self._heard: dict[str, Mapping[str, str]] = {}
         self._next_s = 0.0
         self._is_busy = False
 
+    @property
+    def has_news(self) -> bool:
+        """Whether there may be `problems`."""
+        return any(self._heard.values())
+
     def look(self) -> None:
-        """Ask the nodes that work for all, if it is time."""
+        """Say whether this node has such alarms; ask the nodes that work for all, if it is time."""
+        self._member.say_calm(is_calm=not self._api.alarms.is_any_on(SHARED))
         now_s = self._reactor.seconds()
         if self._is_busy or now_s < self._next_s or self._api.waiting():
             return
         members = self._api.members()
         self._is_busy, self._next_s = True, now_s + max(EVERY_S, float(len(members)))
         feeding = {backend.node for backend in self._api.settings.backends.servers}
+        calm = {node for node, peer in self._member.links.peers().items() if peer.is_calm}
         working = [
             each.node
             for each in members
             if each.is_connected
             and each.node != self._api.node_id
+            and each.node not in calm
             and (each.role == "voter" or each.node in feeding)
         ]
         ensureDeferred(self._ask(working)).addBoth(self._asked)

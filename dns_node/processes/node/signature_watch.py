@@ -59,6 +59,8 @@ class SignatureWatch:
         """Of each signed zone its digest, and when its first signature ends."""
         self._raised: set[str] = set()
         self._round = -1, 0.0
+        self.has_work = True
+        """Whether the last look found something to read."""
         self._is_looking = False
         self._zone_key = self._owner_key = b""
         self._zone: tuple[WireName, ZoneHeader] | None = None
@@ -69,7 +71,8 @@ class SignatureWatch:
         """Go on where the last look ended; *now_s* is Unix time."""
         if not self._is_looking:
             revision, began_s = self._round
-            if view.revision() == revision and 0 <= now_s - began_s < ROUND_S:
+            self.has_work = view.revision() != revision or not 0 <= now_s - began_s < ROUND_S
+            if not self.has_work:
                 return
             self._round = view.revision(), now_s
             self._is_looking, self._zone_key, self._found = True, b"", {}

@@ -17,7 +17,7 @@ from dns_node.control.cluster_statistics import MemberStatistics
 from dns_node.control.traffic.files import TrafficFiles
 from dns_node.control.traffic.history import Report
 from dns_node.control.traffic.messages import Question, parse_message
-from dns_node.control.traffic.recorder import Recorder
+from dns_node.control.traffic.recorder import READ, Recorder
 from dns_node.control.workers import Workers
 from dns_node.diagnostics.errors import InputError
 
@@ -34,8 +34,8 @@ class TrafficDuty:
         self._reactor, self._api, self._workers = reactor, api, workers
         self._exchange = member.traffic
         self._recorder = Recorder(
-            TrafficFiles(Path(api.launch.node.data_dir)), workers.totals, api.ask_workers,
-            lambda: api.store.now_ms() / 1000, time.monotonic,
+            TrafficFiles(Path(api.launch.node.data_dir)), partial(workers.totals, READ),
+            api.ask_workers, lambda: api.store.now_ms() / 1000, time.monotonic,
         )  # fmt: skip
         self._is_saving = False
         self._exchange.answer = self._answer

@@ -36,6 +36,7 @@ from dns_node.processes.node.leader_duty import LeaderDuty
 from dns_node.processes.node.lost_changes import LostChanges
 from dns_node.processes.node.name_server_watch import NameServerWatch
 from dns_node.processes.node.pool_duty import PoolDuty
+from dns_node.processes.node.protection import Protection
 from dns_node.processes.node.resolver_watch import ResolverWatch
 from dns_node.processes.node.rota import Rota
 from dns_node.processes.node.shared_alarms import SharedAlarms, find_shared
@@ -72,6 +73,7 @@ ADDRESSES_S: Final = 1.0
 WEBHOOK_S: Final = 1.0
 RESOLVER_S: Final = 2.0
 ALARMS_S: Final = 1.0
+PROTECTION_S: Final = 1.0
 
 
 def _never() -> bool:
@@ -88,11 +90,13 @@ class Upkeep:
         member: LocalMember,
         workers: Workers,
         watch: Watch,
+        protection: Protection,
         replace: Callable[[int, str], None],
     ):
         self._reactor = reactor
         self._api, self._member = api, member
         self._workers, self._replace = workers, replace
+        self._protection = protection
         self._pinned: dict[tuple[int, int], float] = {}
         self._is_trimming = False
         self._stages = StageWatch()
@@ -102,7 +106,9 @@ class Upkeep:
         replica = member.replica
         replica.followers.append(self._rota.pulse)
         self._add("following the settings", self._notice_changes, LOOK_S)
-        self._add("looking after the workers", self.check_readers, READERS_S)
+        self._add("logging limited clients", protection.log_notices, PROTECTION_S)
+        self._add("looking for keys", protection.keep_secrets, PROTECTION_S, protection.has_work)
+        self._add("looking after the workers", self.check_readers, READERS_S, lambda: self._pinned)
         self._add("watching the clocks", self.check_clocks, CLOCKS_S, self._has_company)
         self._add("looking for old history", self.trim, TRIM_S)
         self.disk = DiskReserve(
@@ -113,7 +119,12 @@ class Upkeep:
         )
         self._signatures = SignatureWatch(api.alarms)
         self._add("watching the disk", self.disk.check, DISK_S)
-        self._add("watching signatures", self.check_signatures, SIGNATURES_S)
+        self._add(
+            "watching signatures",
+            self.check_signatures,
+            SIGNATURES_S,
+            lambda: self._signatures.has_work,
+        )
         self._name_servers = NameServerWatch()
         self._add(
             "watching the name servers of zones",
@@ -141,7 +152,7 @@ class Upkeep:
             self._rota.add(lambda: ensureDeferred(api.zone_times.keep_up()), ZONES_S, _never)
         lost = LostChanges(reactor, api, member)
         self._add("looking for lost changes", lost.look, LOOK_S, lost.has_work)
-        self._add("watching the cluster", watch.look, LOOK_S)
+        self._add("watching the cluster", watch.look, LOOK_S, watch.has_work)
         self._traffic = TrafficDuty(reactor, api, member, workers)
         self._add("taking statistics", self._take_statistics, STATISTICS_S)
         member.statistics.compose = lambda: compose_readings(
@@ -174,9 +185,9 @@ class Upkeep:
             "following ALIAS records", self._aliases.look, ADDRESSES_S, self._aliases.has_work
         )
         self._add("looking for pools", self._pools.look, ADDRESSES_S, self._pools.has_work)
-        self._shared_alarms = SharedAlarms(reactor, api)
+        self._shared_alarms = SharedAlarms(reactor, api, member)
         self._add("hearing of others' alarms", self._shared_alarms.look, ALARMS_S)
-        self._resolver = ResolverWatch(api)
+        self._resolver = ResolverWatch(api, workers)
         self._add("watching the resolver", self._resolver.look, RESOLVER_S)
         self._exchange = ExchangeDuty(reactor, api, member, workers)
         self._add(TRANSFERS, self._exchange.look, EXCHANGE_S, self._exchange.has_work)
@@ -204,7 +215,7 @@ class Upkeep:
             api.alarms,
             lambda: None if api.find_silence() else api.settings.alarms.webhook,
         )
-        self._add("looking for a webhook", self._webhook.look, WEBHOOK_S)
+        self._add("looking for a webhook", self._webhook.look, WEBHOOK_S, _never)
         if (interval_s := sd_notify.watchdog_interval_s()) is not None:
             self._rota.add(partial(sd_notify.notify, "WATCHDOG=1"), interval_s)
 
@@ -213,7 +224,7 @@ class Upkeep:
         duty: str,
         step: Callable[[], None],
         interval_s: float,
-        has_work: Callable[[], object] = lambda: True,
+        has_work: Callable[[], object] | None = None,
     ) -> None:
         self._rota.add(partial(self._safely, duty, step), interval_s, has_work)
 
@@ -223,7 +234,8 @@ class Upkeep:
     def _notice_changes(self) -> None:
         """Stir the duties for what the replica knows nothing of."""
         api = self._api
-        if api.settings is not self._followed or api.waiting() or api.store.awaits_keys():
+        awaits_keys = self._protection.has_work() and api.store.awaits_keys()
+        if api.settings is not self._followed or api.waiting() or awaits_keys:
             self._followed = api.settings
             self._rota.pulse.stir()
 
@@ -263,6 +275,22 @@ class Upkeep:
         found = {subject: text for each in beside for subject, text in each.problems().items()}
         silence = self._api.find_silence()
         return found | ({QUIET.name: silence} if silence not in ("", NO_CLUSTER_YET) else {})
+
+    def may_find_problems(self) -> object:
+        """Return whether a duty can meet a new problem while the cluster does not change."""
+        settings = self._api.settings
+        return (
+            settings.backends.servers
+            or settings.recursion.shared_cache.servers
+            or settings.transfers.secondaries
+            or self.disk.alarm
+            or self._resolver.has_news
+            or self._shared_alarms.has_news
+            or self._protection.has_work()
+            or self._exchange.has_work()
+            or self._aliases.has_work()
+            or self._pools.has_work()
+        )
 
     def check_readers(self) -> None:
         """Free the slots of dead readers; replace a worker that has pinned a revision too long."""

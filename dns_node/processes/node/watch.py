@@ -1,4 +1,4 @@
-"""Looks at the cluster once a second, and raises the alarms that its state calls for."""
+"""Looks at the cluster, and raises the alarms that its state calls for."""
 
 import logging
 from collections.abc import Callable, Mapping
@@ -24,7 +24,8 @@ _log = logging.getLogger("dns_node.cluster")
 class Watch:
     """Call `look` every LOOK_S seconds; `dns_node.processes.node.outlook` decides.
 
-    *find_others()* returns what else is wrong on this node, by subject.
+    *find_others()* returns what else is wrong on this node, by subject; *may_find_others()*
+    whether that can be anything while the cluster does not change.
     """
 
     def __init__(
@@ -33,12 +34,23 @@ class Watch:
         member: LocalMember,
         alarms: Alarms,
         find_others: Callable[[], Mapping[str, str]],
+        may_find_others: Callable[[], object],
     ):
         self._reactor, self._member = reactor, member
         self._alarms, self._find_others = alarms, find_others
+        self._may_find_others = may_find_others
         self._outlook = Outlook()
+        self._is_voter = False
         # Look later: replication is still being stopped.
         member.replica.on_stopped = lambda why: reactor.callLater(0, self.look)
+
+    def has_work(self) -> bool:
+        """Return whether a look can find news although the replica rests."""
+        outlook, replica = self._outlook, self._member.replica
+        if outlook.conditions or outlook.leader is None or replica.is_forked:
+            return True
+        # Only a voter is roused by a leader that falls silent.
+        return not self._is_voter or bool(self._may_find_others())
 
     def look(self) -> None:
         """Compare what there is with what was told, and tell the difference."""
@@ -46,6 +58,7 @@ class Watch:
             return
         now_s, replica = self._reactor.seconds(), self._member.replica
         status = replica.status()
+        self._is_voter = status.role in ("leader", "follower")
         sight = Sight(
             replica.node,
             status.voters,

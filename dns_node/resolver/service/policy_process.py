@@ -44,9 +44,14 @@ class PolicyProcess:
         """The id of the running process, None when there is none."""
         return None if self._process is None else self._process.pid
 
+    @property
+    def has_zones(self) -> bool:
+        """Whether there are policy zones to feed."""
+        return bool(self._start.get("zones"))
+
     def problems(self) -> dict[str, str]:
         """Return why policy zones are not refreshed, by subject of the alarm; {} when all are."""
-        if not self._start.get("zones"):
+        if not self.has_zones:
             return {}
         found = {"policy": self._failure} if self._failure else {}
         for path in policy_directory(self._data_directory).glob("*.problem"):

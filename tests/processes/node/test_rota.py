@@ -20,7 +20,7 @@ def rested():
 
 def test_at_rest_only_duties_with_work_keep_their_interval_and_all_share_the_wake_ups():
     _, clock, working, spare = rested()
-    wake_ups = 20
+    wake_ups = round(2 * SPARE_S)
     for _ in range(wake_ups):
         (call,) = clock.getDelayedCalls()
         clock.advance(call.getTime() - clock.seconds() + 1e-6)
@@ -31,10 +31,20 @@ def test_at_rest_only_duties_with_work_keep_their_interval_and_all_share_the_wak
 def test_after_a_change_every_duty_keeps_its_interval():
     rota, clock, _, spare = rested()
     rota.pulse.stir()
-    clock.pump([0.01] * 10)
+    clock.pump([0.01] * 30)
     assert spare
     clock.pump([0.01] * 200)
     assert len(spare) >= 8
+
+
+def test_at_rest_a_duty_takes_its_turn_with_the_one_that_gives_it_work():
+    clock, found, turns = Clock(), [], []
+    rota = Rota(clock)
+    rota.add(lambda: clock.seconds() > SPARE_S + 3 and found.append(clock.seconds()), 1.0)
+    rota.add(lambda: turns.append(clock.seconds()), 1.0, lambda: found)
+    rota.start()
+    clock.pump([0.01] * round((SPARE_S + 6) * 100))
+    assert found and turns[-len(found) :] == found
 
 
 def test_nothing_is_called_once_it_is_stopped():

@@ -1,9 +1,12 @@
 """What one node fails to do for all is an alarm on every node."""
 
+from types import SimpleNamespace
+
 import pytest
 from msgspec.structs import replace
 from twisted.internet.task import Clock
 
+from dns_node.cluster.members.hello import Peer
 from dns_node.control.statistics import add_readings, compose_readings, parse_readings
 from dns_node.processes.node.shared_alarms import EVERY_S, SharedAlarms, find_shared
 from tests.doors.fake_node import FakeNode
@@ -18,6 +21,28 @@ def node(tmp_path):
     found.close()
 
 
+def member_with(peer):
+    """Return a member that is connected to *peer*; `said` is whether it called itself calm."""
+    member = SimpleNamespace(links=SimpleNamespace(peers=lambda: {peer.node: peer}), said=[])
+    member.say_calm = lambda is_calm: member.said.append(is_calm)
+    return member
+
+
+def test_a_node_says_whether_it_is_calm_and_asks_no_node_that_is(node):
+    member, asked = member_with(Peer("1", "key", is_calm=True)), []
+
+    async def ask(nodes):
+        asked.extend(nodes)
+        return {}
+
+    node.ask_for_readings = ask
+    shared = SharedAlarms(Clock(), node, member)
+    for subject, text in ("disk", "DISK LOW"), (COPY, "its ZONEMD is wrong"), (COPY, ""):
+        node.alarms.note(subject, text)
+        shared.look()
+    assert member.said == [True, False, True] and not asked
+
+
 def test_a_node_shows_what_another_one_says_until_that_is_over(node):
     clock, theirs = Clock(), {COPY: "its ZONEMD is wrong", "disk": "DISK LOW"}
 
@@ -27,7 +52,7 @@ def test_a_node_shows_what_another_one_says_until_that_is_over(node):
         return {"1": parse_readings(compose_readings(sent)) if theirs is not None else "silent"}
 
     node.ask_for_readings = ask
-    shared = SharedAlarms(clock, node)
+    shared = SharedAlarms(clock, node, member_with(Peer("1", "key")))
 
     def look():
         shared.look()
