@@ -38,11 +38,15 @@ class Log:
         return outcome
 
     def commit(self):
-        """Apply what waits as one entry, then tell the outcomes."""
+        """Apply all that waits."""
         entry, self.waiting = self.waiting, []
+        self.apply(entry)
+
+    def apply(self, entry, told=iter):
+        """Apply the commands of *entry*, then tell their outcomes in the order *told*."""
         self.rounds += 1
         outcomes = [ensureDeferred(self._propose(command)).result for command, _ in entry]
-        for (_, waiting), outcome in zip(entry, outcomes, strict=True):
+        for (_, waiting), outcome in told(list(zip(entry, outcomes, strict=True))):
             waiting.callback(outcome)
 
     def finish(self):
@@ -121,6 +125,19 @@ def test_a_change_is_signed_again_if_another_node_has_taken_the_serial_before_it
     assert all(isinstance(each.result, Done) for each in answers)
     assert all(node.rdatas(f"{label}.{ZONE}", "A") for label in "abc")
     node.verify(ZONE)
+
+
+def test_a_node_that_always_has_changes_under_way_lets_another_one_in(node):
+    log = sign(node)
+    answers = [begin(node.store, add("first"))]
+    rival = begin(other_node(node), add("rival"))
+    while not rival.called:
+        entry, log.waiting = log.waiting, []
+        answers.append(begin(node.store, add(f"n{len(answers)}")))
+        # The rival hears of its outcome first.
+        log.apply(entry, told=reversed)
+    log.finish()
+    assert are_done([rival, *answers])
 
 
 @pytest.mark.parametrize("second", [add("a"), Add(name("a"), CNAME, 60, (name("www"),))])

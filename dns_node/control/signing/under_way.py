@@ -121,6 +121,7 @@ class UnderWay:
     def __init__(self, clock: Any):
         self._clock = clock
         self.zones: dict[WireName, _Zone] = {}
+        self._fruitless: int | None = None
 
     def begin(self, apexes: Iterable[WireName], command: Command) -> None:
         """Note that *command*, which has signed rows for *apexes*, is being proposed."""
@@ -159,7 +160,7 @@ class UnderWay:
         if not all(isinstance(each, Add | Remove | Replace) for each in edits.operations):
             return None
         found = edits.operations[0].find_edited_zone(view, set())
-        if found is None or found[1].layers:
+        if found is None or found[1].layers or self._may_have_rival(view):
             return None
         apex, header = found
         if (zone := self.zones.get(apex)) is None:
@@ -177,6 +178,12 @@ class UnderWay:
         conditions = (*command.preconditions, series.witness)
         series.add(ahead, cast(PutSigned, command.operations[0]))
         return replace(command, preconditions=conditions)
+
+    def _may_have_rival(self, view: LmdbReader) -> bool:
+        """Return whether a command has come to nothing since the last call.  It may be another
+        node's change of the zone, which can't be made until a series ends."""
+        before, self._fruitless = self._fruitless, view.operations_recorded() - view.revision()
+        return before not in (None, self._fruitless)
 
 
 def _of_zone_alone(prepared: object, apex: WireName) -> Command | None:
