@@ -166,7 +166,7 @@ class UnderWay:
         if (zone := self.zones.get(apex)) is None:
             return _of_zone_alone(prepare(view), apex)
         if zone.first is not None:
-            zone.first, zone.series = None, _begin_series(view, zone.first, apex, header)
+            zone.series, zone.first = _begin_series(view, zone.first, apex, header), None
         series = zone.series
         if series is None or series.witness is None or series.changes.zone_id != header.zone_id:
             return None
