@@ -23,7 +23,7 @@ class RequestQueue:
         self._clock = clock
         self._waiting: OrderedDict[str, OrderedDict[Hashable, deque[Begin]]] = OrderedDict()
         self._left_s = SLICE_S
-        """What the requests have left of the slice.  It lasts until they have used it up, however
+        """The rest of the slice.  It lasts until the requests have used it up, however
         many turns that takes: so most requests need no timer."""
         self._is_due = False
         """Whether the next slice begins in the next turn."""
