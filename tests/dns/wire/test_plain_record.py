@@ -1,5 +1,6 @@
 """Everyday record data are read without dnspython, and come to the same octets."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -39,3 +40,20 @@ def read(spell, *given):
 @given(data, st.sampled_from((None, b"\7Example\0")))
 def test_typed_data_are_read_as_dnspython_reads_them(typed, origin):
     assert read(spell_rdata, *typed, origin) == read(spell_master_rdata, *typed, origin)
+
+
+@pytest.mark.parametrize(
+    ("rrtype", "text"),
+    [
+        (A, "192.0.2.256"),
+        (A, "192.0.2.01"),
+        (A, "192.0.2"),
+        (AAAA, "1:2:3:4:5:6:7"),
+        (AAAA, "1:2:3:4:5::6:7:8:9"),
+        (AAAA, "1::2::3"),
+        (MX, "65536 mail.example"),
+        (CNAME, "a..example"),
+    ],
+)
+def test_data_that_are_nearly_right_are_refused(rrtype, text):
+    assert read(spell_rdata, rrtype, text) is None
