@@ -71,8 +71,7 @@ def _key_changes(transaction: WriteTransaction, limits: tuple[int, int], max_row
     found: list[bytes] = []
     for key, value in transaction.rows_of("history", rows.compose_u64(kept.kept_from)):
         revision = rows.parse_u64(key)
-        is_within = kept.octets <= limits[0] and kept.rows <= limits[1]
-        if is_within or looked_at >= max_rows or revision >= newest:
+        if kept.is_within(limits) or looked_at >= max_rows or revision >= newest:
             break
         looked_at += 1
         if holds_key_change(value):

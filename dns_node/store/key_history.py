@@ -22,6 +22,10 @@ class KeyHistory(msgspec.Struct, frozen=True, array_like=True):
     octets: int = 0
     rows: int = 0
 
+    def is_within(self, limits: tuple[int, int]) -> bool:
+        """Return whether they take no more than *limits* (octets, rows)."""
+        return self.octets <= limits[0] and self.rows <= limits[1]
+
     def with_row(self, value: bytes, sign: int = 1) -> "KeyHistory":
         """Return the numbers with the row *value* (*sign* -1: without it)."""
         octets = max(0, self.octets + sign * _space_of(value))

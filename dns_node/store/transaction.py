@@ -9,7 +9,7 @@ rows), so that each node may delete them when it has time.
 from collections.abc import Callable, Mapping
 from typing import Any, Self
 
-import msgspec
+from msgspec.structs import replace
 
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.dnssec import nsec3
@@ -21,10 +21,11 @@ from dns_node.store import layout, rows
 from dns_node.store.history import HistoryRow, compose_history
 from dns_node.store.key_history import KeyHistory, compose_key_history, is_key_change
 from dns_node.store.lmdb_view import LmdbView
+from dns_node.store.summary import Summary
 from dns_node.store.tallies import Tallying
-from dns_node.store.write_buffer import WriteBuffer
+from dns_node.store.write_buffer import TableRows, WriteBuffer
 from dns_node.store.zone_totals import KEY as TOTALS
-from dns_node.store.zone_totals import compose_totals, parse_totals
+from dns_node.store.zone_totals import ZoneTotals, compose_totals, parse_totals
 
 
 class WriteTransaction(LmdbView):
@@ -37,16 +38,20 @@ class WriteTransaction(LmdbView):
     def __init__(self, buffer: WriteBuffer, on_end: Callable[[], None]):
         """Begin a transaction that writes through *buffer*; *on_end* is called once, at commit or
         abort."""
+        self.buffer = buffer
         self._tables = buffer.tables
         self._on_end = on_end
         buffer.begin()
         self._transaction: Any = buffer
         self._put = buffer.put
-        meta = super().meta()
-        self._meta = meta
-        self._digest = self._digest_in_meta = int.from_bytes(meta.digest, "big")
-        self._totals = self._totals_before = parse_totals(self._get(TOTALS, self._tables.meta))
-        self._key_history: KeyHistory | None = None  # written at the commit, if it has changed
+        if buffer.summary is None:
+            totals = parse_totals(self._get(TOTALS, self._tables.meta))
+            buffer.summary = Summary(super().meta(), totals, super().key_history())
+        before = self._summary = buffer.summary
+        self._meta, self._totals, self._key_history = before.meta, before.totals, before.key_history
+        self._recorded, self._is_swept = before.recorded, before.is_swept
+        self._digest_added = 0
+        """What is to be added to the digest in `_meta`."""
         self.concerns_cluster = False
         """Whether this transaction has written members or settings."""
 
@@ -62,28 +67,31 @@ class WriteTransaction(LmdbView):
     def commit(self) -> None:
         """Make everything visible at once, with its data on disk.  After a StoreError, nothing has
         changed."""
+        meta, totals, key_history = self.meta(), self._totals, self._key_history
+        state = layout.compose_state(
+            meta.revision,
+            meta.applied_index,
+            meta.applied_term,
+            meta.next_zone_id,
+            meta.history_horizon,
+            meta.operations_horizon,
+            meta.digest,
+            meta.schema,
+        )
+        numbers: dict[bytes, bytes | None] = {b"state": state}
+        if totals is not None and totals != self._summary.totals:
+            numbers[TOTALS] = compose_totals(totals)
+        if key_history is not self._summary.key_history:
+            numbers[b"keys"] = compose_key_history(key_history)
+        buffer = self._transaction
+        buffer.summary = None  # If the commit fails, the next transaction asks LMDB.
         try:
-            digest = (self._digest % node_row.DIGEST_MODULUS).to_bytes(32, "big")
-            meta = self._meta
-            state = layout.compose_state(
-                meta.revision,
-                meta.applied_index,
-                meta.applied_term,
-                meta.next_zone_id,
-                meta.history_horizon,
-                meta.operations_horizon,
-                digest,
-                meta.schema,
-            )
-            self._put(b"state", state, self._tables.meta)
-            if self._totals is not None and self._totals != self._totals_before:
-                self._put(TOTALS, compose_totals(self._totals), self._tables.meta)
-            if self._key_history is not None:
-                self._put(b"keys", compose_key_history(self._key_history), self._tables.meta)
-            self._transaction.commit()
+            buffer.put_all([(self._tables.meta, numbers)], 0)
+            buffer.commit()
         except StoreError:
             self.abort()
             raise
+        buffer.summary = Summary(meta, totals, key_history, self._recorded, self._is_swept)
         self._end()
 
     def abort(self) -> None:
@@ -98,10 +106,10 @@ class WriteTransaction(LmdbView):
 
     def meta(self) -> rows.Meta:
         """Return the state of the store as a whole, including this transaction's changes."""
-        if self._digest != self._digest_in_meta:
-            self._digest_in_meta = self._digest
-            digest = (self._digest % node_row.DIGEST_MODULUS).to_bytes(32, "big")
-            self._meta = msgspec.structs.replace(self._meta, digest=digest)
+        if self._digest_added:
+            total = int.from_bytes(self._meta.digest) + self._digest_added
+            self._meta = replace(self._meta, digest=(total % node_row.DIGEST_MODULUS).to_bytes(32))
+            self._digest_added = 0
         return self._meta
 
     def revision(self) -> int:
@@ -110,13 +118,11 @@ class WriteTransaction(LmdbView):
 
     def key_history(self) -> KeyHistory:
         """Return how much of the history are changes of keys alone, with those made here."""
-        return self._key_history or super().key_history()
+        return self._key_history
 
     def operations_recorded(self) -> int:
         """Return how many outcomes were ever recorded."""
-        # Usually the last entry has recorded some.
-        value = self._get(rows.compose_u64(self._meta.applied_index), self._tables.recorded)
-        return super().operations_recorded() if value is None else rows.parse_recorded(value).total
+        return super().operations_recorded() if self._recorded is None else self._recorded
 
     def recorded_after(self, index: int) -> tuple[int, rows.Recorded]:
         """Return the first log entry after *index* that recorded outcomes, of which there must be
@@ -127,30 +133,45 @@ class WriteTransaction(LmdbView):
             key, value = next(self.rows_of("recorded", key))
         return rows.parse_u64(key), rows.parse_recorded(value)
 
-    # Write operations.  The rows `state` and `keys` are kept in memory until the commit.
+    # Write operations.  The rows of the `Summary` are kept in memory until the commit.
 
     def put_applied(self, index: int, term: int) -> None:
         """Record that the log is applied up to *index*, an entry of *term*."""
-        self._change_meta(applied_index=index, applied_term=term)
+        self._meta = replace(self._meta, applied_index=index, applied_term=term)
 
     def put_revision(self, revision: int, next_zone_id: int) -> None:
         """Record the revision and the next free zone id."""
-        self._change_meta(revision=revision, next_zone_id=next_zone_id)
+        self._meta = replace(self._meta, revision=revision, next_zone_id=next_zone_id)
 
     def put_schema(self, schema: int) -> None:
         """Record that the cluster has switched to *schema*."""
-        self._change_meta(schema=schema)
+        self._meta = replace(self._meta, schema=schema)
 
     def put_history_horizon(self, revision: int) -> None:
         """Forget the history before *revision*."""
-        self._change_meta(history_horizon=revision)
+        self._meta, self._is_swept = replace(self._meta, history_horizon=revision), False
 
     def put_operations_horizon(self, index: int) -> None:
         """Forget the outcomes of all log entries up to *index*."""
-        self._change_meta(operations_horizon=index)
+        self._meta, self._is_swept = replace(self._meta, operations_horizon=index), False
 
-    def _change_meta(self, **what: int) -> None:
-        self._meta = msgspec.structs.replace(self._meta, **what)
+    def put_composed(
+        self, tables: TableRows, octets: int, revision: int, digest: bytes, records: int,
+        key_octets: int, key_rows: int,
+    ) -> None:  # fmt: skip
+        """Write rows of several *tables*, with values of so many *octets*, that bring the store to
+        *revision*.  The other arguments say what they add to its digest, to the records of its
+        zones, and to its `key_history`."""
+        self.buffer.put_all(tables, octets)
+        self._meta = replace(self._meta, revision=revision)
+        self._digest_added += int.from_bytes(digest)
+        if records and (totals := self._totals) is not None:
+            self._totals = ZoneTotals(totals.zones, totals.records + records)
+        if key_rows:
+            old = self._key_history
+            self._key_history = KeyHistory(
+                old.kept_from, old.octets + key_octets, old.rows + key_rows
+            )
 
     def put_rows(
         self, zone_id: int, tally: Tally, changed: Mapping[WireName, Node | None]
@@ -190,7 +211,7 @@ class WriteTransaction(LmdbView):
         )
         layers = [each for each in header.layers if each.name != layer.name]
         layers += [layer] if layer.edited.names or layer.published.names else []
-        return msgspec.structs.replace(header, layers=tuple(sorted(layers, key=lambda e: e.name)))
+        return replace(header, layers=tuple(sorted(layers, key=lambda e: e.name)))
 
     def put_staged_rows(self, stage: rows.StageHeader, nodes: Mapping[WireName, Node]) -> Tally:
         """Write *nodes* under the zone ids of *stage* (empty: delete the node); return the new
@@ -297,17 +318,14 @@ class WriteTransaction(LmdbView):
     def put_cluster_uuid(self, cluster_uuid: str) -> None:
         """Record the cluster that this store belongs to."""
         self._put(b"cluster", cluster_uuid.encode(), self._tables.meta)
-        self._change_cluster(cluster_uuid)
-
-    def _change_cluster(self, cluster_uuid: str) -> None:
-        self._meta = msgspec.structs.replace(self._meta, cluster_uuid=cluster_uuid)
+        self._meta = replace(self._meta, cluster_uuid=cluster_uuid)
 
     def put_history(self, row: HistoryRow) -> None:
         """Write the history row of one revision."""
         value = compose_history(row)
         self._put(rows.compose_u64(row.revision), value, self._tables.history)
         if is_key_change(row):
-            self.put_key_history(self.key_history().with_row(value))
+            self._key_history = self._key_history.with_row(value)
 
     def put_key_history(self, numbers: KeyHistory) -> None:
         """Record how much of the history are changes of keys alone."""
@@ -320,6 +338,7 @@ class WriteTransaction(LmdbView):
     def put_recorded(self, index: int, recorded: rows.Recorded) -> None:
         """Record which outcomes the log entry *index* has produced."""
         self._put(rows.compose_u64(index), rows.compose_row(recorded), self._tables.recorded)
+        self._recorded = recorded.total
 
     def put_retired_serial(self, apex: WireName, serial: int) -> None:
         """Record the last serial of a zone that is being removed."""
@@ -332,6 +351,7 @@ class WriteTransaction(LmdbView):
             self._delete(key, self._tables.dead)
         else:
             self._put(key, rows.compose_row(dead), self._tables.dead)
+            self._is_swept = False
 
     def put_stage(self, stage: bytes, header: rows.StageHeader | None) -> None:
         """Write a stage's header, or delete the stage with its slices (None)."""
@@ -360,11 +380,11 @@ class WriteTransaction(LmdbView):
         if old == value:
             return old
         if old is not None:
-            self._digest -= layout.store_row_hash(table.encode(), key, old)
+            self._digest_added -= layout.store_row_hash(table.encode(), key, old)
         if value is None:
             self._delete(key, handle)
         else:
-            self._digest += layout.store_row_hash(table.encode(), key, value)
+            self._digest_added += layout.store_row_hash(table.encode(), key, value)
             self._put(key, value, handle)
         return old
 

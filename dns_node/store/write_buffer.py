@@ -8,9 +8,14 @@ import lmdb
 from dns_node.diagnostics.errors import StoreError
 from dns_node.store.known_rows import ROW_OCTETS, KnownRows
 from dns_node.store.lmdb_view import Tables
+from dns_node.store.summary import Summary
 
 ROOM_OCTETS: Final = 1 << 20
 """Rows of this size are remembered: those of a few thousand small changes."""
+
+TableRows = list[tuple[Any, dict[bytes, bytes | None]]]
+"""Handles of tables, each with values by their keys (None: no row)."""
+_NO_ROWS: Final[dict[bytes, bytes | None]] = {}
 
 
 class WriteBuffer(KnownRows):
@@ -22,12 +27,14 @@ class WriteBuffer(KnownRows):
 
     def __init__(self, tables: Tables):
         self.tables = tables
+        self.summary: Summary | None = None
+        """That of the last commit, for whoever begins the next transaction."""
         super().__init__()
 
     def _forget(self) -> None:
         super()._forget()
-        self._changed: defaultdict[Any, set[bytes]] = defaultdict(set)
-        """The keys of the known rows that LMDB does not have yet."""
+        self._changed: defaultdict[Any, dict[bytes, bytes | None]] = defaultdict(dict)
+        """The known rows that LMDB does not have yet."""
 
     def begin(self) -> None:
         """Begin a transaction."""
@@ -38,9 +45,18 @@ class WriteBuffer(KnownRows):
 
     def put(self, key: bytes, value: bytes | None, table: Any) -> None:
         """Write a row, or delete it (None)."""
-        self._known[table][key] = value
-        self._changed[table].add(key)
+        self._known[table][key] = self._changed[table][key] = value
         self._octets += ROW_OCTETS + len(value or b"")
+        if self._octets > ROOM_OCTETS:
+            self._make_room()
+
+    def put_all(self, tables: TableRows, octets: int) -> None:
+        """Write or delete rows of several *tables*; *octets* is the size of their values."""
+        for table, rows in tables:
+            self._known[table] |= rows
+            self._changed[table] |= rows
+            octets += ROW_OCTETS * len(rows)
+        self._octets += octets
         if self._octets > ROOM_OCTETS:
             self._make_room()
 
@@ -75,23 +91,19 @@ class WriteBuffer(KnownRows):
         self._transaction = None
 
     def _make_room(self) -> None:
-        for table in list(self._changed):
-            self._write(table)
+        self._write(*self._changed)
         if self._octets > ROOM_OCTETS:
             self._forget()
 
-    def _write(self, table: Any) -> None:
-        changed = self._changed.pop(table, None)
-        if changed is None:
-            return
-        known, transaction = self._known[table], self._transaction
+    def _write(self, *tables: Any) -> None:
+        take, put = self._changed.pop, self._transaction.put
         try:
-            for key in sorted(changed):
-                value = known[key]
-                if value is None:
-                    transaction.delete(key, b"", table)
-                else:
-                    transaction.put(key, value, True, True, False, table)
+            for table in tables:
+                for key, value in sorted(take(table, _NO_ROWS).items()):
+                    if value is None:
+                        self._transaction.delete(key, b"", table)
+                    else:
+                        put(key, value, True, True, False, table)
         except lmdb.Error as error:
             raise failure(self.tables, error) from error
 

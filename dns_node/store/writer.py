@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Final
 
 import lmdb
+from msgspec.structs import replace
 
 from dns_node.diagnostics.errors import StoreError
 from dns_node.store import generation, layout
@@ -152,11 +153,16 @@ class StoreWriter:
     def collect_garbage(self, max_rows: int) -> int:
         """Delete up to about *max_rows* rows behind the horizons in a transaction of its own;
         return how many, 0 when nothing is left.  Raises StoreError."""
+        limits, buffer = self.key_history_max, self._buffer
+        if (known := buffer.summary) and known.is_swept and known.key_history.is_within(limits):
+            return 0
         transaction = self.begin()
         try:
-            done = delete_garbage(transaction, max_rows, self.key_history_max)
+            done = delete_garbage(transaction, max_rows, limits)
             if done:
                 transaction.commit()
+            elif buffer.summary is not None:
+                buffer.summary = replace(buffer.summary, is_swept=True)
             return done
         finally:
             transaction.abort()
