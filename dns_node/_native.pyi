@@ -4,7 +4,8 @@ An address is text as a socket gives it; a key of the message cache is name (low
 class, DO, CD.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any
 
 SOURCES: str
 
@@ -178,6 +179,19 @@ def read_doh_requests(
 def compose_doh_responses(
     streams: Sequence[int], replies: bytes, stream_window: int, connection_window: int
 ) -> tuple[list[bytes], int]: ...
+def apply_usual(
+    commands: Iterable[bytes],
+    index: int,
+    revision: int,
+    operations_horizon: int,
+    tables: object,
+    get: Callable[[bytes, None, Any], bytes | None],
+    limits: Callable[[], object],
+    has_notes: Callable[[bytes], bool],
+) -> (
+    tuple[bytes, tuple[list[tuple[Any, dict[bytes, bytes | None]]], int, int, bytes, int, int, int]]
+    | None
+): ...
 def are_sound(encoded: bytes) -> bool: ...
 def compose_rows(
     encoded: bytes, zone_ids: Sequence[int], records_per_type: int, types_per_name: int

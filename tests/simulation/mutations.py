@@ -3,6 +3,7 @@
 The switches are here alone; the product has none.
 """
 
+from contextlib import contextmanager
 from unittest.mock import patch
 
 import msgspec
@@ -10,7 +11,15 @@ import msgspec
 from dns_node.cluster.operations import apply_entry, judge
 from dns_node.cluster.operations.command import Applied, Rejected
 from dns_node.cluster.operations.effects import Effects
-from dns_node.cluster.replication import guard, journal, memory, proposer, raft, replica
+from dns_node.cluster.replication import (
+    guard,
+    journal,
+    memory,
+    proposer,
+    raft,
+    replica,
+    store_machine,
+)
 from dns_node.cluster.replication.applier import Applier
 from dns_node.cluster.replication.consensus import Consensus
 from dns_node.cluster.replication.guard import Deliver, Guard, SendMessage
@@ -237,6 +246,16 @@ def _judge_by_time(view, command):
 _judge = judge._judge
 
 
+@contextmanager
+def _judging_by_time():
+    # The native module would take most commands away from the judge.
+    with (
+        patch.object(judge, "_judge", _judge_by_time),
+        patch.object(store_machine, "find_module", lambda: None),
+    ):
+        yield
+
+
 def _give_up_refused(self, pending, why, cure=""):
     outcome = self._find_outcome(pending.command.operation_id)
     self._answer(pending, outcome or Rejected((why,)))
@@ -355,7 +374,7 @@ MUTATIONS = (
     Mutation("too old", "a change is not carried out when its outcome may be forgotten",
              method(judge, "made_at", lambda operation_id: 1 << 47)),
     Mutation("clocks", "what is applied depends on no clock",
-             method(judge, "_judge", _judge_by_time)),
+             _judging_by_time),
     Mutation("unknown", "a forwarded change is not reported as refused",
              method(proposer.Proposer, "_give_up", _give_up_refused)),
     Mutation("M1", "a voter refuses candidates that lack what it knows to be committed",

@@ -1,5 +1,8 @@
 """Apply log entries to a store: each command exactly once, in log order."""
 
+from operator import itemgetter
+from typing import Any, Final
+
 import msgspec
 
 from dns_node.cluster.operations.command import (
@@ -13,62 +16,67 @@ from dns_node.cluster.operations.command import (
 from dns_node.cluster.operations.effects import Effects, ZoneChange
 from dns_node.cluster.operations.judge import judge
 from dns_node.cluster.operations.operation import UnknownSchemaError
+from dns_node.cluster.operations.usual_commands import apply_usual
 from dns_node.store.outcomes import record
 from dns_node.store.rows import OperationRow
 from dns_node.store.transaction import WriteTransaction
 
 OperationOutcome = tuple[bytes, Outcome]
 """An operation id and its outcome."""
+_ID: Final = itemgetter(0)
 
 
 def apply_entry(
-    transaction: WriteTransaction, index: int, term: int, payload: bytes
+    transaction: WriteTransaction, index: int, term: int, payload: bytes, native: Any = None
 ) -> list[OperationOutcome]:
-    """Apply the entry at *index* and return (operation id, outcome) of its commands in order.
+    """Apply the entry at *index* and return (operation id, outcome) of its commands in order.  With
+    the *native* module, the same takes less time.
 
     An entry that the store has already returns [] and changes nothing.  The outcomes count only
     once *transaction* is committed.  Raises UnknownSchemaError when a newer release wrote the
     entry, and StoreError; in both cases the transaction must be aborted.
     """
-    if index <= transaction.applied()[0]:
+    meta = transaction.meta()
+    if index <= meta.applied_index:
         return []
+    commands = parse_entry(payload)
+    if not meta.cluster_uuid:
+        # The schema of the first command becomes the schema of the cluster, whatever this release
+        # prefers.
+        transaction.put_schema(payload[0])
+    elif payload[0] > meta.schema:
+        what = f"a log entry of schema {payload[0]} in a cluster at schema {meta.schema}"
+        raise UnknownSchemaError(f"{what}: the log can't be trusted here.")
     answers: list[OperationOutcome] = []
     recorded: list[bytes] = []
-    commands = parse_entry(payload)
-    _follow_schema(transaction, payload[0])
-    for command in commands:
-        if (known := _find_outcome(transaction, command)) is not None:
-            answers.append((command.operation_id, known))
-            continue
-        found = apply_command(transaction, command)
-        answers += found
-        if command.dry_run or len(command.operation_id) != OPERATION_ID_OCTETS:
-            continue
-        for operation_id, outcome in found:
-            transaction.put_operation(operation_id, OperationRow(index, compose_outcome(outcome)))
-            recorded.append(operation_id)
+    while commands:
+        if native is not None:
+            usual = apply_usual(native, transaction, index, commands)
+            answers += usual
+            recorded += map(_ID, usual)
+            commands = commands[len(usual) :]
+        if commands:
+            answers += _apply_once(transaction, index, commands[0], recorded)
+            commands = commands[1:]
     record(transaction, index, recorded)
     transaction.put_applied(index, term)
     return answers
 
 
-def _find_outcome(transaction: WriteTransaction, command: Command) -> Outcome | None:
-    """Return the recorded outcome if the operation was carried out before."""
+def _apply_once(
+    transaction: WriteTransaction, index: int, command: Command, recorded: list[bytes]
+) -> list[OperationOutcome]:
+    """Apply *command* unless that was done before; add the ids of new outcomes to *recorded*."""
     if len(command.operation_id) != OPERATION_ID_OCTETS:
-        return None
-    recorded = transaction.operation(command.operation_id)
-    return None if recorded is None else parse_outcome(recorded)
-
-
-def _follow_schema(transaction: WriteTransaction, schema: int) -> None:
-    meta = transaction.meta()
-    if not meta.cluster_uuid:
-        # The schema of the first command becomes the schema of the cluster, whatever this release
-        # prefers.
-        transaction.put_schema(schema)
-    elif schema > meta.schema:
-        what = f"a log entry of schema {schema} in a cluster at schema {meta.schema}"
-        raise UnknownSchemaError(f"{what}: the log can't be trusted here.")
+        return apply_command(transaction, command)
+    if (known := transaction.operation(command.operation_id)) is not None:
+        return [(command.operation_id, parse_outcome(known))]
+    found = apply_command(transaction, command)
+    if not command.dry_run:
+        for operation_id, outcome in found:
+            transaction.put_operation(operation_id, OperationRow(index, compose_outcome(outcome)))
+            recorded.append(operation_id)
+    return found
 
 
 def apply_command(transaction: WriteTransaction, command: Command) -> list[OperationOutcome]:

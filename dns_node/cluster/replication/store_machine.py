@@ -2,10 +2,12 @@
 
 from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 from dns_node.cluster.operations.apply_entry import apply_entry
 from dns_node.cluster.operations.command import Outcome, parse_outcome
 from dns_node.cluster.replication.applier import Outcomes
+from dns_node.native_module import find_module
 from dns_node.store.reader import LmdbReader, describe_copy, open_copy
 from dns_node.store.shared_reader import SharedReader
 from dns_node.store.writer import StoreWriter
@@ -31,6 +33,7 @@ class StoreMachine:
         self._digests = [(self._index, self._reader.meta().digest)]
         self._reader.reset()
         self.concerns_cluster = False
+        self._native: Any = None
         self._call_soon = call_soon
         self._shared: tuple[int, SharedReader] | None = None
         """The view of this turn of the reactor, and the last entry that was applied before it."""
@@ -52,7 +55,7 @@ class StoreMachine:
                 if payload is None:
                     transaction.put_applied(index, term)
                 else:
-                    outcomes += apply_entry(transaction, index, term, payload)
+                    outcomes += apply_entry(transaction, index, term, payload, self._native)
                 digests.append((index, transaction.meta().digest))
             revision = transaction.revision()
         self.concerns_cluster = transaction.concerns_cluster
@@ -67,6 +70,8 @@ class StoreMachine:
     def sync(self) -> None:
         """Make everything applied durable.  While nothing is waiting, also delete some garbage."""
         self.writer.sync()
+        # It may be built while the node runs, and looking for it takes too long for each entry.
+        self._native = self._native or find_module()
         for _ in range(GARBAGE_SLICES):
             if not self.writer.collect_garbage(GARBAGE_SLICE_ROWS):
                 return

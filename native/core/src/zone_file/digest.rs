@@ -27,15 +27,26 @@ impl Digest {
         hasher.update((owner_key.len() as u16).to_be_bytes());
         hasher.update(owner_key);
         hasher.update(digested(row));
-        let hash: [u8; 32] = hasher.finalize().into();
-        let mut parts = [0; 4];
-        for (part, octets) in parts.iter_mut().zip(hash.rchunks_exact(8)) {
-            *part = u64::from_be_bytes(octets.try_into().expect("8 octets"));
-        }
-        self.add(Digest { parts });
+        self.add(Digest::from_octets(hasher.finalize().into()));
     }
 
-    fn add(&mut self, other: Digest) {
+    /// Return the digest that is the big-endian *number*.
+    pub fn from_octets(number: [u8; 32]) -> Digest {
+        let mut parts = [0; 4];
+        for (part, octets) in parts.iter_mut().zip(number.rchunks_exact(8)) {
+            *part = u64::from_be_bytes(octets.try_into().expect("8 octets"));
+        }
+        Digest { parts }
+    }
+
+    /// Subtract *other*.
+    pub fn subtract(&mut self, other: Digest) {
+        self.add(Digest { parts: other.parts.map(|part| !part) });
+        self.add(Digest { parts: [1, 0, 0, 0] });
+    }
+
+    /// Add *other*.
+    pub fn add(&mut self, other: Digest) {
         let mut carry = false;
         for (part, term) in self.parts.iter_mut().zip(other.parts) {
             let (sum, is_over) = part.overflowing_add(term);

@@ -2,6 +2,13 @@
 
 use crate::zone_file::node::{Node, RRset};
 
+/// Python's None.
+pub const NONE: u8 = 0xC0;
+/// Python's False.
+pub const FALSE: u8 = 0xC2;
+/// Python's True.
+pub const TRUE: u8 = 0xC3;
+
 /// Append the head of an array of *count* items.
 pub fn append_array(count: usize, out: &mut Vec<u8>) {
     match count {
@@ -17,7 +24,9 @@ pub fn append_array(count: usize, out: &mut Vec<u8>) {
     }
 }
 
-fn append_number(number: u32, out: &mut Vec<u8>) {
+/// Append *number* in its shortest form.
+pub fn append_number(number: impl Into<u64>, out: &mut Vec<u8>) {
+    let number = number.into();
     match number {
         0..=0x7F => out.push(number as u8),
         0x80..=0xFF => out.extend([0xCC, number as u8]),
@@ -25,14 +34,36 @@ fn append_number(number: u32, out: &mut Vec<u8>) {
             out.push(0xCD);
             out.extend((number as u16).to_be_bytes());
         }
-        _ => {
+        0x1_0000..=0xFFFF_FFFF => {
             out.push(0xCE);
+            out.extend((number as u32).to_be_bytes());
+        }
+        _ => {
+            out.push(0xCF);
             out.extend(number.to_be_bytes());
         }
     }
 }
 
-fn append_octets(octets: &[u8], out: &mut Vec<u8>) {
+/// Append *text*, which is UTF-8.
+pub fn append_text(text: &[u8], out: &mut Vec<u8>) {
+    match text.len() {
+        size @ 0..=31 => out.push(0xA0 | size as u8),
+        size @ 32..=0xFF => out.extend([0xD9, size as u8]),
+        size @ 0x100..=0xFFFF => {
+            out.push(0xDA);
+            out.extend((size as u16).to_be_bytes());
+        }
+        size => {
+            out.push(0xDB);
+            out.extend((size as u32).to_be_bytes());
+        }
+    }
+    out.extend_from_slice(text);
+}
+
+/// Append *octets*, of which there are less than 64 KiB.
+pub fn append_octets(octets: &[u8], out: &mut Vec<u8>) {
     match octets.len() {
         size @ 0..=0xFF => out.extend([0xC4, size as u8]),
         size => {
@@ -53,7 +84,7 @@ pub fn append_rrsets(node: &Node<'_>, out: &mut Vec<u8>) {
 
 fn append_rrset(node: &Node<'_>, rrset: &RRset, out: &mut Vec<u8>) {
     append_array(6, out);
-    append_number(u32::from(rrset.rrtype), out);
+    append_number(rrset.rrtype, out);
     append_number(rrset.ttl_s, out);
     append_data(node.rdatas(rrset), out);
     append_data(node.signatures(rrset), out);
@@ -62,10 +93,11 @@ fn append_rrset(node: &Node<'_>, rrset: &RRset, out: &mut Vec<u8>) {
     append_data(rdatas, out);
 }
 
-fn append_data(data: &[&[u8]], out: &mut Vec<u8>) {
+/// Append an array of record data.
+pub fn append_data(data: &[impl AsRef<[u8]>], out: &mut Vec<u8>) {
     append_array(data.len(), out);
     for rdata in data {
-        append_octets(rdata, out);
+        append_octets(rdata.as_ref(), out);
     }
 }
 
@@ -131,6 +163,58 @@ impl<'e> Reader<'e> {
             _ => return None,
         };
         Some(number as u32)
+    }
+
+    /// Return a number of up to 64 bits that is not negative.
+    pub fn long_number(&mut self) -> Option<u64> {
+        match self.skip(0xCF) {
+            true => Some(u64::from_be_bytes(self.take(8)?.try_into().ok()?)),
+            false => self.number().map(u64::from),
+        }
+    }
+
+    /// Read the head of an array, which must have *count* items.
+    pub fn array_of(&mut self, count: usize) -> Option<()> {
+        (self.array()? == count).then_some(())
+    }
+
+    /// Return a text, in UTF-8.
+    pub fn text(&mut self) -> Option<&'e [u8]> {
+        let size = match self.big_endian(1)? {
+            head @ 0xA0..=0xBF => head & 31,
+            0xD9 => self.big_endian(1)?,
+            0xDA => self.big_endian(2)?,
+            0xDB => self.big_endian(4)?,
+            _ => return None,
+        };
+        self.take(size)
+    }
+
+    /// Return True or False.
+    pub fn boolean(&mut self) -> Option<bool> {
+        match self.take(1)? {
+            [FALSE] => Some(false),
+            [TRUE] => Some(true),
+            _ => None,
+        }
+    }
+
+    /// Return what *read* reads, or Some(None) for Python's None.
+    pub fn optional<T>(&mut self, read: impl FnOnce(&mut Self) -> Option<T>) -> Option<Option<T>> {
+        match self.skip(NONE) {
+            true => Some(None),
+            false => read(self).map(Some),
+        }
+    }
+
+    /// Return an array, each of whose items *read* reads.
+    pub fn each<T>(&mut self, mut read: impl FnMut(&mut Self) -> Option<T>) -> Option<Vec<T>> {
+        (0..self.array()?).map(|_| read(self)).collect()
+    }
+
+    /// Return whether the next octet is *head*, and pass it then.
+    fn skip(&mut self, head: u8) -> bool {
+        self.rest.strip_prefix(&[head]).map(|rest| self.rest = rest).is_some()
     }
 
     /// Return octets.

@@ -31,7 +31,8 @@ pub fn is_sound(node: &Node<'_>, is_apex: bool, limits: Limits) -> bool {
         let size = size + RECORD_OCTETS * (records.len() + signatures.len());
         octets += size;
         let is_right = match rrset.rrtype {
-            0 | OPT | RRSIG | 128..=255 | NSEC3PARAM => false,
+            0 | OPT | RRSIG | 128..=255 => false,
+            NSEC3PARAM => records.iter().all(|rdata| rdata.get(2..4) == Some(&[0, 0])),
             SOA => is_apex && records.len() == 1,
             DNAME => records.len() == 1 && (is_apex || !node.has(NS)),
             CNAME => records.len() == 1 && stands_alone(node),

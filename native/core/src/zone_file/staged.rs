@@ -11,7 +11,8 @@ use crate::zone_file::node::{flags, Node, Spelling};
 use crate::zone_file::sieve::{is_sound, Limits};
 
 const RDATA_OCTETS_MAX: usize = 65_000;
-const TTL_S_MAX: u32 = (1 << 31) - 1;
+/// The longest TTL (RFC 2181 section 8).
+pub const TTL_S_MAX: u32 = (1 << 31) - 1;
 
 /// Counts and digest of rows (`dns_node.store.rows.Tally`).
 #[derive(Default, Debug)]
@@ -170,7 +171,8 @@ fn is_right_spelling(spelling: &Spelling<'_>, name: &[u8], rdatas: &[&[u8]]) -> 
     is_owner && (spelled.is_empty() || are_data())
 }
 
-fn read_data<'e>(reader: &mut Reader<'e>) -> Option<Vec<&'e [u8]>> {
+/// Return the next array of record data; None if they are too many or too long.
+pub fn read_data<'e>(reader: &mut Reader<'e>) -> Option<Vec<&'e [u8]>> {
     let count = reader.array()?;
     let mut data = Vec::new();
     for _ in 0..count.min(usize::from(u16::MAX) + 1) {
@@ -180,7 +182,7 @@ fn read_data<'e>(reader: &mut Reader<'e>) -> Option<Vec<&'e [u8]>> {
 }
 
 /// Return whether *rdata* surely has the form of its type (`dns_node.dns.wire.embedded_names`).
-fn is_well_formed(rrtype: u16, rdata: &[u8]) -> bool {
+pub fn is_well_formed(rrtype: u16, rdata: &[u8]) -> bool {
     let is_name = |octets: &[u8]| label_starts(octets, &mut [0; 128]).is_some();
     match rrtype {
         A => rdata.len() == 4,

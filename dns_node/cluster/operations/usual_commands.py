@@ -1,0 +1,46 @@
+"""Usual commands, applied in the native module: they change keys, or records of zones that exist,
+and there is nothing to say about them.
+
+`judge` and `apply_entry` define the outcomes and the rows, and get every command of which the
+module is not sure.
+"""
+
+from collections.abc import Sequence
+from functools import partial
+from typing import Any, Final
+
+import msgspec
+
+from dns_node.cluster.operations.command import Applied, Command, Outcome
+from dns_node.cluster.operations.comments import has_notes
+from dns_node.cluster.operations.key_values import DeleteKey, PutKey
+from dns_node.cluster.operations.records import Add, Remove, Replace
+from dns_node.cluster.operations.settings import zone_limits
+from dns_node.cluster.operations.zones import PutSigned
+from dns_node.store.transaction import WriteTransaction
+
+USUAL_SCHEMA: Final = 3
+"""The module knows what commands do at this schema."""
+
+_USUAL: Final = frozenset((PutKey, DeleteKey, Add, Remove, Replace, PutSigned))
+_encode = msgspec.msgpack.Encoder().encode
+_decode = msgspec.msgpack.Decoder(list[tuple[bytes, Applied]]).decode
+
+
+def apply_usual(
+    native: Any, transaction: WriteTransaction, index: int, commands: Sequence[Command]
+) -> Sequence[tuple[bytes, Outcome]]:
+    """Apply *commands* of the entry at *index* in the *native* module, up to the first one that may
+    not be usual.  Return (operation id, outcome) of those; table `operations` has them too."""
+    meta, first = transaction.meta(), commands[0].operations
+    if meta.schema != USUAL_SCHEMA or not first or type(first[0]) not in _USUAL:
+        return ()  # Encoding an import would take time.
+    found = native.apply_usual(
+        map(_encode, commands), index, meta.revision, meta.operations_horizon,
+        transaction.buffer.tables, transaction.buffer.get,
+        partial(zone_limits, transaction), partial(has_notes, transaction),
+    )  # fmt: skip
+    if found is None:
+        return ()
+    transaction.put_composed(*found[1])
+    return _decode(found[0])
