@@ -27,6 +27,7 @@ from dns_node.cluster.members.key_exchange import FILE_NAME as KEYS
 from dns_node.cluster.members.key_exchange import read_keys
 from dns_node.cluster.members.node_key import FILE_NAME as NODE_KEY
 from dns_node.cluster.members.node_key import open_key
+from dns_node.cluster.replication import write_ahead
 from dns_node.cluster.replication.recovery_journal import (
     JOURNAL,
     SET_ASIDE,
@@ -258,6 +259,7 @@ def _last_written_ms(directory: Path) -> int:
     """Return when this node last wrote to its journal or store: other nodes may have continued
     since."""
     files = [*directory.glob("journal*/data.mdb"), *store_directory(directory).glob("*/data.mdb")]
+    files += directory.glob(f"journal*/{write_ahead.FILE_NAME}")
     return max((path.stat().st_mtime_ns // 1_000_000 for path in files), default=0)
 
 

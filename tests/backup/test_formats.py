@@ -141,9 +141,9 @@ def test_a_newer_manifest_may_say_more_without_harm(node, tmp_path):
 
 def test_journal_identity_and_log_entries_of_newer_formats_are_refused(node, tmp_path):
     disk = JournalDisk(tmp_path / "journal")
-    disk.write([PutMeta(b"format", 2)])
+    disk.write([PutMeta(b"format", 3)])
     disk.close()
-    with pytest.raises(StoreError, match="journal of format 2"):
+    with pytest.raises(StoreError, match="journal of format 3"):
         JournalDisk(tmp_path / "journal")
     (tmp_path / "node.json").write_text(json.dumps({"format": 2}))
     with pytest.raises(InputError, match="format 2; this release reads 1"):

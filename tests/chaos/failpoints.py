@@ -7,7 +7,7 @@ from tests.chaos.seam.sitecustomize import POINTS
 
 SEAM = Path(__file__).resolve().parent / "seam"
 BY_EVERY_CHANGE = ("journal-write", "ack-release", "forward", "apply", "store-commit", "reply")
-NOW_AND_THEN = ("store-sync", "journal-trim", "garbage", "fsync")
+NOW_AND_THEN = ("store-sync", "journal-commit", "journal-trim", "garbage", "fsync")
 AT_START = ("journal-open", "store-open", "vote")
 BY_SNAPSHOT = (
     "snapshot-chunk", "snapshot-finish", "generation-adopt", "generation-point", "journal-adopt",

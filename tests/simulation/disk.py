@@ -6,16 +6,21 @@ import shutil
 from collections.abc import Callable
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import patch
 
 import lmdb
 
-from dns_node.cluster.replication import journal_disk
+from dns_node.cluster.replication import journal_disk, write_ahead
 from dns_node.store import generation, lmdb_view, private_files
 from tests.simulation import memory_lmdb
+from tests.simulation.memory_file import File, Handle
 from tests.simulation.memory_lmdb import Content, Crashed
+
+WRITE_AHEAD_OCTETS = 9 * write_ahead.BLOCK_OCTETS
+"""So small that it is often full."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -33,6 +38,7 @@ class SavedDisk:
 
     files: dict[Path, bytes]
     contents: dict[str, Content]
+    written_ahead: dict[Path, bytes]
 
 
 class Disk:
@@ -43,6 +49,8 @@ class Disk:
         self.directory, self._chance = directory, chance
         directory.mkdir(parents=True, exist_ok=True)
         self._contents: dict[str, Content] = {}
+        self.files: dict[Path, File] = {}
+        """The write-ahead files, which are never renamed."""
         self._number = 0
         self._entries: list[Entry] = []
         self._unwritten: set[str] = set()
@@ -91,6 +99,15 @@ class Disk:
             self.add(path, Content())
         return self._contents[file.read_text()]
 
+    def file(self, path: Path, create: bool) -> File:
+        """Return the write-ahead file at *path*."""
+        if path not in self.files:
+            if not create:
+                raise FileNotFoundError(path)
+            self.files[path] = File()
+            self._note(path, lambda: self.files.pop(path))
+        return self.files[path]
+
     def add(self, path: Path, content: Content):
         """Put a new environment into the directory *path*."""
         self._number += 1
@@ -133,6 +150,8 @@ class Disk:
             if name in self._unwritten and self._is_lost("data.mdb"):
                 content.tables.clear()
                 lost += 1
+        for path, file in self.files.items():
+            lost += file.lose(partial(self._is_lost, path.name))
         for path in self._empty:
             if path.exists() and self._is_lost(path.name):
                 path.write_bytes(b"")
@@ -160,7 +179,8 @@ class Disk:
             for path in self.directory.rglob("*")
             if path.is_file()
         }
-        return SavedDisk(files, {name: each.copy() for name, each in self._contents.items()})
+        contents = {name: each.copy() for name, each in self._contents.items()}
+        return SavedDisk(files, contents, {path: each.octets for path, each in self.files.items()})
 
     def go_back(self, saved: "SavedDisk"):
         """Replace everything by what *saved* has."""
@@ -169,12 +189,14 @@ class Disk:
             (self.directory / path).parent.mkdir(parents=True, exist_ok=True)
             (self.directory / path).write_bytes(octets)
         self._contents = {name: each.copy() for name, each in saved.contents.items()}
+        self.files = {path: File(octets) for path, octets in saved.written_ahead.items()}
 
     def wipe(self):
         """Replace the disk by an empty one."""
         shutil.rmtree(self.directory, ignore_errors=True)
         self.directory.mkdir(parents=True)
         self._contents.clear()
+        self.files.clear()
         self._entries.clear()
         self._unwritten.clear()
         self._empty.clear()
@@ -258,9 +280,19 @@ def simulated_disks():
         replace=lambda source, target: find_disk(target).replace(source, target),
         fsync=_sync_file,
     )
+    ahead_os = _Os(
+        open=lambda path, flags, mode: Handle(find_disk(path), path, flags),
+        pread=Handle.pread,
+        pwrite=Handle.pwrite,
+        fsync=lambda handle: handle.fsync(),
+        posix_fadvise=lambda *_: None,
+        close=lambda handle: None,
+    )
     with ExitStack() as stack:
         for owner, name, double in (
             (journal_disk, "lmdb", module),
+            (write_ahead, "os", ahead_os),
+            (write_ahead, "FILE_OCTETS", WRITE_AHEAD_OCTETS),
             (lmdb_view, "lmdb", module),
             (generation, "os", own_os),
             (private_files, "os", own_os),

@@ -3,11 +3,15 @@
 These are promises that a crash would turn into a loss later; here they are caught at once.
 """
 
+import functools
 import struct
+from pathlib import Path
+from typing import Any, NamedTuple
 
 import msgspec
 
 from dns_node.cluster.operations.codec import NO_OP
+from dns_node.cluster.replication import write_ahead
 from dns_node.cluster.replication.raft_messages import (
     Ack,
     AppendEntries,
@@ -17,6 +21,7 @@ from dns_node.cluster.replication.raft_messages import (
     parse_message,
 )
 from dns_node.store.layout import parse_state
+from tests.simulation.memory_file import File
 from tests.simulation.memory_lmdb import Content
 from tests.simulation.oracle import Violation
 
@@ -33,10 +38,49 @@ def durable_row(content: Content, table: bytes, key: bytes) -> bytes | None:
     return value
 
 
-def durable_term(content: Content, index: int) -> int | None:
-    """Return the term of the entry at *index* in a journal, as it is on the disk."""
-    value = durable_row(content, b"log", _number.pack(index))
-    return None if value is None else _number.unpack(value[:8])[0]
+@functools.lru_cache(maxsize=16)
+def _waiting(octets: bytes, reached: bytes) -> dict:
+    """Return entries by index and values by key, as the write-ahead file *octets* has them."""
+    found: dict = {}
+    for payload in write_ahead.parse_records(octets, *msgspec.msgpack.decode(reached)):
+        entries, values, _ = msgspec.msgpack.decode(payload)
+        found |= entries | values
+    return found
+
+
+class DurableJournal(NamedTuple):
+    """A journal as a power loss at this moment might leave it at worst."""
+
+    content: Content
+    file: File | None
+
+    def term_at(self, index: int) -> int | None:
+        """Return the term of the entry at *index*."""
+        if entry := self._ahead(index):
+            return entry[2]
+        value = durable_row(self.content, b"log", _number.pack(index))
+        return None if value is None else _number.unpack(value[:8])[0]
+
+    def vote(self) -> tuple[int, str | None]:
+        """Return the current term and the vote in it."""
+        if vote := self._ahead(b"term"):
+            return tuple(vote)
+        value = durable_row(self.content, b"meta", b"term")
+        return (0, None) if value is None else tuple(msgspec.msgpack.decode(value))
+
+    def _ahead(self, key: int | bytes) -> Any:
+        if self.file is None or durable_row(self.content, b"meta", b"format") != b"\x02":
+            return None
+        reached = durable_row(self.content, b"meta", b"write-ahead")
+        try:
+            return _waiting(self.file.durable, reached).get(key)
+        except write_ahead.DamageError:
+            return None
+
+
+@functools.lru_cache(maxsize=16)
+def _file_in(directory: Path) -> Path:
+    return directory / "journal" / write_ahead.FILE_NAME
 
 
 class Promises:
@@ -48,11 +92,12 @@ class Promises:
         self._durable: dict[str, tuple[object, int]] = {}
         self.voters: dict[tuple[int, int | None], tuple[str, frozenset[str]]] = {}
 
-    def journal_of(self, node: str) -> Content | None:
+    def journal_of(self, node: str) -> DurableJournal | None:
         host = self._cluster.hosts[node]
         if host.replica is None or not host.replica.is_open:
             return None
-        return host.replica.journal._disk._environment.content
+        content = host.replica.journal._disk._environment.content
+        return DurableJournal(content, host.disk.files.get(_file_in(host.disk.directory)))
 
     def check_frame(self, node: str, target: str, octets: bytes):
         """*node* sends a frame: what it says must be on its disk already."""
@@ -75,29 +120,27 @@ class Promises:
         self.sent += 1
 
     def _check_vote(self, content, node: str, term: int, candidate: str):
-        value = durable_row(content, b"meta", b"term")
-        on_disk = None if value is None else tuple(msgspec.msgpack.decode(value))
+        on_disk = content.vote()
         if on_disk != (term, candidate):
             self._cluster.oracle.problem = (
                 f"raft I1: node {node} votes for {candidate} in term {term}; its disk has {on_disk}"
             )
 
     def _check_append(self, content, node: str, term: int, commit_index: int):
-        value = durable_row(content, b"meta", b"term")
-        on_disk = 0 if value is None else msgspec.msgpack.decode(value)[0]
+        on_disk = content.vote()[0]
         if on_disk < term:
             self._cluster.oracle.problem = (
                 f"raft I1: node {node} leads term {term}; its disk has term {on_disk}"
             )
         applied = self._cluster.hosts[node].machine.applied()[0]
-        if applied < commit_index and durable_term(content, commit_index) is None:
+        if applied < commit_index and content.term_at(commit_index) is None:
             self._cluster.oracle.problem = (
                 f"raft I2: node {node} tells that entry {commit_index} is committed, which is not "
                 "on its disk"
             )
 
     def _check_ack(self, content, node: str, index: int, term: int):
-        own_term = durable_term(content, index)
+        own_term = content.term_at(index)
         machine = self._cluster.hosts[node].machine
         if own_term is None and machine.applied()[0] < index:
             self._cluster.oracle.problem = (
@@ -142,8 +185,8 @@ class Promises:
             if not (journal / "data.mdb").exists():
                 count += self._cluster.hosts[voter].is_wiped
                 continue
-            value = durable_row(disk.content(journal, False), b"meta", b"term")
-            on_disk = (0, None) if value is None else tuple(msgspec.msgpack.decode(value))
+            file = disk.files.get(_file_in(disk.directory))
+            on_disk = DurableJournal(disk.content(journal, False), file).vote()
             is_new = self._cluster.hosts[voter].is_wiped
             count += on_disk[0] > term or on_disk == (term, node) or is_new
         return count

@@ -9,7 +9,7 @@ from dns_node.cluster.operations.members import FormCluster
 from dns_node.cluster.replication.replica import ReplicaSettings
 from dns_node.store.rows import Member
 from tests.simulation.cluster import Cluster
-from tests.simulation.disk import everything
+from tests.simulation.disk import WRITE_AHEAD_OCTETS, everything
 from tests.simulation.memory_lmdb import Crashed
 from tests.simulation.noise import noise
 from tests.simulation.oracle import Violation
@@ -28,6 +28,7 @@ from tests.simulation.scripted_memory import (
     what_a_voter_has_confirmed_is_remembered_through_a_restart,
 )
 from tests.simulation.transfers import Transfers
+from tests.simulation.writing import write
 
 New = Callable[..., Cluster]
 
@@ -231,13 +232,22 @@ def a_generation_that_a_start_finds_current_stays_so(new: New):
 
 
 def an_entry_that_a_start_finds_is_durable_before_its_ack(new: New):
-    """A kill comes within the commit of an entry to the journal."""
+    """A kill comes within the commit of a large entry to the journal's LMDB."""
+    _die_while_writing(new, "within a commit to journal", WRITE_AHEAD_OCTETS)
+
+
+def a_record_that_a_start_finds_is_durable_before_its_ack(new: New):
+    """A kill comes between the write of an entry to the write-ahead file and its flush."""
+    _die_while_writing(new, "within a write to write-ahead", 1)
+
+
+def _die_while_writing(new: New, step: str, size_octets: int):
     cluster = new(3)
     leader = cluster.elect()
     node = next(node for node in cluster.nodes if node != leader)
     cluster.run_until(cluster.is_equal)
-    _die_at(cluster, node, "within a commit to journal")
-    _write(cluster, leader, "one")
+    _die_at(cluster, node, step)
+    write(cluster, leader, "one", size_octets)
     cluster.run_until(lambda: node not in cluster.replicas)
     cluster.boot(node)
     cluster.run_until(cluster.is_equal)
@@ -384,6 +394,7 @@ SCRIPTED = {
     "generation": a_generation_is_there_before_it_is_current,
     "current at start": a_generation_that_a_start_finds_current_stays_so,
     "journal at start": an_entry_that_a_start_finds_is_durable_before_its_ack,
+    "write-ahead at start": a_record_that_a_start_finds_is_durable_before_its_ack,
     "new store": a_new_store_is_whole_before_it_is_current,
     "adopt": a_journal_beyond_the_store_is_kept,
     "overtaking": what_overtakes_a_snapshot_is_durable,

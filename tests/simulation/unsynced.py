@@ -1,16 +1,18 @@
 """The syncs switched off, one at a time; and what a rule that is switched off is."""
 
+import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from unittest.mock import patch
 
+from dns_node.cluster.replication import write_ahead
 from dns_node.cluster.replication.journal_disk import JournalDisk
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.store import generation
 from dns_node.store.reader import describe_copy
 from dns_node.store.writer import StoreWriter
-from tests.simulation import disk, memory_lmdb
+from tests.simulation import disk, memory_file, memory_lmdb
 
 
 @dataclass(frozen=True)
@@ -88,6 +90,7 @@ def _skipping(owner, function: str, sync: str, number: int):
 
 _SYNCS = {
     "environment": (memory_lmdb.Environment, "sync"),
+    "write-ahead": (memory_file.Handle, "fsync"),
     "store": (StoreWriter, "sync"),
     "file": (disk.Disk, "sync_file"),
     "directory": (disk.Disk, "sync_directory"),
@@ -95,10 +98,14 @@ _SYNCS = {
 
 
 SYNCS = (
-    Mutation("journal sync", "the journal is synced with each group",
+    Mutation("journal sync", "the journal is synced with each commit",
              lambda: _opened(sync=False)),
     Mutation("journal metasync", "the journal's meta page is synced too",
              lambda: _opened(metasync=False)),
+    Mutation("write-ahead sync", "the write-ahead file is synced with each record",
+             method(write_ahead, "_FLAGS", os.O_RDWR)),
+    Mutation("write-ahead at start", "records found in the write-ahead file at start are synced",
+             _skipping(JournalDisk, "__init__", "write-ahead", 0)),
     Mutation("store sync", "the store is synced before the log is shortened",
              method(StoreMachine, "sync", _no_sync)),
     Mutation("overtaking", "entries that overtook a snapshot are synced when it is dropped",
@@ -106,9 +113,9 @@ SYNCS = (
     Mutation("journal at start", "entries found in the journal at start are synced",
              _skipping(JournalDisk, "__init__", "environment", 0)),
     Mutation("journal in its directory", "the directory of a new journal is synced",
-             _skipping(JournalDisk, "__init__", "directory", 0)),
+             _skipping(JournalDisk, "write", "directory", 0)),
     Mutation("directory of the journal", "the directory of journal and store is synced",
-             _skipping(JournalDisk, "__init__", "directory", 1)),
+             _skipping(JournalDisk, "__init__", "directory", 0)),
     Mutation("new store", "a new store is whole before it is current",
              _skipping(StoreWriter, "_create", "environment", 0)),
     Mutation("store at start", "changes found in the store at start are synced",

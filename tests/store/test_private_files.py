@@ -43,7 +43,8 @@ def test_no_file_of_a_node_is_for_others(tmp_path):
     restore(str(node / "backup"), place(node / "restored"), None)
     found = modes(node)
     assert {"store/1/data.mdb", "store/1/lock.mdb", "store/CURRENT", "snapshots/1/data.mdb",
-            "journal/data.mdb", "journal/lock.mdb", "incoming/partial/data.mdb",
+            "journal/data.mdb", "journal/lock.mdb", "journal/write-ahead",
+            "incoming/partial/data.mdb",
             "resolver/cache-0", "backup", "restored/store/1/data.mdb",
             "restored/lock"} <= found.keys()  # fmt: skip
     wrong = {path: oct(mode) for path, mode in found.items()

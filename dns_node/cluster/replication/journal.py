@@ -1,9 +1,9 @@
 """The raft log, term and vote: the state that the core sees, and the state on disk.
 
 The core uses this class as pysyncobj's `Journal`, in the reactor, and never waits.  Changes are
-queued in order, and the journal's executor writes them in groups, with one transaction and one
-fsync each.  `durable_index` and `durable_sequence` then tell the reactor what is durable; the guard
-holds messages back until then.
+queued in order, and the journal's executor writes them in groups, each durably and as a whole.
+`durable_index` and `durable_sequence` then tell the reactor what is durable; the guard holds
+messages back until then.
 """
 
 import threading
@@ -13,15 +13,16 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+from twisted.logger import Logger
+
 from dns_node.cluster.operations.codec import MEMBERSHIP_TYPE, NO_OP, change_voters
 from dns_node.cluster.replication.executor import Executor
 from dns_node.cluster.replication.journal_disk import (
     AWAY,
-    LAST,
-    DropEntries,
+    DropBefore,
+    DropFrom,
     JournalDisk,
     JournalWrite,
-    PutEntry,
     PutMeta,
 )
 from dns_node.cluster.replication.memory import Remembered
@@ -31,6 +32,8 @@ from dns_node.diagnostics.errors import StoreError
 SLICE_OCTETS = 1 << 20
 GROUP_OCTETS_MAX = 8 << 20
 CACHE_OCTETS = 8 << 20
+
+log = Logger(namespace="dns_node.cluster")
 
 
 class Journal:
@@ -125,6 +128,9 @@ class Journal:
         """Return the term of the entry at *index*, None when the log does not hold it."""
         if not self.first_index <= index <= self.last_index:
             return None
+        since, term = self._terms[-1]
+        if index >= since:
+            return term
         return self._terms[bisect_right(self._terms, index, key=lambda run: run[0]) - 1][1]
 
     def voters(self, index: int = 1 << 62) -> frozenset[str]:
@@ -160,20 +166,20 @@ class Journal:
 
     def add(self, command: bytes, idx: int, term: int) -> None:
         """Append an entry."""
-        if self._sizes and idx != self.last_index + 1:
-            self.violation = f"entry {idx} was to follow entry {self.last_index}"
-            return
         if not self._sizes:
             self.first_index = self._recent_first = idx
-        is_change = command[0] == MEMBERSHIP_TYPE
-        self._note(idx, term, len(command), command if is_change else b"")
+        elif idx != self.last_index + 1:
+            self.violation = f"entry {idx} was to follow entry {self.last_index}"
+            return
+        size_octets = len(command)
+        self._note(idx, term, size_octets, command if command[0] == MEMBERSHIP_TYPE else b"")
         entry = (command, idx, term)
         self._recent.append(entry)
-        self._recent_octets += len(command)
+        self._recent_octets += size_octets
         if len(self._base) < 2:
             self._base.append(entry)
         self._undurable.append((self.sequence + 1, idx))
-        self._enqueue(PutEntry(entry))
+        self._enqueue(entry)
         if self._recent_octets > self._cache_octets:
             self._evict()
 
@@ -204,22 +210,29 @@ class Journal:
             del self._recent[index - self._recent_first :]
         del self._base[max(0, index - self.first_index) :]
         self.durable_index = min(self.durable_index, index - 1)
-        self._enqueue(DropEntries(index, LAST))
+        self._enqueue(DropFrom(index))
 
     def deleteEntriesTo(self, entryTo: int) -> None:  # noqa: N802, N803
         """Remove entries before position *entryTo*, except those that `retain_from` protects."""
         self.trim(min(self.retain_from, self.first_index + entryTo + 1))
 
     def __len__(self) -> int:
-        return self.last_index - self.first_index + 1 if self._sizes else 0
+        return len(self._sizes)
 
     def __getitem__(self, item: "int | slice") -> Any:
+        # The core asks for the last and the first entry dozens of times for each change.
+        if item == -1 and self._recent:
+            return self._recent[-1]
+        if item == 0 and self._base:
+            return self._base[0]
         if isinstance(item, slice):
-            start, stop, _ = item.indices(len(self))
+            start, stop, _ = item.indices(len(self._sizes))
+            offset = self.first_index - self._recent_first
+            if start + offset >= 0 and stop >= start and (
+                stop - start <= 2 or self._recent_octets < SLICE_OCTETS
+            ):  # fmt: skip
+                return self._recent[start + offset : stop + offset]
             return self._slice(self.first_index + start, self.first_index + stop - 1)
-        known = self._recent if item == -1 else self._base if item == 0 else None
-        if known:  # The core asks for these two dozens of times for each change.
-            return known[item]
         index = item + (self.last_index + 1 if item < 0 else self.first_index)
         if not self.first_index <= index <= self.last_index:
             raise IndexError(item)
@@ -283,7 +296,7 @@ class Journal:
         if self._recent_first < first and self.durable_index >= first:
             self._forget(first - self._recent_first)
         # The order matters: counting voters twice is harmless, forgetting them is not.
-        self._enqueue(PutMeta(b"voters", sorted(self.base_voters)), DropEntries(0, first - 1))
+        self._enqueue(PutMeta(b"voters", sorted(self.base_voters)), DropBefore(first))
 
     def announce(
         self, voters: frozenset[str], on_durable: Callable[[], None], *, is_given_up: bool = False
@@ -328,16 +341,21 @@ class Journal:
         self._enqueue(
             PutMeta(b"voters", sorted(voters)),
             PutMeta(b"placeholder", index),
-            DropEntries(0, LAST),
+            DropFrom(0),
         )
         self.add(NO_OP, index - 1, 0)
         self.add(NO_OP, index, term)
         self._give_up(False)
 
     def close(self) -> None:
-        """Write the queued changes, stop the executor and close the environment."""
+        """Write the queued changes, stop the executor, settle the files and close them."""
         self._waiting = None
         self._executor.stop()
+        try:
+            if not self._is_failed:
+                self._disk.settle()
+        except StoreError as error:
+            log.warn("{error}. Nothing is lost, but older releases can't open it.", error=error)
         self._disk.close()
 
     # Cache and disk
@@ -397,8 +415,9 @@ class Journal:
         octets = 0
         with self._lock:
             while self._queue and octets < GROUP_OCTETS_MAX:
-                octets += self._queue[0].size_octets
-                group.append(self._queue.popleft())
+                group.append(operation := self._queue.popleft())
+                if isinstance(operation, tuple):
+                    octets += len(operation[0])
             self._is_flush_due = is_more = bool(self._queue)
         if self._is_failed:
             return

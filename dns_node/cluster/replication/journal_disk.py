@@ -1,12 +1,17 @@
-"""The journal's LMDB environment: its tables, and the groups of changes written to it.
+"""The journal on disk: an LMDB environment, and a write-ahead file for the latest groups.
 
 Table ``log`` maps the index (8 octets, big-endian) to term (8 octets) + command; table ``meta``
 holds the format, term and vote, commit index, base voters and the placeholder's index (msgpack).
+
+A small group is one record of the write-ahead file.  A group that is large, drops the end of the
+log or finds the file full goes into LMDB together with all records, in a transaction that also
+stores the sequence number reached.  The format is 2 while records may wait in the file, so that a
+release that does not know the file refuses the journal; `settle` makes it 1 again.
 """
 
 import struct
 from collections.abc import Iterator
-from dataclasses import dataclass
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
@@ -15,13 +20,16 @@ import msgspec
 
 from dns_node.cluster.operations.codec import MEMBERSHIP_TYPE
 from dns_node.cluster.replication.raft_messages import LogEntry
+from dns_node.cluster.replication.write_ahead import DamageError, WriteAhead
 from dns_node.diagnostics.errors import StoreError
 from dns_node.store.cut_file import FILE_NAME, is_cut
 from dns_node.store.private_files import FILE_MODE, make_directory, sync_directory
 
-FORMAT = 1
+FORMAT = 2
+SETTLED_FORMAT = 1
+RECORD_OCTETS_MAX = 128 << 10
+"""Larger groups are not worth writing twice."""
 MAP_SIZE_OCTETS = 1 << 35
-LAST = (1 << 64) - 1
 
 AWAY = "Move the data directory away and let the node join again."
 
@@ -31,82 +39,91 @@ _DAMAGE = (
 )  # fmt: skip
 
 _number = struct.Struct(">Q")
+_record = msgspec.msgpack.Decoder(tuple[dict[int, tuple[bytes, int, int]], dict[bytes, Any], int])
+"""Entries by index, values by key, and the index before which all entries are dropped."""
 
 
-@dataclass(frozen=True, slots=True)
-class PutEntry:
-    """Write one entry."""
+class DropFrom(msgspec.Struct, frozen=True):
+    """Delete the entries from *index* on."""
 
-    entry: LogEntry
-
-    @property
-    def size_octets(self) -> int:
-        """The approximate number of octets to write."""
-        return len(self.entry[0])
+    index: int
 
 
-@dataclass(frozen=True, slots=True)
-class DropEntries:
-    """Delete the entries from *first* to *last*."""
+class DropBefore(msgspec.Struct, frozen=True):
+    """Delete the entries before *index*, which the log holds."""
 
-    first: int
-    last: int
-    size_octets: int = 0
+    index: int
 
 
-@dataclass(frozen=True, slots=True)
-class PutMeta:
+class PutMeta(msgspec.Struct, frozen=True):
     """Set a value in the table ``meta``."""
 
     key: bytes
     value: Any
-    size_octets: int = 0
 
 
-JournalWrite = PutEntry | DropEntries | PutMeta
+JournalWrite = LogEntry | DropFrom | DropBefore | PutMeta
+"""An entry stands for appending it."""
 
 
 class JournalDisk:
-    """Opens or creates the environment in *path*.  Every method raises StoreError when the disk or
-    LMDB fails."""
+    """Opens or creates the journal in *path*; opening and closing change no existing one.  Every
+    method raises StoreError when the disk or LMDB fails."""
 
     def __init__(self, path: Path):
         self._path = path
+        self._ahead = WriteAhead(path)
+        self._is_ahead_ready = False
+        # What only the write-ahead file has
+        self._entries: dict[int, LogEntry] = {}
+        self._values: dict[bytes, Any] = {}
+        self._kept_from = 0
         try:
-            make_directory(path)
-            self._environment = lmdb.open(
-                str(path), mode=FILE_MODE, map_size=MAP_SIZE_OCTETS, max_dbs=2, lib_version=0
-            )
-            if is_cut(self._environment, path / FILE_NAME):
-                self.close()
-                raise self._damaged("its file was cut off")
-            self._log = self._environment.open_db(b"log")
-            self._meta = self._environment.open_db(b"meta")
-            # A process that was killed during a commit may have left data that is not on the disk
-            # yet.  The directories, too, must be durable before anyone relies on a new journal.
-            self._environment.sync(True)
-            sync_directory(path)
-            sync_directory(path.parent)
+            with ExitStack() as opened:
+                make_directory(path)
+                self._environment = lmdb.open(
+                    str(path), mode=FILE_MODE, map_size=MAP_SIZE_OCTETS, max_dbs=2, lib_version=0
+                )
+                opened.callback(self.close)
+                if is_cut(self._environment, path / FILE_NAME):
+                    raise self._damaged("its file was cut off")
+                self._log = self._environment.open_db(b"log")
+                self._meta = self._environment.open_db(b"meta")
+                # A process that was killed during a commit may have left data that is not on the
+                # disk yet.  The directory, too, must be durable before anyone relies on a new
+                # journal; the first write syncs what is in it.
+                self._environment.sync(True)
+                sync_directory(path.parent)
+                self._read_ahead()
+                opened.pop_all()
+        except DamageError as error:
+            raise self._damaged(f"the write-ahead file {error}") from error
         except _DAMAGE as error:
             raise self._damaged(error) from error
         except (lmdb.Error, OSError) as error:
             raise StoreError(f"{path}: the journal can't be opened: {error}") from error
-        stored = self.get(b"format")
-        if stored is None:
-            self.write([PutMeta(b"format", FORMAT)])
-        elif stored > FORMAT:
-            self.close()
-            raise StoreError(
-                f"{path}: a journal of format {stored}, and this release reads {FORMAT}. A newer "
-                "release wrote it; run that one, or a still newer one."
-            )
         # Don't go by whether it was just created: a node that refuses to start without its journal
         # has created this one.
         keys = (b"term", b"voters")
         self.is_new = all(self.get(key) is None for key in keys) and not any(self.scan())
 
+    def _read_ahead(self) -> None:
+        """Check the format, and take in the records that wait in the write-ahead file."""
+        stored = self.get(b"format") or SETTLED_FORMAT
+        if stored > FORMAT:
+            raise StoreError(
+                f"{self._path}: a journal of format {stored}, and this release reads {FORMAT}. A "
+                "newer release wrote it; run that one, or a still newer one."
+            )
+        if stored == FORMAT:
+            for payload in self._ahead.read(*self.get(b"write-ahead")):
+                self._keep(*_record.decode(payload))
+            self._is_ahead_ready = True
+
     def get(self, key: bytes) -> Any:
         """Return a value of the table ``meta``, None when it was never set."""
+        if key in self._values:
+            return self._values[key]
         try:
             with self._environment.begin(db=self._meta) as transaction:
                 value = transaction.get(key)
@@ -122,15 +139,26 @@ class JournalDisk:
                 for key, value in transaction.cursor():
                     change = bytes(value[8:]) if value[8:9] == mark else b""
                     index, term = _number.unpack(key)[0], _number.unpack(value[:8])[0]
-                    yield index, term, len(value) - 8, change
+                    if index >= self._kept_from:
+                        yield index, term, len(value) - 8, change
         except _DAMAGE as error:
             raise self._damaged(error) from error
+        for command, index, term in self._entries.values():
+            yield index, term, len(command), command if command[:1] == mark else b""
 
     def read(self, first_index: int, last_index: int, size_octets: int) -> list[LogEntry]:
         """Return entries from *first_index* on: at least one, with about *size_octets* of commands
         at most.  Safe in any thread."""
         entries: list[LogEntry] = []
         octets = 0
+        waiting = self._entries  # The writer only adds to it, or replaces it.
+        if first_index in waiting:
+            for index in range(first_index, max(first_index, last_index) + 1):
+                if index not in waiting or (entries and octets >= size_octets):
+                    break
+                entries.append(waiting[index])
+                octets += len(waiting[index][0]) + 8
+            return entries
         try:
             with self._environment.begin(db=self._log) as transaction:
                 cursor = transaction.cursor()
@@ -148,30 +176,91 @@ class JournalDisk:
         return entries
 
     def write(self, operations: list[JournalWrite]) -> None:
-        """Carry out *operations* in order, in one transaction with one fsync: all or none."""
+        """Carry out *operations* in order and durably: all or none."""
         try:
-            with self._environment.begin(write=True) as transaction:
-                for operation in operations:
-                    self._do(transaction, operation)
+            if self._append(operations):
+                return
+            if not self._is_ahead_ready:
+                self._ahead.create()
+                sync_directory(self._path)
+                self._is_ahead_ready = True
+            self._commit(FORMAT, operations)
+            self._ahead.rewind()
+        except (lmdb.Error, OSError) as error:
+            raise StoreError(f"the journal can't be written: {error}") from error
+
+    def settle(self) -> None:
+        """Move everything into LMDB, so that the journal is whole without the write-ahead file."""
+        try:
+            if self._is_ahead_ready:
+                self._commit(SETTLED_FORMAT, [])
         except (lmdb.Error, OSError) as error:
             raise StoreError(f"the journal can't be written: {error}") from error
 
     def close(self) -> None:
-        """Close the environment."""
+        """Close the files."""
+        self._ahead.close()
         self._environment.close()
 
     def _damaged(self, why: object) -> StoreError:
         return StoreError(f"{self._path}: the journal is damaged: {why}. {AWAY}")
 
+    def _append(self, operations: list[JournalWrite]) -> bool:
+        """Write *operations* to the write-ahead file; return False when they don't go there."""
+        entries, values, kept_from, octets = {}, {}, 0, 0
+        for operation in operations:
+            if isinstance(operation, tuple):
+                entries[operation[1]] = operation
+                octets += len(operation[0])
+            elif isinstance(operation, PutMeta):
+                values[operation.key] = operation.value
+            elif isinstance(operation, DropBefore):
+                kept_from = operation.index
+            else:
+                return False
+        if octets > RECORD_OCTETS_MAX:
+            return False
+        if not self._ahead.append(msgspec.msgpack.encode((entries, values, kept_from))):
+            return False
+        self._keep(entries, values, kept_from)
+        return True
+
+    def _keep(self, entries: dict[int, LogEntry], values: dict[bytes, Any], kept_from: int) -> None:
+        """Remember a record for LMDB, which never gets the entries that are dropped by then."""
+        self._entries.update(entries)
+        self._values.update(values)
+        if kept_from:
+            self._kept_from = kept_from
+            self._entries = {at: entry for at, entry in self._entries.items() if at >= kept_from}
+
+    def _commit(self, new_format: int, operations: list[JournalWrite]) -> None:
+        """Write the waiting records and then *operations* to LMDB, in one transaction."""
+        reached = self._ahead.mark, self._ahead.end_lap()
+        values = {**self._values, b"format": new_format, b"write-ahead": reached}
+        with self._environment.begin(write=True, db=self._log) as transaction:
+            for operation in (
+                DropBefore(self._kept_from),
+                *self._entries.values(),
+                *(PutMeta(key, value) for key, value in values.items()),
+                *operations,
+            ):
+                self._do(transaction, operation)
+        self._entries, self._values, self._kept_from = {}, {}, 0
+
     def _do(self, transaction: Any, operation: JournalWrite) -> None:
         match operation:
-            case PutEntry((command, index, term)):
-                transaction.put(_number.pack(index), _number.pack(term) + command, db=self._log)
+            case (command, index, term):
+                transaction.put(_number.pack(index), _number.pack(term) + command)
             case PutMeta(key, value):
                 transaction.put(key, msgspec.msgpack.encode(value), db=self._meta)
-            case DropEntries(first, last):
-                cursor = transaction.cursor(db=self._log)
-                is_found = cursor.set_range(_number.pack(first))
-                while is_found and _number.unpack(cursor.key())[0] <= last:
-                    cursor.delete()
-                    is_found = bool(cursor.key())  # past the last entry, the cursor points nowhere
+            case DropFrom(index):
+                _delete(transaction.cursor(), index, (1 << 64) - 1)
+            case DropBefore(index):
+                _delete(transaction.cursor(), 0, index)
+
+
+def _delete(cursor: Any, start_index: int, stop_index: int) -> None:
+    stop_key = _number.pack(stop_index)
+    if cursor.set_range(_number.pack(start_index)):
+        while b"" < cursor.key() < stop_key:  # Past the last entry, the key is empty.
+            cursor.delete()

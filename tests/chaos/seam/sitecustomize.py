@@ -34,6 +34,7 @@ POINTS = {
     "reply": ("dns_node.cluster.replication.proposer", "Proposer.on_outcomes"),
     # now and then
     "store-sync": ("dns_node.store.writer", "StoreWriter.sync"),
+    "journal-commit": ("dns_node.cluster.replication.journal_disk", "JournalDisk._commit"),
     "journal-trim": ("dns_node.cluster.replication.journal", "Journal.trim"),
     "garbage": ("dns_node.store.writer", "StoreWriter.collect_garbage"),
     # when a node starts, or the leader is lost
@@ -52,6 +53,7 @@ POINTS = {
 }
 """Where the steps are; each has a moment before and one after, as in "journal-write:before"."""
 
+JOURNAL_DISK = "dns_node.cluster.replication.journal_disk"
 IS_CHAOS = "CHAOS_SEAM" in os.environ and "dns_node.processes.node" in sys.orig_argv
 PAUSES: dict[str, dict[str, float]] = json.loads(os.environ.get("TEST_PAUSES", "{}"))
 
@@ -98,8 +100,11 @@ def wrap(module: ModuleType, qualified: str, name: str) -> None:
     setattr(owner, function_name, stepped)
 
 
-def sync_no_journal(lmdb: ModuleType) -> None:
+def sync_no_journal(journal_disk: ModuleType) -> None:
     """Open journals without fsync: a node that breaks its word, to see that this is found."""
+    write_ahead: Any = sys.modules["dns_node.cluster.replication.write_ahead"]
+    write_ahead._FLAGS &= ~os.O_DSYNC
+    lmdb = journal_disk.lmdb
     opened = lmdb.open
 
     def unsafe(path: str, **named: Any) -> Any:
@@ -107,7 +112,7 @@ def sync_no_journal(lmdb: ModuleType) -> None:
             named.update(sync=False)
         return opened(path, **named)
 
-    lmdb.open = unsafe  # type: ignore[attr-defined]
+    lmdb.open = unsafe
 
 
 class Finder:
@@ -116,7 +121,7 @@ class Finder:
     def find_spec(self, name: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
         """Return the ordinary spec, with a loader that wraps afterwards; None for other modules."""
         steps = [(step, at[1]) for step, at in POINTS.items() if at[0] == name and IS_CHAOS]
-        is_broken = name == "lmdb" and os.environ.get("CHAOS_BREAK") == "journal-sync"
+        is_broken = name == JOURNAL_DISK and os.environ.get("CHAOS_BREAK") == "journal-sync"
         pauses = PAUSES.get(name, {})
         spec = PathFinder.find_spec(name, path) if steps or is_broken or pauses else None
         if spec is None or spec.loader is None:

@@ -199,7 +199,7 @@ def test_a_journal_of_a_newer_format_is_not_touched(tmp_path):
     disk = JournalDisk(tmp_path)
     disk.write([PutMeta(b"format", 99)])
     disk.close()
-    with pytest.raises(StoreError, match="a journal of format 99, and this release reads 1"):
+    with pytest.raises(StoreError, match="a journal of format 99, and this release reads 2"):
         open_journal(tmp_path)
 
 
