@@ -61,13 +61,15 @@ class SharedAlarms:
     def look(self) -> None:
         """Say whether this node has such alarms; ask the nodes that work for all, if it is time."""
         self._member.say_calm(is_calm=not self._api.alarms.is_any_on(SHARED))
+        if self._heard:
+            self._heard = {node: self._heard[node] for node in self._heard.keys() - self._calm()}
         now_s = self._reactor.seconds()
         if self._is_busy or now_s < self._next_s or self._api.waiting():
             return
         members = self._api.members()
         self._is_busy, self._next_s = True, now_s + max(EVERY_S, float(len(members)))
         feeding = {backend.node for backend in self._api.settings.backends.servers}
-        calm = {node for node, peer in self._member.links.peers().items() if peer.is_calm}
+        calm = self._calm()
         working = [
             each.node
             for each in members
@@ -77,6 +79,9 @@ class SharedAlarms:
             and (each.role == "voter" or each.node in feeding)
         ]
         ensureDeferred(self._ask(working)).addBoth(self._asked)
+
+    def _calm(self) -> set[str]:
+        return {node for node, peer in self._member.links.peers().items() if peer.is_calm}
 
     async def _ask(self, nodes: list[str]) -> None:
         answers = await self._api.ask_for_readings(nodes)

@@ -52,7 +52,8 @@ def test_a_node_shows_what_another_one_says_until_that_is_over(node):
         return {"1": parse_readings(compose_readings(sent)) if theirs is not None else "silent"}
 
     node.ask_for_readings = ask
-    shared = SharedAlarms(clock, node, member_with(Peer("1", "key")))
+    member = member_with(Peer("1", "key"))
+    shared = SharedAlarms(clock, node, member)
 
     def look():
         shared.look()
@@ -68,3 +69,9 @@ def test_a_node_shows_what_another_one_says_until_that_is_over(node):
     assert look(), "a node that is silent has not ended its alarms"
     theirs = {}
     assert not look()
+    theirs = {COPY: "its ZONEMD is wrong"}
+    shared.look()
+    assert shared.problems()
+    member.links.peers = lambda: {"1": Peer("1", "key", is_calm=True)}
+    shared.look()
+    assert not shared.problems(), "it needs no question to end them"
