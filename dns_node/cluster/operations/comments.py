@@ -150,7 +150,9 @@ def has_notes(view: StateView, apex: WireName) -> bool:
 def remove_orphans(draft: Draft, diffs: Iterable[ZoneDiff]) -> None:
     """Remove the comments on the records that go by *diffs*, unless the command wrote them."""
     for diff in diffs:
-        if diff.zone_id_before and has_notes(draft.view, diff.apex):
+        is_replaced = diff.zone_id_before not in (0, diff.zone_id_after)
+        has_loss = is_replaced or any(each.after is None for each in diff.diff)
+        if diff.zone_id_before and has_loss and has_notes(draft.view, diff.apex):
             for key in list(islice(_find_orphans(draft, diff), AT_ONCE_MAX)):
                 if key not in draft.keys:
                     set_key(draft, key, _with_comments(draft.view.value(key), []))

@@ -1,7 +1,8 @@
 """The effects of an accepted command: plain values, decided before the first write."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+
+from msgspec import Struct, field
 
 from dns_node.cluster.operations.staged_rows import ComposedRows
 from dns_node.dns.wire.rrset import Node, WireName
@@ -10,8 +11,7 @@ from dns_node.store.history import HistoryRow
 from dns_node.store.rows import AccountRow, DeadZone, Keyring, Member, StageHeader, TokenRow
 
 
-@dataclass(slots=True)
-class RowsChange:
+class RowsChange(Struct):
     """The nodes to write under *zone_id* (None: delete the node).  *tally* counts the zone's rows
     before the change."""
 
@@ -20,8 +20,7 @@ class RowsChange:
     changed: Mapping[WireName, Node | None]
 
 
-@dataclass(slots=True)
-class LayerChange:
+class LayerChange(Struct):
     """The nodes to write into *layer* (empty: delete the node), whose tallies are those before."""
 
     layer: Layer
@@ -29,8 +28,7 @@ class LayerChange:
     published: Mapping[WireName, Node]
 
 
-@dataclass(slots=True)
-class ZoneChange:
+class ZoneChange(Struct):
     """Publish *header* for the zone at *apex* (its counts and digest follow from *rows*, and what
     it says of layers from *layers*), or remove the zone when *header* is None."""
 
@@ -40,8 +38,7 @@ class ZoneChange:
     layers: Sequence[LayerChange] = ()
 
 
-@dataclass(slots=True)
-class SourceChange:
+class SourceChange(Struct):
     """The header of one managed zone file (None: delete it), and the rows to write under its zone
     id."""
 
@@ -50,8 +47,7 @@ class SourceChange:
     changed: Mapping[WireName, Node | None]
 
 
-@dataclass(slots=True)
-class StageChange:
+class StageChange(Struct):
     """The new *header* of one stage (None: delete the stage), and slices or rows to write.  The
     tally of *composed* rows, which are all new, is in the header; that of other *rows* is not."""
 
@@ -61,8 +57,7 @@ class StageChange:
     composed: ComposedRows | None = None
 
 
-@dataclass(slots=True)
-class Effects:
+class Effects(Struct):
     """Everything that one command writes.  *revision* and *history* are set when it made a
     revision."""
 
