@@ -8,7 +8,7 @@ from msgspec import structs
 
 from dns_node.dns.dnssec.nsec3 import LIST_BIT
 from dns_node.store import layout, rows
-from dns_node.store.key_history import NEWEST_KEPT, holds_key_change
+from dns_node.store.key_history import NEWEST_KEPT, KeyHistory, holds_key_change, space_of
 from dns_node.store.transaction import WriteTransaction
 
 
@@ -44,8 +44,7 @@ def _dead(transaction: WriteTransaction, horizon: int, max_rows: int) -> int:
             prefix = layout.zone_id_prefix(each)
             done += delete_range(transaction, "names", prefix, max_rows - done)
         if done < max_rows:
-            transaction.delete_row("dead", key)
-            done += 1
+            done += _delete(transaction, "dead", [key])
     return done
 
 
@@ -66,19 +65,20 @@ def _history(transaction: WriteTransaction, horizon: int, max_rows: int) -> int:
 def _key_changes(transaction: WriteTransaction, limits: tuple[int, int], max_rows: int) -> int:
     """Delete the oldest changes of keys alone that are beyond *limits* (octets, rows); return how
     many rows were looked at."""
-    kept, looked_at = transaction.key_history(), 0
-    newest = transaction.revision() + 1 - NEWEST_KEPT
+    kept_from, octets, count = structs.astuple(transaction.key_history())
+    looked_at, (octets_max, count_max) = 0, limits
+    newest = rows.compose_u64(max(0, transaction.revision() + 1 - NEWEST_KEPT))
     found: list[bytes] = []
-    for key, value in transaction.rows_of("history", rows.compose_u64(kept.kept_from)):
-        revision = rows.parse_u64(key)
-        if kept.is_within(limits) or looked_at >= max_rows or revision >= newest:
+    last = b""
+    for key, value in transaction.rows_of("history", rows.compose_u64(kept_from)):
+        if (octets <= octets_max and count <= count_max) or looked_at >= max_rows or key >= newest:
             break
-        looked_at += 1
+        looked_at, last = looked_at + 1, key
         if holds_key_change(value):
             found.append(key)
-            kept = kept.with_row(value, -1)
-        kept = structs.replace(kept, kept_from=revision + 1)
+            octets, count = octets - space_of(value), count - 1
     if looked_at:
+        kept = KeyHistory(rows.parse_u64(last) + 1, max(0, octets), max(0, count))
         transaction.put_key_history(kept)
     _delete(transaction, "history", found)
     return looked_at
@@ -111,6 +111,5 @@ def delete_range(transaction: WriteTransaction, table: str, prefix: bytes, max_r
 
 
 def _delete(transaction: WriteTransaction, table: str, keys: list[bytes]) -> int:
-    for key in keys:
-        transaction.delete_row(table, key)
+    transaction.delete_rows(table, keys)
     return len(keys)

@@ -28,11 +28,11 @@ class KeyHistory(msgspec.Struct, frozen=True, array_like=True):
 
     def with_row(self, value: bytes, sign: int = 1) -> "KeyHistory":
         """Return the numbers with the row *value* (*sign* -1: without it)."""
-        octets = max(0, self.octets + sign * _space_of(value))
+        octets = max(0, self.octets + sign * space_of(value))
         return KeyHistory(self.kept_from, octets, max(0, self.rows + sign))
 
 
-def _space_of(value: bytes) -> int:
+def space_of(value: bytes) -> int:
     """Return about what a row takes: pages with small rows are half full."""
     size = len(value)
     return 2 * size if size < _PAGE_OCTETS // 2 else (size // _PAGE_OCTETS + 1) * _PAGE_OCTETS

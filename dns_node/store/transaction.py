@@ -369,9 +369,9 @@ class WriteTransaction(LmdbView):
         """Write one slice of a staged command."""
         self._put(rows.compose_stage_key(stage, number), octets, self._tables.stages)
 
-    def delete_row(self, table: str, key: bytes) -> None:
-        """Delete a row that neither the digest nor a tally covers."""
-        self._delete(key, getattr(self._tables, table))
+    def delete_rows(self, table: str, keys: list[bytes]) -> None:
+        """Delete rows that neither the digest nor a tally covers."""
+        self.buffer.put_all([(getattr(self._tables, table), dict.fromkeys(keys))], 0)
 
     def _set(self, table: str, key: bytes, value: bytes | None) -> bytes | None:
         """Write a row that the digest covers; return the one before."""
