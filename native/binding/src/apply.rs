@@ -2,7 +2,8 @@
 
 use std::panic::{catch_unwind, AssertUnwindSafe};
 
-use dns_node_core::apply::{Run, Stored, Table, Value};
+use dns_node_core::apply::rows::{Stored, Table, Value};
+use dns_node_core::apply::run::Run;
 use dns_node_core::zone_file::sieve::Limits;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyDict};

@@ -1,8 +1,8 @@
 //! A command, read in place (`dns_node.cluster.operations.command`).  None for what may be
 //! malformed, and for names that are spelled with capitals.
 
-use super::records::{is_well_formed, RRset};
-use super::require;
+use super::records::{is_well_formed, Edit, NewRecords, RRset};
+use super::usual::require;
 use crate::name::label_starts;
 use crate::rrtypes::SOA;
 use crate::spelling::has_capitals;
@@ -46,19 +46,6 @@ pub enum Operation<'e> {
         apex: &'e [u8],
         nodes: Vec<(&'e [u8], Vec<RRset>)>,
     },
-}
-
-pub enum Edit<'e> {
-    Add(NewRecords<'e>),
-    Replace(NewRecords<'e>),
-    /// These records, or all.
-    Remove(Option<Vec<&'e [u8]>>),
-}
-
-pub struct NewRecords<'e> {
-    pub ttl_s: Option<u32>,
-    pub rdatas: Vec<&'e [u8]>,
-    pub default_ttl_s: u32,
 }
 
 pub enum Condition<'e> {

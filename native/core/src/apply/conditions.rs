@@ -4,7 +4,7 @@ use super::command::{Command, Condition};
 use super::header::{Header, SERIAL, ZONE_ID};
 use super::records::{name_key, parse_node};
 use super::rows::{Rows, Stored, Table};
-use super::{require, LOOK_OCTETS, READ_OCTETS_MAX};
+use super::usual::{require, LOOK_OCTETS, READ_OCTETS_MAX};
 use crate::zone_file::encoding::Reader;
 
 /// The longest key of LMDB, less the octet that begins the key of a member.

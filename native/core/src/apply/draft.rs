@@ -5,8 +5,8 @@ use super::command::{Command, Operation};
 use super::header::Header;
 use super::records::edit_node;
 use super::rows::{Rows, Stored, Table, Value};
+use super::usual::{require, READ_OCTETS_MAX};
 use super::zone::{self, Zone};
-use super::{require, READ_OCTETS_MAX};
 use crate::rrtypes::{ANY, DS, SOA};
 use crate::zone_file::encoding::{append_array, append_number, append_text, NONE};
 

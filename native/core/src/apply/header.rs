@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use super::require;
 use super::rows::{Rows, Stored, Table};
+use super::usual::require;
 use crate::name::Owner;
 use crate::zone_file::digest::Digest;
 use crate::zone_file::node::flags;

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::command::Edit;
-use super::require;
 use super::rows::Value;
+use super::usual::require;
 use crate::name::{name_size, Owner};
 use crate::rows;
 use crate::rrtypes::{
@@ -34,6 +33,19 @@ impl RRset {
         let copy = |data: &[&[u8]]| data.iter().map(|octets| octets.to_vec()).collect();
         RRset { rrtype, ttl_s, rdatas: copy(rdatas), signatures: copy(signatures) }
     }
+}
+
+pub enum Edit<'e> {
+    Add(NewRecords<'e>),
+    Replace(NewRecords<'e>),
+    /// These records, or all.
+    Remove(Option<Vec<&'e [u8]>>),
+}
+
+pub struct NewRecords<'e> {
+    pub ttl_s: Option<u32>,
+    pub rdatas: Vec<&'e [u8]>,
+    pub default_ttl_s: u32,
 }
 
 /// Return whether *rdata* surely has the form of its type.

@@ -88,7 +88,7 @@ impl<S: Stored> Rows<S> {
     /// None unless no record of the zone at *apex* has a comment.
     pub(super) fn require_no_notes(&mut self, apex: &[u8]) -> Option<()> {
         if !self.without_notes.iter().any(|known| known == apex) {
-            super::require(!self.stored.has_notes(apex)?)?;
+            super::usual::require(!self.stored.has_notes(apex)?)?;
             self.without_notes.push(apex.to_vec());
         }
         Some(())

@@ -7,7 +7,7 @@ use super::header::{
 };
 use super::records::{append_rrset, compose_node, is_sound, name_key, parse_node, Node};
 use super::rows::{Rows, Stored, Table, Value};
-use super::{require, LOOK_OCTETS};
+use super::usual::{require, LOOK_OCTETS};
 use crate::name::is_at_or_below;
 use crate::nsec3::hash_label;
 use crate::rrtypes::{DNAME, NS, NSEC3, SOA, ZONEMD};
