@@ -104,7 +104,8 @@ def test_the_core_encodes_by_this_codec_and_nothing_unpickles(monkeypatch):
 
 def test_a_log_entry_tells_what_it_is():
     import pysyncobj.pickle as core_pickle
-    from pysyncobj.node import Node
+
+    from dns_node.cluster.replication.raft import Node
 
     assert parse_payload(b"\x00" + core_pickle.dumps((0, (b"octets",)))) == b"octets"
     assert parse_payload(b"\x01") is None
