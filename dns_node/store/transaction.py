@@ -51,7 +51,7 @@ class WriteTransaction(LmdbView):
         self._meta, self._totals, self._key_history = before.meta, before.totals, before.key_history
         self._recorded, self._is_swept = before.recorded, before.is_swept
         self._digest_added = 0
-        """What is to be added to the digest in `_meta`."""
+        """The digest in `_meta` lacks this much."""
         self.concerns_cluster = False
         """Whether this transaction has written members or settings."""
 
