@@ -39,9 +39,9 @@ from dns_node.store.reader import LmdbReader, describe_copy
 from dns_node.store.rows import Member
 
 OLD_GENERATION_S = 30.0
+"""How long a store stays after a snapshot has replaced it; every reader has moved on by then."""
 FOLLOW_S = 2.0
 """How long changes wait for the workers to open a new store."""
-"""How long a store stays after a snapshot has replaced it; every reader has moved on by then."""
 
 KEPT_OUT = (
     "bad_frames", "bad_octets", "handshakes_refused", "no_hello", "refused_",
@@ -227,7 +227,7 @@ class LocalMember:
         self.members.on_founded = self._forget_founding
         replica.followers.append(self.members.pulse)
         replica.on_frame = self._framed
-        replica.proposer.find_schema = self.log.schema
+        replica.proposer.find_schema = lambda: self._store().schema
         replica.proposer.find_missing_right = self.log.find_missing_right
         replica.proposer.find_cost = self.log.find_cost
         replica.on_behind = self._receiver.want
@@ -320,9 +320,12 @@ class LocalMember:
         self.machine.writer.remove_old_generations()
         return self.machine
 
-    def _view(self) -> LmdbReader:
+    def _store(self) -> StoreMachine:
         assert self.machine is not None
-        return self.machine.shared_view()
+        return self.machine
+
+    def _view(self) -> LmdbReader:
+        return self._store().shared_view()
 
     def _record_cluster(self, cluster_uuid: str, members: tuple[Member, ...]) -> None:
         self.identity = record_cluster(self._directory, self.identity, cluster_uuid, members)
@@ -339,8 +342,7 @@ class LocalMember:
     # Snapshots
 
     def _copy(self, directory: Path) -> tuple[int, int, str]:
-        assert self.machine is not None
-        self.machine.writer.copy(directory)
+        self._store().writer.copy(directory)
         return describe_copy(directory)
 
     def _voters_at(self, index: int) -> frozenset[str]:
@@ -360,9 +362,7 @@ class LocalMember:
         return await self.links.request(kind, location, node)
 
     async def _install(self, directory: Path, manifest: SnapshotManifest) -> None:
-        machine = self.machine
-        assert machine is not None
-        is_forked = self.replica.is_forked
+        machine, is_forked = self._store(), self.replica.is_forked
         if lost := machine.find_lost(directory, is_forked):
             await self.set_aside(*lost)
         swap = machine.install(directory, is_forked)

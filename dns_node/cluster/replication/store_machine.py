@@ -31,6 +31,8 @@ class StoreMachine:
         self._index, self._term = self._reader.applied()
         self._revision = self._reader.revision()
         self._digests = [(self._index, self._reader.meta().digest)]
+        self.schema = self._reader.meta().schema
+        """The schema that the store is at."""
         self._reader.reset()
         self.concerns_cluster = False
         self._native: Any = None
@@ -57,10 +59,10 @@ class StoreMachine:
                 else:
                     outcomes += apply_entry(transaction, index, term, payload, self._native)
                 digests.append((index, transaction.meta().digest))
-            revision = transaction.revision()
-        self.concerns_cluster = transaction.concerns_cluster
+            meta = transaction.meta()
+        self.concerns_cluster, self.schema = transaction.concerns_cluster, meta.schema
         self._index, self._term = entries[-1][0], entries[-1][1]
-        self._revision, self._digests = revision, digests
+        self._revision, self._digests = meta.revision, digests
         return outcomes
 
     def digests(self) -> list[tuple[int, bytes]]:
@@ -152,7 +154,7 @@ class StoreMachine:
             self.writer.install(copy)
             with self.writer.begin() as transaction:
                 self._index, self._term = transaction.applied()
-                self._revision = transaction.revision()
+                self._revision, self.schema = transaction.revision(), transaction.meta().schema
                 self._digests = [(self._index, transaction.meta().digest)]
             return self._index, self._term
 

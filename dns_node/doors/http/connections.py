@@ -67,6 +67,7 @@ class Connection(Protocol):
         self._begun: list[ClientRequest] = []
         """Those whose heads have just been read."""
         self._head = read_head({})
+        self._last_owner: tuple[object, str] = None, ""
         """That of the last request; the next one often has the same."""
         self.is_secure = False
         self._secured: Any = None
@@ -89,6 +90,13 @@ class Connection(Protocol):
             if request.is_known:
                 return request.owner, KNOWN_WEIGHT
         return self._network, STRANGER_WEIGHT + (not self.requests)
+
+    def find_owner(self, request: ClientRequest) -> str:
+        """Return in whose line *request* waits for its turn: the same as the last one with these
+        headers.  That grants no right; the token is checked when its turn has come."""
+        if request.headers is not self._last_owner[0]:
+            self._last_owner = request.headers, request.owner
+        return self._last_owner[1]
 
     # What the client sends
 

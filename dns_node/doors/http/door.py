@@ -80,7 +80,7 @@ class _Service:
             ends,
         )  # fmt: skip
         self._queue.put(
-            lambda: request.owner,
+            lambda: connection.find_owner(request),
             connection,
             lambda: run_detached(self._answer(connection, request, asked)),
         )

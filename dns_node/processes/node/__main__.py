@@ -168,6 +168,7 @@ class NodeProcess:
         signal.signal(signal.SIGHUP, lambda *_: reactor.callFromThread(self._on_hangup))
         reactor.callWhenRunning(lambda: self._watch(ensureDeferred(self._start())))
         gc_pauses.exclude_existing_objects()
+        gc_pauses.collect_seldom()
         reactor.run(installSignalHandlers=False)
         return self._exit_status
 

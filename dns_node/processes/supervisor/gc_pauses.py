@@ -10,6 +10,13 @@ from contextlib import contextmanager
 
 LARGE_OBJECTS = 2000
 """Visiting so many, and all that they refer to, takes about a millisecond."""
+YOUNG_OBJECTS = 5000
+"""A hundred changes that are under way hold so many.  They end without a collection."""
+
+
+def collect_seldom() -> None:
+    """Begin a collection only when `YOUNG_OBJECTS` have been added since the last one."""
+    gc.set_threshold(YOUNG_OBJECTS, 2)
 
 
 def exclude_existing_objects() -> None:
