@@ -22,6 +22,8 @@ class WorkerLink:
         self.has_ended = False
         """Whether it ended and has not answered since."""
         self.starts = 0
+        self.pings = 0
+        """How many it has got since it last said anything."""
         self.data_path = ""
         self.unapplied: tuple[str, ...] = ()
         """The settings that it failed to apply."""
@@ -31,6 +33,7 @@ class WorkerLink:
         self.counters = Counters(mmap.mmap(start["counters"], BLOCK_SIZE_OCTETS))
 
     def _take(self, message: dict[str, Any]) -> None:
+        self.pings = 0
         if message.get("ready"):
             pid = int(message["pid"])
             self.starts += pid != self.pid
@@ -182,6 +185,16 @@ class Workers:
         asking = self._asking.get(token)
         if asking is not None:
             asking.take(number, reply)
+
+    def ping(self, missed_max: int) -> list[int]:
+        """Ping the workers that run; return the numbers of those that have missed *missed_max* in a
+        row.  It counts, and measures no time: the whole machine may have been paused."""
+        running = [worker for worker in self._expected() if worker.pid]
+        silent = [worker.number for worker in running if worker.pings >= missed_max]
+        for worker in running:
+            worker.pings += 1
+            worker.channel.send({"do": "ping"})
+        return silent
 
     def ended(self, number: int) -> None:
         """The supervisor says that a worker is gone."""

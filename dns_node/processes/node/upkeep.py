@@ -52,6 +52,8 @@ ZONES_S: Final = 1.0
 PANELS_S: Final = 1.0
 EDGES_S: Final = 1.0
 LEADER_S: Final = 0.25
+PING_S: Final = 5.0
+PINGS_MISSED_MAX: Final = 4
 READERS_S: Final = 2.0
 PINNED_S_MAX: Final = 10.0
 """A worker that looks at one revision for longer is replaced: it keeps LMDB from reusing pages."""
@@ -109,6 +111,7 @@ class Upkeep:
         self._add("logging limited clients", protection.log_notices, PROTECTION_S)
         self._add("looking for keys", protection.keep_secrets, PROTECTION_S, protection.has_work)
         self._add("looking after the workers", self.check_readers, READERS_S, lambda: self._pinned)
+        self._add("pinging the workers", self.ping_workers, PING_S, lambda: True)
         self._add("watching the clocks", self.check_clocks, CLOCKS_S, self._has_company)
         self._add("looking for old history", self.trim, TRIM_S)
         self.disk = DiskReserve(
@@ -291,6 +294,11 @@ class Upkeep:
             or self._aliases.has_work()
             or self._pools.has_work()
         )
+
+    def ping_workers(self) -> None:
+        """Replace a worker that hangs."""
+        for worker in self._workers.ping(PINGS_MISSED_MAX):
+            self._replace(worker, f"it has not responded for {PINGS_MISSED_MAX * PING_S:.0f} s")
 
     def check_readers(self) -> None:
         """Free the slots of dead readers; replace a worker that has pinned a revision too long."""

@@ -56,3 +56,17 @@ def test_settings_that_a_worker_can_not_apply_are_named_until_it_can(three):
     for number in range(3):
         ready(three, number)
     assert keeper.find_unapplied() == ""
+
+
+def test_a_worker_that_misses_pings_in_a_row_hangs(three):
+    ready(three, 0)
+    ready(three, 1)
+    found = []
+    for _ in range(4):
+        found.append(three.ping(missed_max=3))
+        three._workers[0]._take({"pong": None})
+    assert found == [[], [], [], [1]]
+    three.ended(1)
+    assert three.ping(missed_max=3) == []
+    ready(three, 1)
+    assert three.ping(missed_max=3) == []
