@@ -48,7 +48,10 @@ def first_line(text: str) -> str:
     lines = text.strip().splitlines()
     if not lines:
         return ""
-    return lines[-1] if lines[0].startswith("Traceback") else lines[0]
+    line = lines[-1] if lines[0].startswith("Traceback") else lines[0]
+    # A switch that no longer fits the code would make any rule look needed.
+    assert not re.search(r"positional argument|unexpected keyword|has no attribute", line), line
+    return line
 
 
 def find_seed(name: str, seeds: int) -> tuple[int, str]:

@@ -220,7 +220,7 @@ def _fit_by_table(journal, machine):
         journal.adopt(index, term, voters)
 
 
-def _install_always(self, copy):
+def _install_always(self, copy, is_forked=False):
     def swap():
         self.writer.install(copy)
         with self.writer.begin() as opened:

@@ -55,11 +55,11 @@ def _no_sync(self):
 _install = StoreMachine.install
 
 
-def _drop_overtaken(self, copy):
-    swap = _install(self, copy)
+def _drop_overtaken(self, copy, is_forked=False):
+    swap = _install(self, copy, is_forked)
 
     def unsynced():
-        is_overtaken = describe_copy(copy)[0] <= self._index
+        is_overtaken = describe_copy(copy)[0] <= self._index and not is_forked
         return (self._index, self._term) if is_overtaken else swap()
 
     return unsynced
