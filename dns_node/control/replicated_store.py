@@ -52,6 +52,7 @@ from dns_node.control.sealed_settings import has_passwords
 from dns_node.control.signing.large_signing import LargeSigning
 from dns_node.control.signing.under_way import UnderWay
 from dns_node.control.signing.zone_signing import concerns_signed_zone, find_zones
+from dns_node.control.tries import find_last_try, find_next_try
 from dns_node.control.turns import Turns
 from dns_node.control.view_guard import find_view_effects
 from dns_node.diagnostics.errors import InputError, StoreError
@@ -230,7 +231,7 @@ class ReplicatedStore:
             TURN_WAIT_S
         )
         try:
-            for number in range(TRIES_MAX if options.operation is None else 1):
+            for number in range(TRIES_MAX):
                 if number and not has_turn:
                     has_turn = await self._collisions.take()
                 found: Answer | Edits
@@ -251,12 +252,25 @@ class ReplicatedStore:
                     return answer
                 # Another change came first, and this one was signed or allowed in vain.
                 answer = replace(answer, is_temporary=True)
+                if options.operation is not None:
+                    if (later := self._find_next_try(options)) is None:
+                        return answer
+                    options = structs.replace(options, operation=later)
             else:
                 return answer
         finally:
             if has_turn:
                 self._collisions.end()
         return await self.large_signing.change(actor, large, options, note_progress)
+
+    def _find_next_try(self, options: Options) -> bytes | None:
+        """Return the operation id for another try; None if there can be none."""
+        if options.operation is not None and options.has_later_tries:
+            with suppress(StoreError):
+                view = self.shared_view()
+                last = find_last_try(view, options.operation)
+                return find_next_try(view, last) if last == options.operation else last
+        return None
 
     def _would_collide(self, request: Request, options: Options) -> bool:
         """Return whether *request* would be signed in vain now, because another change of its zone

@@ -159,7 +159,8 @@ class Options(msgspec.Struct, frozen=True):
     *is_name_only*: a zone that is made for a new name holds only that name.  *operation* repeats an
     earlier change whose outcome was unknown: it is made only once.  *is_measured*: the answer says
     how much has changed, as that to a dry run does.  *has_more_ids*: after a temporary refusal, the
-    caller tries again with another *operation*.
+    caller tries again with another *operation*.  *has_later_tries*: the caller looks for the
+    outcome of *operation* by `tries.find_last_try`.
     """
 
     wait: str = "node"
@@ -171,6 +172,7 @@ class Options(msgspec.Struct, frozen=True):
     operation: bytes | None = None
     is_measured: bool = False
     has_more_ids: bool = False
+    has_later_tries: bool = False
 
 
 NO_OPTIONS = Options()

@@ -6,12 +6,13 @@ import dns.update
 import pytest
 from twisted.internet.defer import Deferred, ensureDeferred
 
-from dns_node.cluster.operations.command import new_operation_id
+from dns_node.cluster.operations.command import new_operation_id, parse_outcome
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.control.answer import Done, Refused
 from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.control.signing.under_way import AT_ONCE_MAX
+from dns_node.control.tries import find_last_try, find_next_try
 from dns_node.dns.wire.codes import NOERROR
 from dns_node.dns.wire.messages import BULK_LIMITS, parse
 from dns_node.dns.wire.names import parse_name
@@ -215,3 +216,19 @@ def test_the_zone_is_valid_and_as_its_history_says_in_any_order_of_the_log(node,
     found = {owner: {A, TXT, NS, CNAME} & set(rrsets) for owner, rrsets in node.nodes(ZONE).items()}
     del found[parse_name(ZONE)]
     assert {owner: types for owner, types in found.items() if types} == wanted
+
+
+@pytest.mark.parametrize("repeats", [0, 1])
+def test_a_request_with_its_own_id_is_signed_again_and_made_once(node, repeats):
+    log, operation = sign(node), new_operation_id(0, b"chosen by the client")
+    options = Options(operation=operation, has_later_tries=True)
+    begin(other_node(node), add("first"))
+    stores = [node.store, other_node(node)][: 1 + repeats]
+    answers = [begin(store, add("own"), options=options) for store in stores]
+    log.finish()
+    assert are_done(answers) and len({each.result.revision for each in answers}) == 1
+    with node.store.view() as view:
+        last = find_last_try(view, operation)
+        assert last != operation and find_next_try(view, last) is None
+        assert parse_outcome(view.operation(last)).revision == view.revision()
+    node.verify(ZONE)

@@ -26,6 +26,8 @@ from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.view import View
 from dns_node.store.rows import AccountRow, StateView
 
+OTHER_SERIAL = "has changed since: its serial is"
+
 
 class Condition(msgspec.Struct, frozen=True, array_like=True):
     """One precondition of a command.  The fields and the tag are its encoding in the log."""
@@ -186,7 +188,7 @@ class ZoneIs(Condition, frozen=True, tag="zone"):
             return f"zone {name} was published again since"
         if self.serial is not None and header.serial != self.serial:
             now = header.serial
-            return f"zone {name} has changed since: its serial is {now}, not {self.serial}"
+            return f"zone {name} {OTHER_SERIAL} {now}, not {self.serial}"
         return ""
 
 

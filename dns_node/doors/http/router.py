@@ -17,6 +17,7 @@ from dns_node.control.access.local_user import Place
 from dns_node.control.alarms import REMOVAL
 from dns_node.control.api import NodeApi
 from dns_node.control.request import Actor
+from dns_node.control.tries import find_last_try, find_next_try
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.doors.http import (
     backends,
@@ -226,7 +227,8 @@ class Router:
         )
         with self._api.store.view() as view:
             operation = repetition.find_operation(view, actor.name, key, digest)
-            outcome = view.operation(operation)
+            last = find_last_try(view, operation)
+            outcome = None if find_next_try(view, last) else view.operation(last)
         again = None if outcome is None else repetition.repeat_reply(endpoint, outcome)
         return operation, again
 
