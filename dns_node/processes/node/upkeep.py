@@ -298,7 +298,7 @@ class Upkeep:
     def ping_workers(self) -> None:
         """Replace a worker that hangs."""
         for worker in self._workers.ping(PINGS_MISSED_MAX):
-            self._replace(worker, f"it has not responded for {PINGS_MISSED_MAX * PING_S:.0f} s")
+            self._replace(worker, f"it has not answered {PINGS_MISSED_MAX} pings in a row")
 
     def check_readers(self) -> None:
         """Free the slots of dead readers; replace a worker that has pinned a revision too long."""
