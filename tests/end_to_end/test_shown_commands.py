@@ -72,7 +72,9 @@ def test_a_backup_is_restored_by_its_commands(served: Served) -> None:
     assert [each.name for each in cluster.data_dir(0).parent.iterdir()] == ["node-0"]
 
     cluster.down(0)
-    assert served.run(commands["set_aside"]) == served.run(commands["restore"]) == 0
+    # A killed thread that waits for the disk may still hold the lock.
+    eventually(lambda: served.run(commands["set_aside"]) == 0)
+    assert served.run(commands["restore"]) == 0
     cluster.start_all(zones=False)
     assert cluster.values(0, "www.a.test") == ["192.0.2.1"]
     assert served.run(commands["finish"]) == 0
