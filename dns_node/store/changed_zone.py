@@ -17,7 +17,7 @@ Row = tuple[bytes, bytes]
 
 
 class StoredRows(Protocol):
-    """What is read of the store."""
+    """The part of the store's interface that this module uses."""
 
     def stored_rows(self, zone_id: int, at_once: int) -> Iterator[list[Row]]:
         """Yield the rows of a zone, in canonical order, up to *at_once* in one list."""

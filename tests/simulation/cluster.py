@@ -327,7 +327,7 @@ class Cluster:
         found = []
         for node, replica in self.replicas.items():
             if replica.is_open and replica.consensus.core is not None:
-                facts = replica.consensus.facts()
+                facts = replica.consensus.core.facts()
                 if facts.is_leader and not replica.failure:
                     found.append((facts.term, node))
         return max(found)[1] if found else None

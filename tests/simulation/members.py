@@ -165,5 +165,5 @@ class Operator:
             return None
         replica = self._cluster.replicas[leader]
         applied_term = replica.journal.term_at(replica.applier.applied_index)
-        is_new = applied_term == replica.consensus.facts().term
+        is_new = applied_term == replica.consensus.core.facts().term
         return leader if is_new else None

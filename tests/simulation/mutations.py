@@ -148,7 +148,7 @@ def _step_alone(self):
     if core is None:
         return
     self._release()
-    self._do(self.guard.on_durable(self.facts(), self.journal))
+    self._do(self.guard.on_durable(core.facts(), self.journal))
     if self.core is core:
         core.tick()
 

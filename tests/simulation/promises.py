@@ -172,7 +172,7 @@ class Promises:
             raise Violation(f"node {node} leads term {term} by {count} votes of {of}")
 
     def _committed(self, node: str) -> int:
-        return self._cluster.replicas[node].consensus.facts().commit_index
+        return self._cluster.replicas[node].consensus.core.facts().commit_index
 
     def _count_votes(self, node: str, term: int, voters: frozenset[str]) -> int:
         count = 0

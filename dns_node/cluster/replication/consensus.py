@@ -12,7 +12,6 @@ from pathlib import Path
 from dns_node.cluster.replication.guard import (
     Deliver,
     Distrust,
-    Facts,
     Forked,
     Guard,
     GuardAction,
@@ -91,11 +90,6 @@ class Consensus:
         self.core = None
         self._outbox.clear()
         self._change_ended(LEADER_CHANGED)
-
-    def facts(self) -> Facts:
-        """Return the state of the core, which must exist."""
-        assert self.core is not None
-        return self.core.facts()
 
     def connected(self, node: str, is_readonly: bool) -> None:
         """Note that a member has connected; *is_readonly*: it follows without a vote."""

@@ -22,7 +22,7 @@ EVERY_S: Final = 1.0
 FOLLOWERS_MAX: Final = 100
 FOLLOWERS_OF_ONE_MAX: Final = 20
 CAUGHT_UP_MAX: Final = 1000
-"""Whoever was away for more changes than this gets only the newest."""
+"""A client that has missed more changes than this gets only the newest ones."""
 
 READ: Final = Need("read")
 

@@ -65,4 +65,4 @@ METRICS = Endpoint(
     "GET", "/metrics", metrics, Text, MetricsQuery, on_request="application/openmetrics-text"
 )
 WITHOUT_TOKEN = (*ENDPOINTS, replace(METRICS, is_open=True))
-"""What is served at ``metrics_loc``."""
+"""The endpoints at ``metrics_loc``."""

@@ -1,6 +1,6 @@
 """From one request of a DirectAdmin server to the reply.
 
-``error=0`` means that the change is committed: whatever fails now, it stays.
+``error=0`` means that the change is committed, and survives any later failure.
 """
 
 import base64

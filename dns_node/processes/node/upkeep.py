@@ -111,7 +111,7 @@ class Upkeep:
         self._add("logging limited clients", protection.log_notices, PROTECTION_S)
         self._add("looking for keys", protection.keep_secrets, PROTECTION_S, protection.has_work)
         self._add("looking after the workers", self.check_readers, READERS_S, lambda: self._pinned)
-        self._add("pinging the workers", self.ping_workers, PING_S, lambda: True)
+        self._add("pinging the workers", self.ping_workers, PING_S)
         self._add("watching the clocks", self.check_clocks, CLOCKS_S, self._has_company)
         self._add("looking for old history", self.trim, TRIM_S)
         self.disk = DiskReserve(

@@ -81,7 +81,7 @@ class Resolving:
         self.waiting: Callable[[], int] = lambda: 0
         """How many datagrams of clients wait to be received."""
         self._rules: dict[str, object] = {}
-        """What the policy of each view was made of."""
+        """The rules from which the policy of each view was built."""
         self.policy_zones: dict[WireName, PolicyZone] = {}
         """The policy zones of all views, each once."""
         self._watch = ZoneWatch(answering)
@@ -125,7 +125,7 @@ class Resolving:
             if self.pipelines is not None and rules != self._rules:
                 self._use_policy(self.pipelines, section)
                 self._rules = rules
-        finally:  # Whatever fails, no view may get the replies of another.
+        finally:  # Even after a failure, no view may get the replies of another.
             self._number_scopes()
         if self.sharing is not None:
             self.sharing.apply(section.shared_cache)

@@ -60,7 +60,7 @@ class Http1(Generic[R]):
         self._request: R | None = None
         """The request whose body is arriving."""
         self._left_octets = 0
-        """What has yet to come of the body, or of the chunk and the end of its line."""
+        """The octets still expected for the body, or for the chunk and its line end."""
         self._is_chunked = self._is_reply_chunked = False
         self._is_waiting = self._is_old = self._is_last = False
         self._known = _Fields(b"", {}, 0)
