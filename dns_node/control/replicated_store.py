@@ -6,7 +6,6 @@ Doors and duties say what they want as values, and get values back; only doors m
 import os
 from collections.abc import Callable, Collection, Mapping
 from contextlib import AbstractContextManager, suppress
-from dataclasses import replace
 from operator import itemgetter
 from typing import Any, Final, Protocol, TypeVar
 from weakref import WeakValueDictionary
@@ -28,6 +27,7 @@ from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
 from dns_node.control.answer import Answer, Done, Refused, Visibility, answer_to
+from dns_node.control.collisions import Collisions, Proposed, Tried, Zones
 from dns_node.control.consequences import (
     Consequence,
     NamesHidden,
@@ -48,12 +48,11 @@ from dns_node.control.large_work import LargeWork
 from dns_node.control.ordinary import is_ordinary
 from dns_node.control.preparation import Circumstances, is_quick, prepare, prepare_ordinary
 from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options, Request, Undo
+from dns_node.control.rivals import Rivals
 from dns_node.control.sealed_settings import has_passwords
 from dns_node.control.signing.large_signing import LargeSigning
 from dns_node.control.signing.under_way import UnderWay
-from dns_node.control.signing.zone_signing import concerns_signed_zone, find_zones
-from dns_node.control.tries import find_last_try, find_next_try
-from dns_node.control.turns import Turns
+from dns_node.control.signing.zone_signing import concerns_signed_zone
 from dns_node.control.view_guard import find_view_effects
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.dns.dnssec.signing import BadSignatureError
@@ -67,14 +66,7 @@ BEGINNING_S: Final = 5.0
 """A cluster whose nodes are there has formed, and its voters have its keys, within this time."""
 LOOK_S: Final = 0.05
 
-TRIES_MAX: Final = 20
-"""For a change of a signed zone, which others may change at the same time."""
-TURN_WAIT_S: Final = 2.0
-"""A new change waits at most this long for others of its signed zone: if they are stuck, it must
-not wait for one deadline after the other."""
 IDS_AT_ONCE: Final = 64
-
-_ALWAYS_CHANGED: Final = Refused.because("the zone is changed all the time; try again")
 
 _serial_of: Final = itemgetter(1)
 
@@ -115,9 +107,12 @@ class ReplicatedStore:
     ):
         self._replica, self._machine, self._settings = replica, machine, settings
         self._large_work = LargeWork()
-        self._collisions = Turns(reactor)
-        """Changes that have collided with another one, or would, take turns."""
         self._under_way = UnderWay(reactor)
+        rivals = Rivals(replica.node, self._find_author, reactor)
+        replica.on_outcomes = rivals.note
+        self._collisions = Collisions(
+            self._try_change, self._try_on_top, self._under_way, rivals, self.shared_view, reactor
+        )
         self._turns: WeakValueDictionary[WireName, DeferredLock] = WeakValueDictionary()
         self.large_signing = LargeSigning(self)
         self._chance = b""
@@ -191,7 +186,9 @@ class ReplicatedStore:
         that can't be carried out.  *note_progress* hears of the names of large zones that are
         signed.
         """
-        answer = await self._change(actor, request, options, note_progress)
+        answer, options = await self._collisions.change(actor, request, options)
+        if isinstance(answer, Edits):
+            answer = await self.large_signing.change(actor, answer, options, note_progress)
         if isinstance(request, Undo) and isinstance(answer, Refused):
             return await self._explain_undo(actor, request.revision, answer)
         is_measured = options.is_measured and not options.is_dry_run
@@ -223,80 +220,11 @@ class ReplicatedStore:
             return structs.replace(answer, extent=extent)
         return answer
 
-    async def _change(
-        self, actor: Actor, request: Request, options: Options, note_progress: NoteProgress
-    ) -> Answer:
-        answer: Answer = _ALWAYS_CHANGED
-        has_turn = self._would_collide(request, options) and await self._collisions.take(
-            TURN_WAIT_S
-        )
-        try:
-            for number in range(TRIES_MAX):
-                if number and not has_turn:
-                    has_turn = await self._collisions.take()
-                found: Answer | Edits
-                is_first = has_turn and not number
-                if is_first and (command := await self._sign_on_top(actor, request, options)):
-                    has_turn = False
-                    self._collisions.end()
-                    found, is_outdated = await self._propose(command, options), True
-                else:
-                    if has_turn:
-                        await self._under_way.let_pass(TURN_WAIT_S)
-                    found, is_outdated = await self._try_change(actor, request, options)
-                if isinstance(found, Edits):
-                    large = found
-                    break
-                answer = found
-                if not is_outdated or not isinstance(answer, Refused):
-                    return answer
-                # Another change came first, and this one was signed or allowed in vain.
-                answer = replace(answer, is_temporary=True)
-                if options.operation is not None:
-                    if (later := self._find_next_try(options)) is None:
-                        return answer
-                    options = structs.replace(options, operation=later)
-            else:
-                return answer
-        finally:
-            if has_turn:
-                self._collisions.end()
-        return await self.large_signing.change(actor, large, options, note_progress)
-
-    def _find_next_try(self, options: Options) -> bytes | None:
-        """Return the operation id for another try; None if there can be none."""
-        if options.operation is not None and options.has_later_tries:
-            with suppress(StoreError):
-                view = self.shared_view()
-                last = find_last_try(view, options.operation)
-                return find_next_try(view, last) if last == options.operation else last
-        return None
-
-    def _would_collide(self, request: Request, options: Options) -> bool:
-        """Return whether *request* would be signed in vain now, because another change of its zone
-        is under way."""
-        busy = self._under_way.zones
-        if not busy or not isinstance(request, Edits) or options.is_dry_run:
-            return False
+    def _find_author(self, revision: int) -> str | None:
+        """Return the node that took the change of *revision*; None if the store can't tell."""
         with suppress(StoreError):
-            zones = find_zones(self.shared_view(), request.operations[:1])
-            return any(found and found[0] in busy for found in zones)
-        return False
-
-    async def _sign_on_top(
-        self, actor: Actor, request: Request, options: Options
-    ) -> Command | None:
-        """Return what `UnderWay.sign_on_top` does.  A change that takes long to prepare has to
-        wait, and so has one whose only operation id a refusal would use up."""
-        if not isinstance(request, Edits) or (options.operation and not options.has_more_ids):
-            return None
-        with suppress(InputError, StoreError, BadSignatureError):  # The next try reports them.
-            await self.large_signing.let_pass(request)
-            view, given = self.shared_view(), self._find_circumstances()
-            if is_quick(view, request, options):
-                return self._under_way.sign_on_top(
-                    view, request, lambda ahead: prepare(ahead, actor, request, options, given)
-                )
+            row = self.shared_view().history(revision)
+            return None if row is None else row.node
         return None
 
     def find_turn(self, apex: WireName) -> DeferredLock:
@@ -321,12 +249,30 @@ class ReplicatedStore:
             return Refused.because(f"{why}. Change that zone by itself.")
         return answer
 
+    async def _try_on_top(
+        self, actor: Actor, edits: Edits, options: Options, apex: WireName, proposed: Proposed
+    ) -> Tried | None:
+        """Try a change on top of those that the zone at *apex* has under way.  Return None if it
+        has to wait for them, as one that takes long to prepare does."""
+        try:
+            await self.large_signing.let_pass(edits)
+            view, given = self.shared_view(), self._find_circumstances()
+            if not is_quick(view, edits, options):
+                return None
+            command = self._under_way.sign_on_top(
+                view, edits, apex, lambda ahead: prepare(ahead, actor, edits, options, given)
+            )
+        except (InputError, StoreError, BadSignatureError):
+            return None  # The next try reports them.
+        if command is None:
+            return None
+        return await self._propose(command, options, (apex,), proposed), (apex,)
+
     async def _try_change(
-        self, actor: Actor, request: Request, options: Options
-    ) -> tuple[Answer | Edits, bool]:
-        """Return the answer to a change, and whether it is worth another try if it is refused: a
-        signed zone may have changed, or what the actor may do.  Or return what has large zones to
-        sign first."""
+        self, actor: Actor, request: Request, options: Options, proposed: Proposed | None = None
+    ) -> Tried:
+        """Try a change once.  A refusal is worth another try if a signed zone may have changed, or
+        what the actor may do."""
         hidden: Refused | tuple[Consequence, ...] = ()
         prepared: Command | Answer | Edits | None
         try:
@@ -334,24 +280,26 @@ class ReplicatedStore:
                 prepared = await self._prepare(actor, request, options)
                 hidden = await self._find_hidden(actor, request, prepared, options)
         except InputError as error:
-            return Refused(error.problems), False
+            return Refused(error.problems), None
         except (StoreError, BadSignatureError) as error:
-            return Refused.because(str(error), is_temporary=True), False
+            return Refused.because(str(error), is_temporary=True), None
         if isinstance(hidden, Refused):
-            return hidden, False
+            return hidden, None
         if not isinstance(prepared, Command):
-            return _with_hidden(prepared, hidden), False
-        answer = await self._propose(prepared, options)
+            return _with_hidden(prepared, hidden), None
+        signed = tuple([each.apex for each in prepared.operations if isinstance(each, PutSigned)])
+        answer = await self._propose(prepared, options, signed, proposed)
         if not isinstance(answer, Refused):
-            return _with_hidden(answer, hidden), False
-        is_outdated = any(isinstance(each, PutSigned) for each in prepared.operations)
-        if not is_outdated:
-            rights = tuple(each for each in prepared.preconditions if isinstance(each, RIGHTS))
-            with self.view() as view:  # Another node may have begun to sign the zone.
-                is_outdated = bool(find_unmet(view, rights)) or concerns_signed_zone(
-                    view, prepared.operations, self.keys()
-                )
-        return answer, is_outdated
+            return _with_hidden(answer, hidden), None
+        return answer, signed if signed or self._is_outdated(prepared) else None
+
+    def _is_outdated(self, command: Command) -> bool:
+        """Return whether rights have changed since the unsigned *command* was prepared, or another
+        node has begun to sign its zone."""
+        rights = tuple(each for each in command.preconditions if isinstance(each, RIGHTS))
+        with self.view() as view:
+            is_unmet = bool(find_unmet(view, rights))
+            return is_unmet or concerns_signed_zone(view, command.operations, self.keys())
 
     async def _find_hidden(
         self, actor: Actor, request: Request, prepared: Command | Answer | Edits, options: Options
@@ -437,15 +385,20 @@ class ReplicatedStore:
 
         return await self._large_work.run(actor.name, work)
 
-    async def _propose(self, command: Command, options: Options) -> Answer:
+    async def _propose(
+        self, command: Command, options: Options, signed: Zones, proposed: Proposed | None
+    ) -> Answer:
+        """Return the answer to *command*, which has rows for the *signed* zones."""
         deadline_s = float(self._settings().cluster.command_timeout_s)
         is_new = options.operation is None
-        signed = [each.apex for each in command.operations if isinstance(each, PutSigned)]
         outcome = None
         if signed:
             self._under_way.begin(signed, command)
         try:
-            outcome = await self._replica.propose(command, deadline_s, is_new=is_new)
+            waiting = self._replica.propose(command, deadline_s, is_new=is_new)
+            if proposed is not None:
+                proposed()
+            outcome = await waiting
         finally:
             if signed:
                 self._under_way.end(signed, is_made=isinstance(outcome, log.Applied))

@@ -14,7 +14,7 @@ from dns_node.control.access.rules import Need, Rule, known_rules
 from dns_node.control.mass_removal import Loss
 from dns_node.control.signing.zone_keys import ZoneKeys
 from dns_node.dns.wire.rrset import Node, WireName
-from dns_node.store.rows import AccountRow
+from dns_node.store.rows import AccountRow, StateView
 
 FORCE = "force"
 NAME_ONLY = "name-only"
@@ -158,9 +158,9 @@ class Options(msgspec.Struct, frozen=True):
     *is_forced* allows it to take much away: records, the signatures of a zone, the names of others.
     *is_name_only*: a zone that is made for a new name holds only that name.  *operation* repeats an
     earlier change whose outcome was unknown: it is made only once.  *is_measured*: the answer says
-    how much has changed, as that to a dry run does.  *has_more_ids*: after a temporary refusal, the
-    caller tries again with another *operation*.  *has_later_tries*: the caller looks for the
-    outcome of *operation* by `tries.find_last_try`.
+    how much has changed, as that to a dry run does.  *find_unused_id* returns the *operation* for
+    another try after any refusal, or None.  *has_later_tries*: the caller looks for the outcome of
+    *operation* by `tries.find_last_try`.
     """
 
     wait: str = "node"
@@ -171,7 +171,7 @@ class Options(msgspec.Struct, frozen=True):
     reason: str = ""
     operation: bytes | None = None
     is_measured: bool = False
-    has_more_ids: bool = False
+    find_unused_id: Callable[[StateView], bytes | None] | None = None
     has_later_tries: bool = False
 
 

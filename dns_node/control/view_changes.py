@@ -10,6 +10,7 @@ from dns_node.control.answer import Answer, Refused
 from dns_node.control.known_views import check_view, find_sections, view_layers
 from dns_node.control.replicated_store import ReplicatedStore
 from dns_node.control.request import Actor, Edits, Options
+from dns_node.control.tries import find_next_options
 from dns_node.control.view_contents import Nodes, empty_view, fill_view
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.wire.rrset import WireName
@@ -72,9 +73,11 @@ async def _change(
         except InputError as error:
             return Refused(error.problems)
         answer = await store.change(actor, edits, options)
-        if not isinstance(answer, Refused) or options.operation is not None:
+        if not isinstance(answer, Refused):
             break
         with store.view() as view:
-            if not find_unmet(view, edits.preconditions):
+            later = find_next_options(view, options)
+            if later is None or not find_unmet(view, edits.preconditions):
                 break
+        options = later
     return answer

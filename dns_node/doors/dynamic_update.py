@@ -1,6 +1,7 @@
 """Carry out dynamic updates (RFC 2136): each once, and as if one came after the other."""
 
 import hashlib
+from functools import partial
 from itertools import count
 from typing import Final
 
@@ -8,12 +9,12 @@ from dns_node.cluster.operations.command import Applied, new_operation_id, parse
 from dns_node.control.answer import Answer, Done, Refused, Unknown
 from dns_node.control.replicated_store import ReplicatedStore
 from dns_node.control.request import Actor, Edits, Options
-from dns_node.control.signing.zone_signing import concerns_signed_zone
 from dns_node.dns.wire.codes import NOERROR, REFUSED, SERVFAIL
 from dns_node.dns.wire.edns_codes import OTHER_ERROR, PROHIBITED
 from dns_node.dns.wire.messages import Message
 from dns_node.doors.update_message import NotDoneError, read_update
 from dns_node.store.reader import LmdbReader
+from dns_node.store.rows import StateView
 from dns_node.transfers.service.messages import ExchangeOutcome
 
 TRIES_MAX: Final = 20
@@ -41,33 +42,32 @@ async def update(
         if any(_find_unused(view, actor, octets, at) is None for at in (epoch - 2, epoch - 1)):
             return ExchangeOutcome(NOERROR)
 
-    async def try_once(*, has_turn: bool) -> Answer | None:
+    find_unused = partial(_find_unused, actor=actor, octets=octets, epoch=epoch)
+
+    async def try_once() -> Answer | None:
         """Return the answer; None if other changes are in the way."""
         with store.view() as view:
-            revision, operation = view.revision(), _find_unused(view, actor, octets, epoch)
+            revision, operation = view.revision(), find_unused(view)
             edits = Edits(()) if operation is None else read_update(view, message, view_name)
             if not edits.operations:
                 return Done(revision, has_changed=False)
-        options = Options(operation=operation, has_more_ids=not has_turn)
+        options = Options(operation=operation, find_unused_id=find_unused)
         answer = await store.change(actor, edits, options)
         if not isinstance(answer, Refused) or answer.is_forbidden:
             return answer
         with store.view() as view:
-            may_be_on_top = answer.is_temporary and not has_turn
-            if may_be_on_top and concerns_signed_zone(view, edits.operations[:1], store.keys()):
-                return None  # The change that it was signed on top of may have been refused.
             if view.revision() == revision:
                 return answer
             is_final = not answer.is_temporary and _is_same(view, message, view_name, edits)
             return answer if is_final else None
 
     try:
-        answer = await try_once(has_turn=False)
+        answer = await try_once()
         if answer is None:
             assert message.question is not None
             async with store.find_turn(message.question.qname):
                 for _ in range(TRIES_MAX):
-                    if answer := await try_once(has_turn=True):
+                    if answer := await try_once():
                         break
     except NotDoneError as refusal:
         return refusal.outcome
@@ -76,7 +76,7 @@ async def update(
     return _outcome_of(answer or _ALWAYS_CHANGED)
 
 
-def _find_unused(view: LmdbReader, actor: Actor, octets: bytes, epoch: int) -> bytes | None:
+def _find_unused(view: StateView, actor: Actor, octets: bytes, epoch: int) -> bytes | None:
     """Return the id under which an update can be tried in *epoch*, None when it was done under one.
     An id that was refused is used up."""
     for attempt in count():

@@ -11,6 +11,8 @@ from dns_node.dns.zone.nsec_chain import SignedRows
 from dns_node.store.layout import compose_name_key
 
 _ROWS_AT_ONCE: Final = 1000
+_HASH_OCTETS: Final = 32
+"""Of the first label of a name that has NSEC3 records."""
 
 Row = tuple[bytes, bytes]
 """Key and value of a row of table `names`."""
@@ -67,14 +69,15 @@ class NodeChanges:
         """Add the *changed* nodes, which take the place of those in *view*."""
         for owner, node in changed.items():
             self._note(self.zone_id, owner, is_there=bool(node))
-            listed = listed_names(owner, node)
-            for name in listed | listed_names(owner, view.node(self.zone_id, owner)):
-                self._note(self.zone_id | LIST_BIT, name, is_there=name in listed)
+            if owner[0] == _HASH_OCTETS:
+                listed = listed_names(owner, node)
+                for name in listed | listed_names(owner, view.node(self.zone_id, owner)):
+                    self._note(self.zone_id | LIST_BIT, name, is_there=name in listed)
         self.nodes.update(changed)
 
     def _note(self, number: int, name: WireName, *, is_there: bool) -> None:
-        was_there = self.is_there[number].get(name, False)
-        self.is_there[number][name] = is_there
+        known = self.is_there[number]
+        was_there, known[name] = name in known and known[name], is_there
         if is_there and not was_there:
             insort(self.fresh[number], name, key=owner_key)
         elif was_there and not is_there:
@@ -99,20 +102,20 @@ class ChangedRows:
         """Return the first owner name after *owner*."""
         fresh = self._fresh[zone_id]
         at = bisect_right(fresh, owner_key(owner), key=owner_key)
-        found = fresh[at : at + 1]
         stored = self._view.successor(zone_id, owner)
         while stored is not None and not self._is_there[zone_id].get(stored, True):
             stored = self._view.successor(zone_id, stored)
-        found += [] if stored is None else [stored]
-        return min(found, key=owner_key, default=None)
+        if at == len(fresh):
+            return stored
+        return fresh[at] if stored is None else min(fresh[at], stored, key=owner_key)
 
     def predecessor(self, zone_id: int, owner: WireName) -> WireName | None:
         """Return the last owner name before *owner*."""
         fresh = self._fresh[zone_id]
         at = bisect_left(fresh, owner_key(owner), key=owner_key)
-        found = fresh[max(at - 1, 0) : at]
         stored = self._view.predecessor(zone_id, owner)
         while stored is not None and not self._is_there[zone_id].get(stored, True):
             stored = self._view.predecessor(zone_id, stored)
-        found += [] if stored is None else [stored]
-        return max(found, key=owner_key, default=None)
+        if not at:
+            return stored
+        return fresh[at - 1] if stored is None else max(fresh[at - 1], stored, key=owner_key)

@@ -24,9 +24,10 @@ HOUR_S, DAY_S = 3600, 86_400
 VERIFIERS = ("dnssec-verify", "ldns-verify-zone", "kzonecheck")
 
 
-def other_node(node):
-    """Return the write path of another node, which has the same log and store as *node*."""
-    store = ReplicatedStore(node.replica, lambda: node.machine, lambda: node.settings)
+def other_node(node, replica=None):
+    """Return the write path of another node, which has the same store as *node*, and the same
+    *replica* unless one is given."""
+    store = ReplicatedStore(replica or node.replica, lambda: node.machine, lambda: node.settings)
     store.keys = node.store.keys
     return store
 

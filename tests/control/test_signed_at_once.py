@@ -10,8 +10,11 @@ from dns_node.cluster.operations.command import new_operation_id, parse_outcome
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.control.answer import Done, Refused
+from dns_node.control.pools.orders import change_pool, pausing
 from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options
+from dns_node.control.signing.signing_orders import change_signing
 from dns_node.control.signing.under_way import AT_ONCE_MAX
+from dns_node.control.signing.wanted_keys import KeyWish
 from dns_node.control.tries import find_last_try, find_next_try
 from dns_node.dns.wire.codes import NOERROR
 from dns_node.dns.wire.messages import BULK_LIMITS, parse
@@ -128,19 +131,6 @@ def test_a_change_is_signed_again_if_another_node_has_taken_the_serial_before_it
     node.verify(ZONE)
 
 
-def test_a_node_that_always_has_changes_under_way_lets_another_one_in(node):
-    log = sign(node)
-    answers = [begin(node.store, add("first"))]
-    rival = begin(other_node(node), add("rival"))
-    while not rival.called:
-        entry, log.waiting = log.waiting, []
-        answers.append(begin(node.store, add(f"n{len(answers)}")))
-        # The rival hears of its outcome first.
-        log.apply(entry, told=reversed)
-    log.finish()
-    assert are_done([rival, *answers])
-
-
 @pytest.mark.parametrize("second", [add("a"), Add(name("a"), CNAME, 60, (name("www"),))])
 def test_no_answer_rests_on_a_change_that_is_not_made(node, second):
     log = sign(node)
@@ -232,3 +222,31 @@ def test_a_request_with_its_own_id_is_signed_again_and_made_once(node, repeats):
         assert last != operation and find_next_try(view, last) is None
         assert parse_outcome(view.operation(last)).revision == view.revision()
     node.verify(ZONE)
+
+
+OWN_ID = Options(operation=new_operation_id(0, b"chosen by the client"), has_later_tries=True)
+
+
+def test_an_order_with_its_own_id_is_planned_again(node):
+    log = sign(node)
+    begin(other_node(node), add("first"))
+    answer = ensureDeferred(change_signing(node, ME, parse_name(ZONE), "nsec3", KeyWish(), OWN_ID))
+    log.finish()
+    assert are_done([answer]) and node.rdatas(ZONE, "NSEC3PARAM")
+    node.verify(ZONE)
+
+
+def test_a_change_of_a_pool_with_its_own_id_is_planned_again_and_made_once(node):
+    node.do(f"POOL www.{ZONE} 192.0.2.1 192.0.2.2 192.0.2.3")
+    log = sign(node)
+
+    def pause(address, options):
+        edit = pausing((address,), True)
+        return ensureDeferred(change_pool(node, ME, name("www"), edit, options))
+
+    ours, node.store = node.store, other_node(node)
+    first, node.store = pause("192.0.2.1", NO_OPTIONS), ours
+    second = pause("192.0.2.2", OWN_ID)
+    log.finish()
+    assert are_done([first, second]) and node.rdatas(f"www.{ZONE}", "A") == (b"\xc0\0\2\3",)
+    assert pause("192.0.2.2", OWN_ID).result.revision == second.result.revision

@@ -39,7 +39,7 @@ ME = Actor("test")
 class FakeReplica:
     """Applies every command at once; *visible* and *is_lost* are what the tests set."""
 
-    failure = ""
+    node, failure = "0", ""
 
     def __init__(self, machine: StoreMachine, schema: int = STORE_SCHEMA):
         self.machine, self.schema = machine, schema

@@ -7,12 +7,15 @@ import msgspec
 
 from dns_node.cluster.operations.command import (
     OPERATION_ID_OCTETS,
+    Collided,
     Command,
     Outcome,
+    Rejected,
     compose_outcome,
     parse_entry,
     parse_outcome,
 )
+from dns_node.cluster.operations.conditions import find_collisions
 from dns_node.cluster.operations.effects import Effects, ZoneChange
 from dns_node.cluster.operations.judge import judge
 from dns_node.cluster.operations.operation import UnknownSchemaError
@@ -76,6 +79,9 @@ def _apply_once(
         for operation_id, outcome in found:
             transaction.put_operation(operation_id, OperationRow(index, compose_outcome(outcome)))
             recorded.append(operation_id)
+    first_id, outcome = found[0]
+    if isinstance(outcome, Rejected) and (zones := find_collisions(outcome.reasons)):
+        found[0] = first_id, Collided(outcome.reasons, command.node, zones)
     return found
 
 

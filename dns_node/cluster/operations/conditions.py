@@ -1,6 +1,8 @@
 """Preconditions: what must hold for a command to be carried out."""
 
-from typing import ClassVar
+import re
+from collections.abc import Iterable
+from typing import ClassVar, Final
 
 import msgspec
 
@@ -13,7 +15,7 @@ from dns_node.cluster.operations.wording import (
     shortened,
 )
 from dns_node.config.cluster_settings import VIEWS
-from dns_node.dns.wire.names import ROOT, name_text
+from dns_node.dns.wire.names import ROOT, BadName, name_text, parse_name
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import SOA_OCTETS_MIN, with_serial
@@ -26,7 +28,9 @@ from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.view import View
 from dns_node.store.rows import AccountRow, StateView
 
-OTHER_SERIAL = "has changed since: its serial is"
+_OTHER_SERIAL: Final = re.compile(r"zone (\S+) has changed since: its serial is \d+, not \d+")
+"""The objection of `ZoneIs`.  Stores keep nothing of a refusal but its reasons, so these words are
+part of the storage format."""
 
 
 class Condition(msgspec.Struct, frozen=True, array_like=True):
@@ -188,7 +192,7 @@ class ZoneIs(Condition, frozen=True, tag="zone"):
             return f"zone {name} was published again since"
         if self.serial is not None and header.serial != self.serial:
             now = header.serial
-            return f"zone {name} {OTHER_SERIAL} {now}, not {self.serial}"
+            return f"zone {name} has changed since: its serial is {now}, not {self.serial}"
         return ""
 
 
@@ -319,6 +323,14 @@ def find_unmet(view: StateView, preconditions: tuple[Precondition, ...]) -> list
         if objection and not add_line(found, objection):
             break
     return found
+
+
+def find_collisions(reasons: Iterable[str]) -> tuple[WireName, ...]:
+    """Return the zones in which another change came first, by the *reasons* of a refusal."""
+    try:
+        return tuple(parse_name(each[1]) for each in map(_OTHER_SERIAL.fullmatch, reasons) if each)
+    except BadName:
+        return ()  # Reasons quote what clients have sent, and apply must not fail over that.
 
 
 def _comparable(rrset: RRset | None) -> RRset | None:

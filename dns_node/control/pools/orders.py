@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from dns_node.cluster.operations.command import Operation, parse_outcome
+from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import LayerHas
 from dns_node.cluster.operations.needs import CHECKS, Need, plain
 from dns_node.control.answer import Answer, Done, Refused, answer_to
@@ -15,6 +15,7 @@ from dns_node.control.pools.own_ports import describe_owned
 from dns_node.control.pools.stored import StoredPool, find_obstacle, find_pool
 from dns_node.control.pools.votes import health_of, target_of, verdicts_on
 from dns_node.control.request import Actor, Edits, Options
+from dns_node.control.tries import find_final_outcome, find_next_options
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.netblock import address_octets
@@ -79,15 +80,17 @@ async def change_pool(
     """
     with api.store.view() as view:
         # A repeated edit may not fit the pool that its first attempt has left.
-        if options.operation and (earlier := view.operation(options.operation)):
-            return answer_to(parse_outcome(earlier))
+        if (earlier := find_final_outcome(view, options)) is not None:
+            return answer_to(earlier)
     for _ in range(TRIES_MAX):
         answer, condition = await _try_change(api, actor, owner, edit, options)
-        if not isinstance(answer, Refused) or condition is None or options.operation:
+        if not isinstance(answer, Refused) or condition is None:
             break
         with api.store.view() as view:
-            if not condition.find_objection(view):
+            later = find_next_options(view, options)
+            if later is None or not condition.find_objection(view):
                 break
+        options = later
     return answer
 
 

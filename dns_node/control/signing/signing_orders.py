@@ -10,8 +10,9 @@ from twisted.internet.threads import deferToThread
 from dns_node.cluster.operations.conditions import find_unmet
 from dns_node.control.answer import Answer, Refused
 from dns_node.control.api import NodeApi
+from dns_node.control.collisions import TRIES_MAX
 from dns_node.control.jobs import NoteProgress, note_nothing
-from dns_node.control.replicated_store import TRIES_MAX, ReplicatedStore
+from dns_node.control.replicated_store import ReplicatedStore
 from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.control.signing.delegation_steps import plan_off
 from dns_node.control.signing.large_signing import QUICKER_MAX
@@ -29,6 +30,7 @@ from dns_node.control.signing.wanted_keys import KeyWish
 from dns_node.control.signing.zone_keys import WANTED, ParentSet, ds_rdata
 from dns_node.control.signing.zone_signing import find_keys, is_ours
 from dns_node.control.status import find_outdated
+from dns_node.control.tries import find_next_options
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.dnssec.signing import BadSignatureError
 from dns_node.dns.wire.names import name_text
@@ -109,9 +111,8 @@ async def change_as_planned(
     """Make the change of the zone at *apex* that *plan* returns; None if it returns none.  It is
     planned again if others have changed the zone first; if they always do, all nodes hold their
     changes back for a moment.  Raises what *plan* does."""
-    is_single = options.operation is not None or options.if_revision is not None
-    # An operation has one outcome, so others may not be quicker even once.
-    quicker_max = QUICKER_MAX if options.operation is None else 0
+    # An operation has one outcome, so without later tries others may not be quicker even once.
+    quicker_max = QUICKER_MAX if options.operation is None or options.has_later_tries else 0
     number, is_held = 0, False
     try:
         while True:
@@ -130,8 +131,10 @@ async def change_as_planned(
                 return answer
             if not find_unmet(store.shared_view(), edits.preconditions):
                 return answer  # Not because others have changed the zone.
-            if is_single or number == TRIES_MAX:
+            later = find_next_options(store.shared_view(), options)
+            if later is None or options.if_revision is not None or number == TRIES_MAX:
                 return replace(answer, is_temporary=True)
+            options = later
     finally:
         if is_held:
             await store.large_signing.let_go()

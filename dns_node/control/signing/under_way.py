@@ -33,6 +33,7 @@ AT_ONCE_MAX: Final = 64
 """Changes of one zone.  If one is refused, all behind it were signed in vain."""
 NAMES_MAX: Final = 2000
 """Changed nodes that are kept for one zone.  They are forgotten when nothing is under way."""
+_OF_RECORDS: Final = frozenset((Add, Remove, Replace))
 
 
 class _Series:
@@ -57,7 +58,8 @@ class _Series:
         self.changes.add(view, nodes)
 
     def _find_witness(self, view: SignedRows, nodes: Nodes) -> RRsetIs | None:
-        for owner, node in nodes.items():
+        # The apex has many signatures, and mostly no new one but that of its SOA record.
+        for owner, node in reversed([*nodes.items()]):
             before = view.node(self.changes.zone_id, owner) or {}
             for rrtype, rrset in node.items():
                 if rrtype == SOA:
@@ -74,7 +76,7 @@ class _ViewAhead:
     zone stay those of the store."""
 
     def __init__(self, view: LmdbReader, series: _Series, header: ZoneHeader):
-        self._view, self._apex = view, series.apex
+        self._view, self._apex, self._changes = view, series.apex, series.changes
         self._header = replace(header, serial=series.serial)
         self._rows = ChangedRows(view, series.changes)
         self._ids = header.zone_id, header.zone_id | LIST_BIT
@@ -93,7 +95,9 @@ class _ViewAhead:
 
     def node(self, zone_id: int, owner: WireName) -> Node | None:
         """Return the RRsets at *owner*."""
-        return (self._rows if zone_id in self._ids else self._view).node(zone_id, owner)
+        if owner in self._changes.nodes and zone_id in self._ids:
+            return self._changes.nodes[owner] or None
+        return self._view.node(zone_id, owner)
 
     def successor(self, zone_id: int, owner: WireName) -> WireName | None:
         """Return the first owner name after *owner*."""
@@ -121,7 +125,6 @@ class UnderWay:
     def __init__(self, clock: Any):
         self._clock = clock
         self.zones: dict[WireName, _Zone] = {}
-        self._fruitless: int | None = None
 
     def begin(self, apexes: Iterable[WireName], command: Command) -> None:
         """Note that *command*, which has signed rows for *apexes*, is being proposed."""
@@ -141,30 +144,32 @@ class UnderWay:
                 del self.zones[apex]
                 zone.turn.end()
 
-    async def let_pass(self, patience_s: float) -> None:
-        """Return when each zone has had no change under way, or after *patience_s*."""
+    async def let_pass(self, apexes: Iterable[WireName], patience_s: float) -> None:
+        """Return when each zone at *apexes* has had no change under way, or after *patience_s*."""
         until_s = self._clock.seconds() + patience_s
-        for zone in list(self.zones.values()):
-            if await zone.turn.take(max(0.0, until_s - self._clock.seconds())):
+        for apex in apexes:
+            zone = self.zones.get(apex)
+            if zone and await zone.turn.take(max(0.0, until_s - self._clock.seconds())):
                 zone.turn.end()
 
     def sign_on_top(
-        self, view: LmdbReader, edits: Edits, prepare: Callable[[LmdbReader], object]
+        self,
+        view: LmdbReader,
+        edits: Edits,
+        apex: WireName,
+        prepare: Callable[[LmdbReader], object],
     ) -> Command | None:
-        """Return the command that *prepare* makes of *edits* for the store as the changes under way
-        will leave it.  It has to be proposed at once.
+        """Return the command that *prepare* makes of *edits* for the zone at *apex* as the changes
+        under way will leave it.  It has to be proposed at once.
 
         Return None if the edits have to wait for these.  That includes edits that would be refused
         or change nothing: such an answer must not rest on changes that may never be made.
         """
-        if not all(isinstance(each, Add | Remove | Replace) for each in edits.operations):
+        zone, header = self.zones.get(apex), view.zone(apex)
+        if zone is None or header is None or header.layers:
             return None
-        found = edits.operations[0].find_edited_zone(view, set())
-        if found is None or found[1].layers or self._may_have_rival(view):
+        if not _OF_RECORDS.issuperset(map(type, edits.operations)):
             return None
-        apex, header = found
-        if (zone := self.zones.get(apex)) is None:
-            return _of_zone_alone(prepare(view), apex)
         if zone.first is not None:
             zone.series, zone.first = _begin_series(view, zone.first, apex, header), None
         series = zone.series
@@ -178,12 +183,6 @@ class UnderWay:
         conditions = (*command.preconditions, series.witness)
         series.add(ahead, cast(PutSigned, command.operations[0]))
         return replace(command, preconditions=conditions)
-
-    def _may_have_rival(self, view: LmdbReader) -> bool:
-        """Return whether a command has come to nothing since the last call.  It may be another
-        node's change of the zone, which can't be made until a series ends."""
-        before, self._fruitless = self._fruitless, view.operations_recorded() - view.revision()
-        return before not in (None, self._fruitless)
 
 
 def _of_zone_alone(prepared: object, apex: WireName) -> Command | None:
