@@ -4,7 +4,7 @@ Pure: it also runs beside the reactor's thread."""
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 
@@ -38,11 +38,13 @@ from dns_node.control.sealed_settings import seal_settings
 from dns_node.control.setting_use import check_settings, check_views
 from dns_node.control.signing.large_zones import find_exchanged, find_large
 from dns_node.control.signing.signed_layers import sign_layers
-from dns_node.control.signing.zone_signing import sign_command
+from dns_node.control.signing.usual_changes import find_usual_zone, sign_usual
+from dns_node.control.signing.zone_signing import concerns_signed_zone, sign_command
 from dns_node.control.view_guard import find_exposure, find_view_effects, views_unchanged
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
+from dns_node.native_module import find_module
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rewind import revision_at
 
@@ -94,6 +96,12 @@ def prepare(
     A change that would remove much is refused unless it is forced.  Raises InputError for a request
     that can't be carried out.
     """
+    if isinstance(request, Edits) and concerns_signed_zone(
+        view, request.operations[:1], given.keys
+    ):
+        native = find_module()
+        if usual := native and prepare_usual(native, view, actor, request, options, given):
+            return usual
     actor, assumed = _as_it_is_now(view, actor)
     edits = _find_edits(view, request)
     meta = view.meta()
@@ -196,6 +204,21 @@ def prepare_ordinary(
         return Refused(rights.problems, is_forbidden=True)
     _check_room(view, operations, settings.kv.size_max_mib)
     return compose(actor, edits, options, now_ms, operation_id, assumed + rights.conditions)
+
+
+def prepare_usual(
+    native: Any, view: LmdbReader, actor: Actor, edits: Edits, options: Options,
+    given: Circumstances,
+) -> Command | None:  # fmt: skip
+    """Return what `prepare` would for a usual change of a signed zone (`usual_changes`), with the
+    help of the *native* module; None for other changes."""
+    if (zone := find_usual_zone(native, view, edits, options, given.keys)) is None:
+        return None
+    now_ms = given.now_ms
+    plain = prepare_ordinary(
+        view, actor, edits, options, given.settings, now_ms, given.operation_id
+    )
+    return sign_usual(view, zone, plain, now_ms // 1000) if isinstance(plain, Command) else None
 
 
 def _without_zones(view: LmdbReader, operations: Sequence[Operation]) -> Iterator[Operation]:

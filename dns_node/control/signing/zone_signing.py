@@ -13,7 +13,7 @@ from typing import Any, Final, cast
 import msgspec
 
 from dns_node.cluster.operations.command import Command, Operation, Outcome, Rejected
-from dns_node.cluster.operations.conditions import Precondition, RRsetIs, ZoneIs
+from dns_node.cluster.operations.conditions import Precondition, RRsetIs, ZoneIs, find_unmet
 from dns_node.cluster.operations.effects import ZoneChange
 from dns_node.cluster.operations.judge import judge
 from dns_node.cluster.operations.needs import SIGNING, ZoneFound, secret_name
@@ -160,7 +160,9 @@ def sign_nodes(
         has_digest = ZONEMD in stored
     own = (*own_rrsets(apex, keys), *([NO_DIGEST] if has_digest else []))
     nodes = kind_of(keys)(view, zone_id, signer, changed, own, keys.signal_domains, signals).sign()
-    return PutSigned.of(apex, add_digest(view, zone_id, signer, nodes) if has_digest else nodes)
+    signed = add_digest(view, zone_id, signer, nodes) if has_digest else nodes
+    # In the order of the types, as the store and the native module have them.
+    return PutSigned.of(apex, {owner: dict(sorted(node.items())) for owner, node in signed.items()})
 
 
 def kind_of(keys: ZoneKeys) -> type[SignedZone]:
@@ -328,7 +330,7 @@ def sign_command(
     return msgspec.structs.replace(
         command,
         operations=(*fresh, *others),
-        preconditions=(*_without_rrsets(command.preconditions, signed.values()), *conditions),
+        preconditions=(*without_rrsets(command.preconditions, signed.values()), *conditions),
     )
 
 
@@ -360,11 +362,11 @@ def _leave_to_large(
         rest = operation.beside_signed_rows() if found and found[0] in ahead else operation
         if rest is not None:
             operations.append(rest)
-    conditions = _without_rrsets(command.preconditions, ahead)
+    conditions = without_rrsets(command.preconditions, ahead)
     return Edits(tuple(operations), conditions, command.reason, loss, tuple(large))
 
 
-def _without_rrsets(
+def without_rrsets(
     conditions: Iterable[Precondition], apexes: Collection[WireName]
 ) -> tuple[Precondition, ...]:
     """Return *conditions* without those on records of the zones at *apexes*: signatures differ."""
@@ -492,6 +494,14 @@ def _check_types(
         if found is not None and found[1].zone_id in signed and rrtype in OF_SIGNER:
             what = f"{type_text(rrtype)} records belong to the signer of {name_text(found[0])}."
             raise InputError([Problem("", what, "DNSSEC shows and changes its keys.")])
+
+
+def holds_as_edited(
+    view: StateView, conditions: Sequence[Precondition], signed: Mapping[int, WireName]
+) -> bool:
+    """Return whether *conditions* hold for the zones in *signed* as people edit them."""
+    edited = cast(StateView, _EditedView(view, signed))
+    return not find_unmet(edited, tuple(_edited_conditions(conditions)))
 
 
 def _edited_conditions(conditions: Sequence[Precondition]) -> list[Precondition]:

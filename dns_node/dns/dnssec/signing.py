@@ -2,8 +2,8 @@
 
 import hashlib
 import struct
-from collections.abc import Iterable
-from functools import lru_cache
+from collections.abc import Callable, Iterable
+from functools import lru_cache, partial
 from typing import Any, Final
 
 import msgspec
@@ -25,6 +25,7 @@ from dns_node.dns.wire.codes import IN
 from dns_node.dns.wire.names import is_wildcard, labels, name_text
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import CDNSKEY, CDS, DNSKEY
+from dns_node.native_module import find_module
 
 ALGORITHMS: Final = {"ECDSAP256SHA256": P256, "ED25519": ED25519, "RSASHA256": RSASHA256}
 """The algorithms that zones can be signed with, by their mnemonics (RFC 9904)."""
@@ -156,7 +157,7 @@ class Signer:
         is_wary: bool = False,
     ):
         self.apex, self._now_s, self._lifetime = apex, now_s, lifetime
-        self._keys = list(map(_load_key, keys))
+        self._keys = list(map(load_key, keys))
         names = {key.name for key in self._keys}
         self._is_wary = is_wary or len(names) < len(self._keys)
 
@@ -173,7 +174,7 @@ class Signer:
         return tuple(sorted(found))
 
     def _find(
-        self, key: "_LoadedKey", owner: WireName, rrset: RRset, known: tuple[bytes, ...]
+        self, key: "LoadedKey", owner: WireName, rrset: RRset, known: tuple[bytes, ...]
     ) -> bytes | None:
         """Return the signature among *known* that *key* made, unless it is due."""
         for rdata in known:
@@ -186,7 +187,7 @@ class Signer:
                 return rdata
         return None
 
-    def _make(self, key: "_LoadedKey", owner: WireName, rrset: RRset) -> bytes:
+    def _make(self, key: "LoadedKey", owner: WireName, rrset: RRset) -> bytes:
         label_count, spread = _describe_owner(owner)
         valid_s, renew_s = self._lifetime.valid_s, self._lifetime.renew_s
         until_s = self._now_s + valid_s - spread % ((valid_s - renew_s) // 5)
@@ -194,7 +195,7 @@ class Signer:
             rrset.rrtype, key.public.algorithm, label_count, rrset.ttl_s, until_s,
             self._now_s - 3600, key.public.tag,
         ) + self.apex  # fmt: skip
-        return head + key.sign(_signed(head, owner, rrset), self.apex)
+        return head + key.sign(self.apex, _signed(head, owner, rrset))
 
 
 @lru_cache(maxsize=16)
@@ -223,17 +224,17 @@ def _signed(head: bytes, owner: WireName, rrset: RRset) -> bytes:
     return b"".join(parts)
 
 
-class _LoadedKey:
+class LoadedKey:
     """A key pair that is ready for use, by any thread."""
 
     def __init__(self, pair: SigningKey):
         self.pair, self.name = pair, pair.name
-        self._private: Any = load_der_private_key(pair.private, None)
+        self._make = _find_maker(load_der_private_key(pair.private, None))
         self.public = ZoneKey(pair.dnskey)
         self._is_usable = self.public.is_usable  # This loads it, before threads share it.
         self._unchecked_left = 0
 
-    def sign(self, data: bytes, apex: WireName) -> bytes:
+    def sign(self, apex: WireName, data: bytes) -> bytes:
         """Return the signature of *data* for the zone at *apex*.  Raises BadSignatureError if the
         published key refutes it: a wrong private key must never be noticed by resolvers first."""
         signature = self._make(data)
@@ -248,23 +249,34 @@ class _LoadedKey:
             self._unchecked_left = ECDSA_CHECKED_EVERY - 1
         return signature
 
-    def _make(self, data: bytes) -> bytes:
-        if self.public.algorithm == P256:
-            r, s = decode_dss_signature(self._private.sign(data, _ECDSA))
-            return (r << 256 | s).to_bytes(64, "big")
-        if self.public.algorithm == ED25519:
-            return bytes(self._private.sign(data))
-        return bytes(self._private.sign(data, padding.PKCS1v15(), hashes.SHA256()))
+
+def _find_maker(key: Any) -> Callable[[bytes], bytes]:
+    """Return the function that signs with the private *key*."""
+    if isinstance(key, ed25519.Ed25519PrivateKey):
+        return key.sign
+    if isinstance(key, rsa.RSAPrivateKey):
+        return partial(key.sign, padding=padding.PKCS1v15(), algorithm=hashes.SHA256())
+    if (native := find_module()) is None:
+        return partial(_sign_with_ecdsa, key)
+    private = key.private_numbers().private_value.to_bytes(P256_OCTETS, "big")
+    public = key.public_key().public_bytes(Encoding.X962, PublicFormat.UncompressedPoint)
+    make: Callable[[bytes], bytes] = native.EcdsaKey(private, public).sign
+    return make
 
 
-_load_key: Final = lru_cache(maxsize=256)(_LoadedKey)
+def _sign_with_ecdsa(key: ec.EllipticCurvePrivateKey, data: bytes) -> bytes:
+    r, s = decode_dss_signature(key.sign(data, _ECDSA))
+    return (r << 256 | s).to_bytes(64, "big")
+
+
+load_key: Final = lru_cache(maxsize=256)(LoadedKey)
 """Loading checks the private key, which for RSA takes as long as fifty signatures."""
 
 
 def check_keys(apex: WireName, keys: Iterable[SigningKey]) -> None:
     """Raise BadSignatureError if one of *keys* makes signatures that its DNSKEY record refutes."""
     for key in keys:
-        _load_key(key).sign(apex, apex)
+        load_key(key).sign(apex, apex)
 
 
 def compose_types(types: set[int]) -> bytes:

@@ -66,7 +66,7 @@ class HashedZone(SignedZone):
         """Return the nodes of NSEC3 records that are new, others, or gone."""
         self._list = list_name(self._apex, PARAMETERS)
         present: dict[bytes, bytes] = {}
-        self._gone: set[bytes] = set()
+        self._gone: dict[bytes, None] = {}
         self._added: list[bytes] = []
         for name in self._with_ancestors(affected):
             label = b"\x20" + spell_hash(hash_name(name, b"", 0))
@@ -76,7 +76,7 @@ class HashedZone(SignedZone):
                 if not was_there:
                     insort(self._added, label)
             elif was_there:
-                self._gone.add(label)
+                self._gone[label] = None
         written = dict.fromkeys(present)
         written.update((self._previous_hash(label), None) for label in (*self._added, *self._gone))
         found: dict[WireName, dict[int, RRset]] = {label + self._apex: {} for label in self._gone}

@@ -10,6 +10,7 @@ mod folder;
 mod parts;
 mod records;
 mod recursion;
+mod signing;
 mod staged;
 mod told;
 mod transfer;
@@ -41,6 +42,8 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<folder::FolderFiles>()?;
     module.add_class::<recursion::Recursion>()?;
     module.add_class::<records::ZoneRecords>()?;
+    module.add_class::<signing::EcdsaKey>()?;
+    module.add_class::<signing::UsualSigner>()?;
     module.add_class::<transfer::ZoneTransfer>()?;
     module.add_function(wrap_pyfunction!(apply::apply_usual, module)?)?;
     module.add_function(wrap_pyfunction!(digest::compose_digested, module)?)?;

@@ -5,12 +5,12 @@
 //! say about it: no refusal, no note.  The rows that come of it equal those of the definition, octet
 //! for octet.  Throughout, None means that the command may not be usual: the definition gets it.
 
-mod command;
+pub(crate) mod command;
 mod conditions;
 mod draft;
 mod header;
-mod records;
+pub(crate) mod records;
 pub mod rows;
 pub mod run;
-mod usual;
+pub(crate) mod usual;
 mod zone;

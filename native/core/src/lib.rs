@@ -56,6 +56,7 @@ pub mod sections;
 pub mod serve;
 pub mod settings;
 pub mod shared_block;
+pub mod signing;
 pub mod siphash;
 pub mod snapshot;
 pub mod socket;

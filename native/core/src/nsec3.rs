@@ -147,7 +147,7 @@ pub fn hash_label(parts: &[&[u8]], salt: &[u8], iterations: u16) -> Label {
 }
 
 /// Return *digest* in base32hex (RFC 4648 section 7), in lower case.
-fn spell(digest: &[u8; 20]) -> Label {
+pub(crate) fn spell(digest: &[u8; 20]) -> Label {
     let mut label = [0; 32];
     for (letters, octets) in label.chunks_exact_mut(8).zip(digest.chunks_exact(5)) {
         let bits = octets.iter().fold(0u64, |bits, octet| bits << 8 | u64::from(*octet));

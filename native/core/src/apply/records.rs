@@ -18,6 +18,7 @@ const RECORDS_MAX: usize = 5000;
 
 /// All records of one type at one name, without capitals.
 #[derive(Clone, PartialEq)]
+#[allow(missing_docs)]
 pub struct RRset {
     pub rrtype: u16,
     pub ttl_s: u32,
@@ -29,7 +30,7 @@ pub struct RRset {
 pub type Node = BTreeMap<u16, RRset>;
 
 impl RRset {
-    pub fn new(rrtype: u16, ttl_s: u32, rdatas: &[&[u8]], signatures: &[&[u8]]) -> RRset {
+    pub(crate) fn new(rrtype: u16, ttl_s: u32, rdatas: &[&[u8]], signatures: &[&[u8]]) -> RRset {
         let copy = |data: &[&[u8]]| data.iter().map(|octets| octets.to_vec()).collect();
         RRset { rrtype, ttl_s, rdatas: copy(rdatas), signatures: copy(signatures) }
     }
