@@ -9,7 +9,8 @@ from typing import Final
 from dns_node.diagnostics.errors import DnsNodeError
 
 REMOVAL: Final = "removal"
-_URGENT: Final = ("workers", "replication", "majority", "leader", "keys", "disk")
+HANGING: Final = "hanging workers"
+_URGENT: Final = ("workers", HANGING, "replication", "majority", "leader", "keys", "disk")
 """The subjects that come first in STATUS, the most important one before the others."""
 
 _log = logging.getLogger("dns_node.alarm")

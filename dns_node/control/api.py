@@ -227,6 +227,10 @@ class NodeApi:
             self.server_reminder,
         )
 
+    def is_answering(self) -> bool:
+        """Return whether a worker of this node answers DNS."""
+        return self._workers.is_any_answering()
+
     def find_obstacle(self) -> str:
         """Return why a change that is made here now would not be taken, a sentence; '' if it would
         be."""

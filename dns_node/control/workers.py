@@ -4,13 +4,16 @@ import itertools
 import mmap
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 from twisted.internet.defer import Deferred, ensureDeferred
 
 from dns_node.control.status import WorkerStatus
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS, GAUGES, INDEX, NAMES, Counters
 from dns_node.transports.control_channel import Channel
+
+SILENT_LOOKS: Final = 5
+"""A worker hangs if a ping is still unanswered at so many calls of `Workers.count_silence`."""
 
 
 class WorkerLink:
@@ -24,6 +27,8 @@ class WorkerLink:
         self.starts = 0
         self.pings = 0
         """How many it has got since it last said anything."""
+        self.silent_looks = 0
+        """How often the node has looked in vain for its answer to them."""
         self.data_path = ""
         self.unapplied: tuple[str, ...] = ()
         """The settings that it failed to apply."""
@@ -33,7 +38,7 @@ class WorkerLink:
         self.counters = Counters(mmap.mmap(start["counters"], BLOCK_SIZE_OCTETS))
 
     def _take(self, message: dict[str, Any]) -> None:
-        self.pings = 0
+        self.pings = self.silent_looks = 0
         if message.get("ready"):
             pid = int(message["pid"])
             self.starts += pid != self.pid
@@ -106,7 +111,7 @@ class Workers:
     def use(self, number: int) -> None:
         """Expect *number* workers to run from now on, or as many as there is room for."""
         for worker in self._workers[self._running : number]:
-            worker.has_ended = False
+            worker.has_ended, worker.silent_looks = False, 0
         self._running = min(number, self.room)
 
     def start(self, reactor: Any) -> None:
@@ -195,6 +200,24 @@ class Workers:
             worker.pings += 1
             worker.channel.send({"do": "ping"})
         return silent
+
+    def has_open_pings(self) -> bool:
+        """Return whether a worker that runs has not answered its last ping yet."""
+        return any(worker.pings and worker.pid for worker in self._expected())
+
+    def count_silence(self) -> None:
+        """Note which workers have not answered yet.  Like `ping`, it measures no time."""
+        for worker in self._expected():
+            if worker.pings and worker.pid:
+                worker.silent_looks += 1
+
+    def hanging(self) -> list[int]:
+        """Return the numbers of the workers that hang, until they or their successors answer."""
+        return [one.number for one in self._expected() if one.silent_looks >= SILENT_LOOKS]
+
+    def is_any_answering(self) -> bool:
+        """Return whether a worker runs and does not hang."""
+        return any(one.pid and one.silent_looks < SILENT_LOOKS for one in self._expected())
 
     def ended(self, number: int) -> None:
         """The supervisor says that a worker is gone."""

@@ -127,6 +127,10 @@ class FakeWorkers:
     def order(self, message: dict[str, Any]) -> None:
         """Take an order: they follow it."""
 
+    def is_any_answering(self) -> bool:
+        """Return that the one worker does."""
+        return True
+
     def pids(self) -> list[int]:
         """Return no process."""
         return []

@@ -63,6 +63,18 @@ def test_the_node_is_healthy_without_its_node_process(one: Cluster) -> None:
         os.kill(node, signal.SIGCONT)
 
 
+@pytest.mark.slow
+def test_a_worker_that_hangs_is_an_alarm_until_it_goes_on(one: Cluster) -> None:
+    worker = one.processes[0].workers()[0]
+    eventually(lambda: one.ctl(0, "STATUS").status == 0, 10)
+    os.kill(worker, signal.SIGSTOP)
+    try:
+        eventually(lambda: one.ctl(0, "STATUS").status == 1, 18)
+    finally:
+        os.kill(worker, signal.SIGCONT)
+    eventually(lambda: one.ctl(0, "STATUS").status == 0, 10)
+
+
 def test_a_name_without_a_zone_gets_one_at_its_registrable_domain_and_the_user_is_told(
     one: Cluster,
 ) -> None:

@@ -44,7 +44,7 @@ async def live(call: Call) -> Text:
 
 async def ready(call: Call) -> Text:
     """Answer whether DNS is answered; this needs no other node."""
-    if any(worker.pid is not None for worker in call.api.status().workers):
+    if call.api.is_answering():
         return OK
     raise HttpError.of(503, "No worker answers DNS.")
 

@@ -137,6 +137,17 @@ def describe_absent(
     return f"not all workers run ({numbers} missing); the others answer their queries. {why}"
 
 
+def describe_hanging(hanging: Sequence[int], *, is_any_answering: bool) -> str:
+    """Return what it means that the workers numbered *hanging* are silent; '' if there are none."""
+    if not hanging:
+        return ""
+    cure = "A worker that stays silent is replaced. Check whether the machine is overloaded."
+    if not is_any_answering:
+        return f"NO ANSWERS: no worker responds, so DNS may not be answered. {cure}"
+    silent = ", ".join(f"worker {number}" for number in hanging)
+    return f"not all workers respond (silent: {silent}), so some queries may be lost. {cure}"
+
+
 def describe_end(subject: str, sight: Sight) -> str:
     """Return what is said when the condition *subject* has ended."""
     match subject.split(" "):

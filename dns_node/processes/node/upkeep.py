@@ -11,6 +11,7 @@ from twisted.python.failure import Failure
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.operations.members import Trim
 from dns_node.config.cluster_settings import QUIET
+from dns_node.control.alarms import HANGING
 from dns_node.control.answer import Refused
 from dns_node.control.api import NO_CLUSTER_YET, NodeApi
 from dns_node.control.cluster_statistics import MemberStatistics
@@ -35,6 +36,7 @@ from dns_node.processes.node.exchange_duty import ExchangeDuty
 from dns_node.processes.node.leader_duty import LeaderDuty
 from dns_node.processes.node.lost_changes import LostChanges
 from dns_node.processes.node.name_server_watch import NameServerWatch
+from dns_node.processes.node.outlook import describe_hanging
 from dns_node.processes.node.pool_duty import PoolDuty
 from dns_node.processes.node.protection import Protection
 from dns_node.processes.node.resolver_watch import ResolverWatch
@@ -53,6 +55,7 @@ PANELS_S: Final = 1.0
 EDGES_S: Final = 1.0
 LEADER_S: Final = 0.25
 PING_S: Final = 5.0
+SILENCE_S: Final = 1.0
 PINGS_MISSED_MAX: Final = 4
 READERS_S: Final = 2.0
 PINNED_S_MAX: Final = 10.0
@@ -111,6 +114,8 @@ class Upkeep:
         self._add("logging limited clients", protection.log_notices, PROTECTION_S)
         self._add("looking for keys", protection.keep_secrets, PROTECTION_S, protection.has_work)
         self._add("looking after the workers", self.check_readers, READERS_S, lambda: self._pinned)
+        # It comes before the ping, so that it finds no work when the workers answer at once.
+        self._add("listening to the workers", self.check_silence, SILENCE_S, self._may_hear_news)
         self._add("pinging the workers", self.ping_workers, PING_S)
         self._add("watching the clocks", self.check_clocks, CLOCKS_S, self._has_company)
         self._add("looking for old history", self.trim, TRIM_S)
@@ -294,6 +299,16 @@ class Upkeep:
             or self._aliases.has_work()
             or self._pools.has_work()
         )
+
+    def _may_hear_news(self) -> bool:
+        return self._workers.has_open_pings() or self._api.alarms.is_on(HANGING)
+
+    def check_silence(self) -> None:
+        """Raise an alarm about workers that have left a ping unanswered for some seconds."""
+        workers = self._workers
+        workers.count_silence()
+        text = describe_hanging(workers.hanging(), is_any_answering=workers.is_any_answering())
+        self._api.alarms.note(HANGING, text, "no worker hangs any more")
 
     def ping_workers(self) -> None:
         """Replace a worker that hangs."""

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from dns_node.control.workers import Workers
+from dns_node.control.workers import SILENT_LOOKS, Workers
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS
 from dns_node.processes.node.worker_keeper import WorkerKeeper
 
@@ -70,3 +70,25 @@ def test_a_worker_that_misses_pings_in_a_row_hangs(three):
     assert three.ping(missed_max=3) == []
     ready(three, 1)
     assert three.ping(missed_max=3) == []
+
+
+def look(workers, times):
+    """Return which workers hang after so many looks."""
+    for _ in range(times):
+        workers.count_silence()
+    return workers.hanging()
+
+
+def test_a_worker_hangs_once_its_ping_has_been_open_for_some_looks(three):
+    ready(three, 0)
+    ready(three, 1)
+    assert look(three, SILENT_LOOKS) == [] and not three.has_open_pings()
+    three.ping(missed_max=3)
+    assert look(three, SILENT_LOOKS - 1) == [] and three.is_any_answering()
+    assert look(three, 1) == [0, 1] and not three.is_any_answering()
+    ready(three, 0)
+    assert look(three, 1) == [1] and three.is_any_answering()
+    three.ended(1)
+    assert look(three, 1) == [1]
+    ready(three, 1)
+    assert look(three, 1) == []
