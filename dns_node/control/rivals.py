@@ -16,7 +16,7 @@ from dns_node.dns.wire.rrset import WireName
 
 CLAIM_S: Final = (0.25, 0.5, 1.0, 2.0)
 """How long a claim lasts.  The first is short, because the node may never try again.  A node that
-is too slow for it is refused again and gets the next; after the last one it gets none."""
+is refused again after half of that time gets the next; after the last one it gets none."""
 REMEMBERED_S: Final = 10.0
 """So long after its last claim, a node begins with the first again."""
 WAIT_S: Final = max(CLAIM_S)
@@ -30,6 +30,10 @@ class _Claim:
     turn: Turns
     until_s: float = 0.0
     count: int = 0
+
+    @property
+    def length_s(self) -> float:
+        return CLAIM_S[self.count - 1] if self.count else 0.0
 
 
 class Rivals:
@@ -53,7 +57,7 @@ class Rivals:
             elif self.zones and isinstance(outcome, Applied):
                 for apex, _serial in outcome.zones:
                     if claims := self.zones.get(apex):
-                        served.append(claims.pop(self._find_author(outcome.revision), None))
+                        served.append(self._serve(claims, self._find_author(outcome.revision)))
         for claim in filter(None, served):
             claim.turn.end()
 
@@ -83,9 +87,20 @@ class Rivals:
         if node not in claims:
             claims[node] = _Claim(Turns(self._clock, is_taken=True))
         claim = claims[node]
-        if claim.until_s <= now_s and claim.count < len(CLAIM_S):
-            claim.until_s = now_s + CLAIM_S[claim.count]
+        if claim.until_s - now_s <= claim.length_s / 2 and claim.count < len(CLAIM_S):
             claim.count += 1
+            claim.until_s = now_s + claim.length_s
+
+    def _serve(self, claims: dict[str | None, _Claim], node: str | None) -> _Claim | None:
+        """Remove the claim of *node* from *claims*, and return it.  Those behind it begin anew:
+        their nodes have been waiting."""
+        if node not in claims:
+            return None
+        for other in reversed(claims):
+            if other == node:
+                break
+            claims[other].until_s = self._clock.seconds() + claims[other].length_s
+        return claims.pop(node)
 
     def _forget(self) -> None:
         oldest_s = self._clock.seconds() - REMEMBERED_S

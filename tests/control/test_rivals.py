@@ -165,13 +165,27 @@ def test_nodes_have_their_turns_in_the_order_of_their_collisions():
     assert not ensureDeferred(rivals.let_pass([APEX])).called
 
 
+def test_the_claim_of_a_node_does_not_run_out_while_it_waits_for_another():
+    rivals = Rivals("0", str, clock := Clock())
+    for node in "12":
+        collide(rivals, node)
+    waiting = ensureDeferred(rivals.let_pass([APEX]))
+    clock.advance(CLAIM_S[0] * 0.75)
+    collide(rivals, "1")
+    clock.advance(CLAIM_S[0] * 0.75)
+    serve(rivals, "1")
+    assert not waiting.called
+    clock.advance(CLAIM_S[0])
+    assert waiting.called
+
+
 def test_a_node_that_is_refused_all_the_time_blocks_a_zone_only_for_a_while():
     rivals, blocked_s = Rivals("0", str, clock := Clock()), 0
     while clock.seconds() < REMEMBERED_S:
         collide(rivals, "1")
         blocked_s += 0.125 * (not ensureDeferred(rivals.let_pass([APEX])).called)
         clock.advance(0.125)
-    assert blocked_s == sum(CLAIM_S)
+    assert CLAIM_S[-1] < blocked_s <= sum(CLAIM_S)
     clock.advance(REMEMBERED_S)
     rivals.note([])
     assert not rivals.zones
