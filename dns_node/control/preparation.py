@@ -39,12 +39,11 @@ from dns_node.control.setting_use import check_settings, check_views
 from dns_node.control.signing.large_zones import find_exchanged, find_large
 from dns_node.control.signing.signed_layers import sign_layers
 from dns_node.control.signing.usual_changes import find_usual_zone, sign_usual
-from dns_node.control.signing.zone_signing import concerns_signed_zone, sign_command
+from dns_node.control.signing.zone_signing import holds_as_edited, sign_command
 from dns_node.control.view_guard import find_exposure, find_view_effects, views_unchanged
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
-from dns_node.native_module import find_module
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rewind import revision_at
 
@@ -96,12 +95,6 @@ def prepare(
     A change that would remove much is refused unless it is forced.  Raises InputError for a request
     that can't be carried out.
     """
-    if isinstance(request, Edits) and concerns_signed_zone(
-        view, request.operations[:1], given.keys
-    ):
-        native = find_module()
-        if usual := native and prepare_usual(native, view, actor, request, options, given):
-            return usual
     actor, assumed = _as_it_is_now(view, actor)
     edits = _find_edits(view, request)
     meta = view.meta()
@@ -218,7 +211,11 @@ def prepare_usual(
     plain = prepare_ordinary(
         view, actor, edits, options, given.settings, now_ms, given.operation_id
     )
-    return sign_usual(view, zone, plain, now_ms // 1000) if isinstance(plain, Command) else None
+    if not isinstance(plain, Command) or (signed := sign_usual(view, zone, plain)) is None:
+        return None
+    if edits.preconditions and not holds_as_edited(view, edits.preconditions, zone.apex):
+        return None
+    return signed
 
 
 def _without_zones(view: LmdbReader, operations: Sequence[Operation]) -> Iterator[Operation]:

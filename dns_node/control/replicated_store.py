@@ -46,7 +46,13 @@ from dns_node.control.host import Host
 from dns_node.control.jobs import NoteProgress, note_nothing
 from dns_node.control.large_work import LargeWork
 from dns_node.control.ordinary import is_ordinary
-from dns_node.control.preparation import Circumstances, is_quick, prepare, prepare_ordinary
+from dns_node.control.preparation import (
+    Circumstances,
+    is_quick,
+    prepare,
+    prepare_ordinary,
+    prepare_usual,
+)
 from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options, Request, Undo
 from dns_node.control.rivals import Rivals
 from dns_node.control.sealed_settings import has_passwords
@@ -254,14 +260,16 @@ class ReplicatedStore:
     ) -> Tried | None:
         """Try a change on top of those that the zone at *apex* has under way.  Return None if it
         has to wait for them, as one that takes long to prepare does."""
+
+        def prepare_at_once(ahead: LmdbReader) -> Command | Answer | Edits | None:
+            usual = self._prepare_usual(ahead, actor, edits, options)
+            if usual is not None or not is_quick(self.shared_view(), edits, options):
+                return usual
+            return prepare(ahead, actor, edits, options, self._find_circumstances())
+
         try:
             await self.large_signing.let_pass(edits)
-            view, given = self.shared_view(), self._find_circumstances()
-            if not is_quick(view, edits, options):
-                return None
-            command = self._under_way.sign_on_top(
-                view, edits, apex, lambda ahead: prepare(ahead, actor, edits, options, given)
-            )
+            command = self._under_way.sign_on_top(self.shared_view(), edits, apex, prepare_at_once)
         except (InputError, StoreError, BadSignatureError):
             return None  # The next try reports them.
         if command is None:
@@ -353,14 +361,23 @@ class ReplicatedStore:
     def _prepare_ordinary(
         self, actor: Actor, request: Request, options: Options
     ) -> Command | Refused | None:
-        """Return what `prepare_ordinary` does; None if the change is not ordinary."""
+        """Return what `prepare_ordinary` or `prepare_usual` does; None for other changes."""
         view = self.shared_view()
-        if not isinstance(request, Edits) or not is_ordinary(view, request, options):
+        if not isinstance(request, Edits):
             return None
+        if not is_ordinary(view, request, options):
+            return self._prepare_usual(view, actor, request, options)
         now_ms = self._replica.progress.now_ms()
         return prepare_ordinary(
             view, actor, request, options, self._settings(), now_ms, self._new_id()
         )
+
+    def _prepare_usual(
+        self, view: LmdbReader, actor: Actor, edits: Edits, options: Options
+    ) -> Command | None:
+        if (native := self.open_machine().native) is None:
+            return None
+        return prepare_usual(native, view, actor, edits, options, self._find_circumstances())
 
     def _find_circumstances(self) -> Circumstances:
         settings, now_ms = self._settings(), self.now_ms()

@@ -4,14 +4,15 @@ import asyncio
 import os
 import tempfile
 from contextlib import closing, contextmanager
+from functools import partial
 from pathlib import Path
 from random import Random
-from unittest.mock import patch
 
 import pytest
 from hypothesis import event, given
 from hypothesis import strategies as st
 from msgspec.structs import replace
+from twisted.internet.task import Clock
 
 from dns_node.cluster.operations.command import compose_command, new_operation_id
 from dns_node.cluster.operations.conditions import RRsetIs, ZoneIs
@@ -20,14 +21,16 @@ from dns_node.control.host import Host
 from dns_node.control.mass_removal import NO_LOSS
 from dns_node.control.preparation import Circumstances, prepare, prepare_usual
 from dns_node.control.request import NO_OPTIONS, Edits, Options
-from dns_node.control.signing.zone_signing import open_keys
+from dns_node.control.signing.under_way import UnderWay
+from dns_node.control.signing.zone_signing import open_keys, put_keys
 from dns_node.dns.dnssec.keys import P256
 from dns_node.dns.dnssec.nsec3 import hash_name, spell_hash
-from dns_node.dns.dnssec.signing import Lifetime, Signer
+from dns_node.dns.dnssec.signing import BadSignatureError, Lifetime, Signer, make_key
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrtypes import ANY, CAA, CNAME, DS, MX, NS, TXT, A
-from dns_node.native_module import CHOICE_VARIABLE, PYTHON, find_module
+from dns_node.native_module import find_module
 from tests.cluster.operations import commands
+from tests.cluster.operations.keyrings import first_keyring
 from tests.control.signed_node import DAY_S, SignedNode
 from tests.doors.fake_node import ME
 from tests.examples import examples
@@ -37,6 +40,7 @@ pytestmark = pytest.mark.needs("native")
 
 ZONE = "a.test"
 APEX = parse_name(ZONE)
+KEYRING = first_keyring()[1]
 LABELS = b"\1a", b"\1b", b"\1c", b"\1*", b"\2\0\1", b"\2zz"
 HASH_OF_A = b"\x20" + spell_hash(hash_name(b"\1a" + APEX, b"", 0))
 KEYS = "on", "on separate", "on ED25519", "on ED25519 separate"
@@ -59,7 +63,7 @@ def signed(keys="on", denial="nsec"):
 def comparable(node, view, command):
     """Return the encoded *command* without the random part of its new signatures, which verify."""
     (operation,) = command.operations
-    keys, zone_id = open_keys(view, APEX, node.store.keys()), view.zone(APEX).zone_id
+    keys, zone_id = open_keys(view, APEX, KEYRING), view.zone(APEX).zone_id
     checker = Signer(APEX, keys.signing, node.now_s, Lifetime(DAY_S, 0), is_wary=True)
 
     def cut(owner, rrset):
@@ -76,20 +80,40 @@ def comparable(node, view, command):
     return compose_command(replace(command, operations=(replace(operation, nodes=nodes),)))
 
 
+def prepare_both_ways(node, view, edits, options):
+    """Return the command for a usual change, which is that of the definition; None for others."""
+    operation_id = new_operation_id(view.applied()[0], os.urandom(10))
+    known = Circumstances(node.settings, node.now_s * 1000, operation_id, KEYRING, Host())
+    usual = prepare_usual(find_module(), view, ME, edits, options, known)
+    if usual is not None:
+        defined = prepare(view, ME, edits, options, known)
+        assert comparable(node, view, usual) == comparable(node, view, defined)
+    return usual
+
+
 def change_both_ways(node, edits, options=NO_OPTIONS):
-    """Make a change, and return whether it is usual: the command is that of the definition then."""
+    """Make a change, and return whether it is usual."""
     with node.store.view() as view:
-        operation_id = new_operation_id(view.applied()[0], bytes(10))
-        known = Circumstances(
-            node.settings, node.now_s * 1000, operation_id, node.store.keys(), Host()
-        )
-        usual = prepare_usual(find_module(), view, ME, edits, options, known)
-        if usual is not None:
-            with patch.dict(os.environ, {CHOICE_VARIABLE: PYTHON}):
-                defined = prepare(view, ME, edits, options, known)
-            assert comparable(node, view, usual) == comparable(node, view, defined)
+        usual = prepare_both_ways(node, view, edits, options)
     asyncio.run(node.store.change(ME, edits, options))
     return usual is not None
+
+
+def change_at_once(node, changes):
+    """Make those of *changes* that are usual, each signed on top of the ones before; return how
+    many they are."""
+    under_way, made = UnderWay(Clock()), []
+    with node.store.view() as view:
+        for edits, options in changes:
+            both_ways = partial(prepare_both_ways, node, edits=edits, options=options)
+            command = (
+                under_way.sign_on_top(view, edits, APEX, both_ways) if made else both_ways(view)
+            )
+            if command is not None:
+                under_way.begin([APEX], command)
+                made.append(command)
+    assert all(asyncio.run(node.replica.propose(each)).changed for each in made)
+    return len(made)
 
 
 class Changes:
@@ -141,8 +165,10 @@ def test_the_command_is_that_of_the_definition(seed, keys, denial):
     chance = Random(seed)
     with signed(keys, denial) as node:
         changes = Changes(chance, node)
-        for _ in range(40):
+        for _ in range(25):
             event(f"usual: {change_both_ways(node, *changes.make())}")
+            if chance.random() < 0.3:
+                event(f"at once: {change_at_once(node, [changes.make() for _ in range(5)])}")
             node.now_s += chance.choice([0, 0, 0, 1, 3 * DAY_S])
             if chance.random() < 0.02:
                 node.say(f"DNSSEC {ZONE} {chance.choice(ORDERS)}")
@@ -169,9 +195,48 @@ def test_everyday_changes_are_usual_and_leave_a_valid_zone(keys, denial):
             node.verify(ZONE, ["ldns-verify-zone"])
 
 
+@pytest.mark.parametrize(
+    "line", [f"ADD: x.{ZONE} DNAME b.test.", f"DNSSEC {ZONE} zonemd", f"POOL p.{ZONE} 192.0.2.7"]
+)
+def test_changes_of_zones_with_further_rules_are_not_usual(line):
+    with signed() as node:
+        node.do(line)
+        assert not change_both_ways(node, Edits((commands.add(f"a.x.{ZONE} A 192.0.2.1"),)))
+
+
 def test_a_change_that_removes_many_records_is_left_to_the_guard():
     with signed() as node:
         owner, addresses = b"\1a" + APEX, tuple(n.to_bytes(4) for n in range(120))
         assert change_both_ways(node, Edits((Add(owner, A, 60, addresses),)))
         assert not change_both_ways(node, Edits((Remove(owner, A),)))
         assert node.rdatas(f"a.{ZONE}", "A") == addresses
+
+
+@pytest.mark.parametrize("denial", DENIALS)
+def test_changes_on_top_of_each_other_are_usual(denial):
+    lines = [f"{label}.{ZONE} A 192.0.2.1" for label in ("b", "a", "x.c")]
+    operations = [*map(commands.add, lines), *map(commands.remove, lines)]
+    with signed(denial=denial) as node:
+        changes = [(Edits((each,)), NO_OPTIONS) for each in operations]
+        assert change_at_once(node, changes) == len(changes)
+
+
+def test_a_private_key_that_does_not_fit_its_dnskey_signs_nothing():
+    with signed() as node:
+        with node.store.view() as view:
+            keys = open_keys(view, APEX, KEYRING)
+            wrong = replace(keys.keys[0].pair, private=make_key(P256).private)
+            keys = replace(keys, keys=(replace(keys.keys[0], pair=wrong),))
+            asyncio.run(node.apply(put_keys(view, APEX, keys, KEYRING)))
+        edits = Edits((commands.add(f"new.{ZONE} A 192.0.2.1"),))
+        known = Circumstances(node.settings, node.now_s * 1000, bytes(16), KEYRING, Host())
+        with node.store.view() as view, pytest.raises(BadSignatureError):
+            prepare_usual(find_module(), view, ME, edits, NO_OPTIONS, known)
+
+
+def test_a_zone_that_was_signed_elsewhere_since_is_not_signed_with_its_former_keys():
+    with signed() as node, signed() as elsewhere:
+        elsewhere.do(f"ADD: other.{ZONE} A 192.0.2.1")
+        node.load(ZONE, elsewhere.nodes(ZONE))
+        assert not change_both_ways(node, Edits((commands.add(f"new.{ZONE} A 192.0.2.1"),)))
+        assert node.nodes(ZONE) == elsewhere.nodes(ZONE)

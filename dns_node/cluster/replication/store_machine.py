@@ -35,7 +35,8 @@ class StoreMachine:
         """The schema that the store is at."""
         self._reader.reset()
         self.concerns_cluster = False
-        self._native: Any = None
+        self.native: Any = None
+        """The native module, once `sync` has found it."""
         self._call_soon = call_soon
         self._shared: tuple[int, SharedReader] | None = None
         """The view of this turn of the reactor, and the last entry that was applied before it."""
@@ -57,7 +58,7 @@ class StoreMachine:
                 if payload is None:
                     transaction.put_applied(index, term)
                 else:
-                    outcomes += apply_entry(transaction, index, term, payload, self._native)
+                    outcomes += apply_entry(transaction, index, term, payload, self.native)
                 digests.append((index, transaction.meta().digest))
             meta = transaction.meta()
         self.concerns_cluster, self.schema = transaction.concerns_cluster, meta.schema
@@ -73,7 +74,7 @@ class StoreMachine:
         """Make everything applied durable.  While nothing is waiting, also delete some garbage."""
         self.writer.sync()
         # It may be built while the node runs, and looking for it takes too long for each entry.
-        self._native = self._native or find_module()
+        self.native = self.native or find_module()
         for _ in range(GARBAGE_SLICES):
             if not self.writer.collect_garbage(GARBAGE_SLICE_ROWS):
                 return

@@ -58,8 +58,7 @@ class _Series:
         self.changes.add(view, nodes)
 
     def _find_witness(self, view: SignedRows, nodes: Nodes) -> RRsetIs | None:
-        # The apex has many signatures, and mostly no new one but that of its SOA record.
-        for owner, node in reversed([*nodes.items()]):
+        for owner, node in nodes.items():
             before = view.node(self.changes.zone_id, owner) or {}
             for rrtype, rrset in node.items():
                 if rrtype == SOA:

@@ -13,20 +13,17 @@ import msgspec
 
 from dns_node.cluster.operations.command import Command, compose_command, made_at
 from dns_node.cluster.operations.conditions import ZoneIs
-from dns_node.cluster.operations.needs import ZoneFound
+from dns_node.cluster.operations.needs import ZoneFound, secret_name
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.settings import zone_limits
 from dns_node.cluster.operations.usual_commands import USUAL_SCHEMA
 from dns_node.cluster.operations.zones import PutSigned
 from dns_node.control.mass_removal import NO_LOSS
 from dns_node.control.request import Edits, Options
+from dns_node.control.signing.large_signing import CLOSING
 from dns_node.control.signing.signature_life import lifetime_for
-from dns_node.control.signing.zone_keys import ZoneKeys, own_rrsets
-from dns_node.control.signing.zone_signing import (
-    find_keys,
-    holds_as_edited,
-    without_rrsets,
-)
+from dns_node.control.signing.zone_keys import own_rrsets
+from dns_node.control.signing.zone_signing import unseal_keys, without_rrsets
 from dns_node.dns.dnssec.signing import load_key
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import ANY, DNSKEY, SOA
@@ -58,20 +55,20 @@ def find_usual_zone(
     if (found := _find_only_zone(view, edits)) is None:
         return None
     apex, header = found
-    if (zone_keys := find_keys(view, apex, keys)) is None:
+    if (sealed := view.secret(secret_name(apex))) is None:
         return None
     if header.layers or header.dnames or is_copied(header.origin):
         return None
-    if view.meta().schema != USUAL_SCHEMA:
-        return None
-    signer = _make_signer(native, apex, zone_keys)
+    if view.meta().schema != USUAL_SCHEMA or view.stage(CLOSING):
+        return None  # A large zone that is about to get its signed rows makes its changes wait.
+    signer = _make_signer(native, apex, sealed, tuple(keys.items()))
     return signer and UsualZone(apex, header, signer)
 
 
-def sign_usual(view: LmdbReader, zone: UsualZone, command: Command, now_s: int) -> Command | None:
-    """Return what `sign_command` would for *command*, which changes *zone*; None if that may not be
-    usual.  Raises BadSignatureError."""
-    apex, zone_id = zone.apex, zone.header.zone_id
+def sign_usual(view: LmdbReader, zone: UsualZone, command: Command) -> Command | None:
+    """Return what `sign_command` would for *command*, which changes *zone*, if its preconditions
+    hold; None if it may not be usual.  Raises BadSignatureError."""
+    apex, zone_id, now_s = zone.apex, zone.header.zone_id, command.proposed_at_ms // 1000
     if made_at(command.operation_id) < view.meta().operations_horizon:
         return None
     lifetime, limits = lifetime_for((view.node(zone_id, apex) or {})[SOA]), zone_limits(view)
@@ -79,7 +76,7 @@ def sign_usual(view: LmdbReader, zone: UsualZone, command: Command, now_s: int) 
         compose_command(command), view, zone_id, (now_s, lifetime.valid_s, lifetime.renew_s),
         (limits.records_per_type, limits.types_per_name),
     )  # fmt: skip
-    if signed is None or not holds_as_edited(view, command.preconditions, {zone_id: apex}):
+    if signed is None:
         return None
     conditions = without_rrsets(command.preconditions, (apex,))
     return msgspec.structs.replace(
@@ -105,9 +102,14 @@ def _find_only_zone(view: LmdbReader, edits: Edits) -> ZoneFound:
 
 
 @lru_cache(maxsize=256)
-def _make_signer(native: Any, apex: WireName, keys: ZoneKeys) -> Any:
-    """Return the native signer for the zone at *apex*; None if the zone has signals to keep, or
+def _make_signer(
+    native: Any, apex: WireName, sealed: str, cluster_keys: tuple[tuple[str, bytes], ...]
+) -> Any:
+    """Return the native signer with the *sealed* keys, which finds out itself whether they sign the
+    zone at *apex*.  None if they can't be read here, or if the zone has signals to keep, or
     signatures that have to be checked (`Signer`)."""
+    if (keys := unseal_keys(sealed, secret_name(apex), dict(cluster_keys))) is None:
+        return None
     pairs = keys.signing
     if keys.signal_domains or keys.is_adopted or len({each.name for each in pairs}) < len(pairs):
         return None

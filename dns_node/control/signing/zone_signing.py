@@ -496,11 +496,9 @@ def _check_types(
             raise InputError([Problem("", what, "DNSSEC shows and changes its keys.")])
 
 
-def holds_as_edited(
-    view: StateView, conditions: Sequence[Precondition], signed: Mapping[int, WireName]
-) -> bool:
-    """Return whether *conditions* hold for the zones in *signed* as people edit them."""
-    edited = cast(StateView, _EditedView(view, signed))
+def holds_as_edited(view: StateView, conditions: Sequence[Precondition], apex: WireName) -> bool:
+    """Return whether *conditions* hold, with the signed zone at *apex* as people edit it."""
+    edited = cast(StateView, _EditedView(view, {_version(view, apex)[0]: apex}))
     return not find_unmet(edited, tuple(_edited_conditions(conditions)))
 
 
