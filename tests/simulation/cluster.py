@@ -11,8 +11,9 @@ from dns_node.cluster.operations.command import Command, Operation, new_operatio
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.members import FormCluster
 from dns_node.cluster.replication.executor import Executor, SynchronousExecutor
+from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.cluster.replication.memory import LostRevisions
-from dns_node.cluster.replication.replica import Replica, ReplicaSettings
+from dns_node.cluster.replication.replica import Replica
 from dns_node.store.rows import Member
 from tests.simulation.disk import Crashed, Disk, SavedDisk, mount
 from tests.simulation.network import Network

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from dns_node.cluster.operations.command import Applied
 from dns_node.cluster.operations.key_values import PutKey
-from dns_node.cluster.replication.replica import ReplicaSettings
+from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.diagnostics.errors import StoreError
 from tests.cluster.replication.manual_executor import ManualExecutor
 from tests.simulation.checker import check

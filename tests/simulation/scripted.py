@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dns_node.cluster.operations.command import Applied
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.members import FormCluster
-from dns_node.cluster.replication.replica import ReplicaSettings
+from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.store.rows import Member
 from tests.simulation.cluster import Cluster
 from tests.simulation.disk import WRITE_AHEAD_OCTETS, everything

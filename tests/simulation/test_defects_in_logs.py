@@ -8,8 +8,8 @@ from pysyncobj.node import Node
 
 from dns_node.cluster.operations.command import Applied
 from dns_node.cluster.operations.key_values import PutKey
+from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.cluster.replication.raft_messages import AppendEntries, parse_envelope, parse_message
-from dns_node.cluster.replication.replica import ReplicaSettings
 from tests.cluster.replication.manual_executor import ManualExecutor
 from tests.simulation.disk import everything
 from tests.simulation.scripted import a_second_change_of_the_voters_waits

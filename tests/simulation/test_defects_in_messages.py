@@ -7,8 +7,8 @@ import pytest
 
 from dns_node.cluster.operations.command import Applied
 from dns_node.cluster.operations.key_values import PutKey
+from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.cluster.replication.raft_messages import Ack, parse_envelope, parse_message
-from dns_node.cluster.replication.replica import ReplicaSettings
 from tests.simulation.noise import noise
 from tests.simulation.scripted import a_differing_log_converges_within_seconds
 from tests.simulation.stock import done, three, tick

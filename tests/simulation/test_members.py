@@ -4,7 +4,7 @@ import pytest
 
 from dns_node.cluster.operations.command import Applied
 from dns_node.cluster.operations.members import PutMember
-from dns_node.cluster.replication.replica import ReplicaSettings
+from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.diagnostics.errors import StoreError
 from dns_node.store.rows import Member
 from tests.simulation.transfers import Transfers

@@ -1,4 +1,4 @@
-"""In a steady stream of changes, followers apply them in groups, unless somebody waits."""
+"""In a steady stream of changes, followers get and apply them in groups, unless somebody waits."""
 
 from collections import Counter
 
@@ -26,18 +26,17 @@ def until_equal(cluster):
     return cluster.now_s - began_s
 
 
-def streaming(new_cluster, changes):
+def streaming(new_cluster, changes, size=3):
     """Return a cluster that has just made *changes* one after the other, its leader and another."""
-    cluster = new_cluster(3)
+    cluster = new_cluster(size)
     leader = cluster.elect()
     cluster.run(1)
-    for number in range(changes):
-        change(cluster, leader, number)
+    changes_at(cluster, leader, 0, changes)
     return cluster, leader, next(node for node in cluster.replicas if node != leader)
 
 
-def test_a_change_in_a_stream_needs_one_message_to_each_follower(new_cluster, monkeypatch):
-    cluster, leader, follower = streaming(new_cluster, 30)
+def count_messages(cluster, monkeypatch):
+    """Return how many messages with or without entries each node gets from now on."""
     counts, send = Counter(), cluster.network.send
 
     def counted(source, target, octets):
@@ -47,11 +46,59 @@ def test_a_change_in_a_stream_needs_one_message_to_each_follower(new_cluster, mo
         return send(source, target, octets)
 
     monkeypatch.setattr(cluster.network, "send", counted)
-    cluster.replicas[follower].on_applied = lambda *_: counts.update(["transactions"])
-    for number in range(100, 200):
+    return counts
+
+
+def changes_at(cluster, node, first, count):
+    return [change(cluster, node, number) for number in range(first, first + count)]
+
+
+@pytest.mark.parametrize("size", [3, 4, 5])
+def test_a_change_in_a_stream_needs_only_messages_to_a_majority(new_cluster, monkeypatch, size):
+    cluster, leader, _ = streaming(new_cluster, 30, size)
+    counts = count_messages(cluster, monkeypatch)
+    times_s = changes_at(cluster, leader, 100, 100)
+    assert 100 <= counts.total() / (size // 2) <= 130
+    assert max(times_s) <= SOON_S
+
+
+def test_followers_apply_a_stream_in_groups(new_cluster):
+    cluster, leader, _ = streaming(new_cluster, 30)
+    counts = Counter()
+    for node, replica in cluster.replicas.items():
+        replica.on_applied = lambda *_, node=node: counts.update([node])
+    changes_at(cluster, leader, 100, 100)
+    assert counts.pop(leader) == 100
+    assert len(counts) == 2 and max(counts.values()) <= 25
+
+
+def test_a_follower_that_hangs_holds_up_one_change_of_a_stream(new_cluster, monkeypatch):
+    cluster, leader, _ = streaming(new_cluster, 30)
+    counts = count_messages(cluster, monkeypatch)
+    changes_at(cluster, leader, 100, 10)
+    cluster.pause(counts.most_common(1)[0][0], 5)
+    *others, longest_s = sorted(changes_at(cluster, leader, 200, 100))
+    assert longest_s <= 0.03 and max(others) <= SOON_S
+
+
+def test_a_stream_goes_to_the_follower_that_is_nearest(new_cluster, monkeypatch):
+    cluster, leader, _ = streaming(new_cluster, 30)
+    counts = count_messages(cluster, monkeypatch)
+    changes_at(cluster, leader, 100, 10)
+    far = counts.most_common(1)[0][0]
+    cluster.network.connections[frozenset((leader, far))].delays[leader, far] = 0.01
+    changes_at(cluster, leader, 200, 30)
+    assert max(changes_at(cluster, leader, 300, 100)) <= 4 * TURN_S
+
+
+def test_no_follower_falls_far_behind_a_stream(new_cluster):
+    cluster, leader, _ = streaming(new_cluster, 30)
+    made = []
+    for number in range(100, 300):
         change(cluster, leader, number)
-    assert counts[follower] == 100
-    assert 0 < counts["transactions"] <= 25
+        made.append((cluster.now_s, cluster.replicas[leader].applier.applied_index))
+        due = max((index for made_s, index in made if cluster.now_s - made_s > 0.05), default=0)
+        assert all(each.applier.applied_index >= due for each in cluster.replicas.values())
 
 
 @pytest.mark.parametrize(("changes", "within_s"), [(10, SOON_S), (60, 0.05)])

@@ -33,7 +33,8 @@ from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
 from dns_node.cluster.operations.members import VOTING
 from dns_node.cluster.replication.cluster_log import ClusterLog
 from dns_node.cluster.replication.executor import Executor, ThreadExecutor
-from dns_node.cluster.replication.replica import Replica, ReplicaSettings
+from dns_node.cluster.replication.housekeeping import ReplicaSettings
+from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.store.reader import LmdbReader, describe_copy
 from dns_node.store.rows import Member

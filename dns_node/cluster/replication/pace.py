@@ -1,6 +1,7 @@
 """When the leader appends the next log entry, and when work can wait for further ones.  Pure."""
 
 from collections import deque
+from collections.abc import Set
 from itertools import islice
 
 ENTRIES_IN_FLIGHT = 8
@@ -46,9 +47,10 @@ class Pace:
 class Stream:
     """Whether entries follow each other so steadily that work can wait for the next ones.
 
-    The leader then sends no message only to say that an entry is committed, since the next entry
-    says so too, and followers apply several entries in one transaction.  A few changes, or those
-    that somebody waits for on another node, never make a steady stream.
+    The leader then sends an entry at once only to a majority, and no message only to say that it is
+    committed.  The rest waits for its next tick, and followers apply several entries in one
+    transaction.  A few changes, or those that somebody waits for on another node, never make a
+    steady stream.
     """
 
     def __init__(self) -> None:
@@ -67,3 +69,28 @@ class Stream:
         """Note that somebody waits for what was put off; return whether there may be any."""
         was_steady, self._count = self._count > STEADY_ENTRIES, 0
         return was_steady
+
+
+class Quickest:
+    """The followers that confirm entries first."""
+
+    def __init__(self) -> None:
+        self._reached: dict[str, int] = {}
+        """How far each has confirmed the log, in the order in which they did."""
+
+    def note(self, node: str, index: int) -> None:
+        """Note that *node* has just confirmed the log up to *index*."""
+        if self._reached.get(node) != index:
+            self._reached.pop(node, None)
+            self._reached[node] = index
+
+    def forget(self, node: str) -> None:
+        """Note that *node* can't be reached."""
+        self._reached.pop(node, None)
+
+    def choose(self, voters: Set[str]) -> list[str]:
+        """Return as many of the other *voters* as make a majority with the leader: those that have
+        confirmed most, and did so first.  Return none if too few have confirmed anything."""
+        ranked = sorted(self._reached, key=self._reached.__getitem__, reverse=True)
+        found, needed = list(filter(voters.__contains__, ranked)), (len(voters) + 1) // 2
+        return found[:needed] if len(found) >= needed else []

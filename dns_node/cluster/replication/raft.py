@@ -8,7 +8,7 @@ store.
 
 import logging
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -23,6 +23,7 @@ from dns_node.cluster.operations.codec import Codec, change_voters, parse_member
 from dns_node.cluster.replication.core_tables import Indexes, Voters
 from dns_node.cluster.replication.guard import Facts
 from dns_node.cluster.replication.journal import Journal
+from dns_node.cluster.replication.pace import Quickest
 from dns_node.cluster.replication.raft_messages import (
     Ack,
     AppendEntries,
@@ -132,11 +133,22 @@ class _RaftCore(SyncObj):
     now_ms: Callable[[], int] = staticmethod(lambda: 0)
     told_index = told_commit_index = 0
     """The end of the log and the commit index when this node last spoke as the leader."""
+    has_left_out = False
+    """Whether a follower did not hear it the last time."""
 
-    def _SyncObj__sendAppendEntries(self) -> None:  # noqa: N802
+    def send_entries(self, hearers: Sequence[str] = ()) -> None:
+        """Send all followers what they lack, or only the *hearers*."""
         self.told_index = self._SyncObj__raftLog.last_index
         self.told_commit_index = self._SyncObj__raftCommitIndex
+        connected = self._SyncObj__connectedNodes
+        left_out = connected.difference(map(Node, hearers)) if hearers else ()
+        self.has_left_out = bool(left_out)
+        # The core goes on with a node that was not connected from where it had stopped.
+        connected.difference_update(left_out)
         super()._SyncObj__sendAppendEntries()
+        connected.update(left_out)
+
+    _SyncObj__sendAppendEntries = send_entries
 
     def _SyncObj__setCurrentTerm(self, term: int, voted_for: str | None) -> None:  # noqa: N802
         if voted_for == self.selfNode.id:  # This node stands for election.
@@ -196,6 +208,9 @@ class RaftCore:
         self._told: object = None  # what `_report` went by the last time
         self.has_work = True
         """Whether a tick is due at once, and not only because of the time."""
+        self.is_thrifty = False
+        """While true, ticks send entries only to the quickest voters that make a majority."""
+        self._quickest = Quickest()
         self._ticked_s = float("-inf")
         self._port = _Port(on_send)
         self._manifest = directory / "raft.manifest"
@@ -238,7 +253,7 @@ class RaftCore:
     def _conf(self) -> SyncObjConf:
         return SyncObjConf(
             autoTick=False,
-            appendEntriesUseBatch=True,  # `tick` and `tell_commit` say when to send.
+            appendEntriesUseBatch=True,  # `tick` and `tell_news` say when to send.
             appendEntriesPeriod=HEARTBEAT_S,
             raftMinTimeout=ELECTION_MIN_S,
             raftMaxTimeout=ELECTION_MAX_S,
@@ -327,7 +342,8 @@ class RaftCore:
         with self._entered:
             core.doTick()
             if core._SyncObj__raftState == _LEADER and core.told_index < self._journal.last_index:
-                core._SyncObj__sendAppendEntries()
+                hearers = self._quickest.choose(self._others.ids) if self.is_thrifty else ()
+                core.send_entries(hearers)
             self._hold_membership()
         self.has_work = self._is_behind()
         self._report()
@@ -339,10 +355,15 @@ class RaftCore:
         is_leader = core._SyncObj__raftState == _LEADER
         return is_leader and core.told_commit_index < core._SyncObj__raftCommitIndex
 
+    @property
+    def has_left_out(self) -> bool:
+        """Whether this leader has sent its last entries only to some of the followers."""
+        return self._core.has_left_out
+
     def tell_news(self) -> None:
-        """Tell the followers how far the log is committed; this node must lead."""
+        """Send all followers what they lack, and the commit index; this node must lead."""
         with self._entered:
-            self._core._SyncObj__sendAppendEntries()
+            self._core.send_entries()
 
     def _is_behind(self) -> bool:
         """Return whether the next tick applies entries; alone, it commits them as well."""
@@ -364,6 +385,8 @@ class RaftCore:
             self._journal.is_whole = False
         if isinstance(message, Ack) and not message.reset:
             is_new = message.next_index > self.commit_index + 1  # else it is committed already
+            if message.success:
+                self._quickest.note(node, message.next_index)
         self.has_work = self.has_work or is_new or self._is_behind()
         self._report()
 
@@ -421,6 +444,7 @@ class RaftCore:
     def set_down(self, node: str) -> None:
         """Note that *node* is no longer connected.  It has to confirm its log again (M4)."""
         self._up.pop(node, None)
+        self._quickest.forget(node)
         self._core._SyncObj__raftMatchIndex.pop(Node(node), None)
         self._report()
 

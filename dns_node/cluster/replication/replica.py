@@ -1,15 +1,13 @@
 """The replica: this node's copy of the log and the store, and its part in the cluster.
 
-Its steps: frames, durable entries and proposals go to the core; committed entries go to the store;
-entries that every member has applied leave the log.  Everything here runs in the reactor.  Journal
-and store each have an executor for their disk work.
+It opens the disks, puts the parts together, and says when `steps` and `housekeeping` are due.
+Everything here runs in the reactor.  Journal and store each have an executor for their disk work.
 """
 
 import random
 import time
 from collections.abc import Callable
 from contextlib import ExitStack
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -19,21 +17,20 @@ from twisted.logger import Logger
 
 from dns_node.cluster.operations.command import Command, Outcome, ProposalOutcome
 from dns_node.cluster.replication.applier import (
-    SYNC_EVERY_S,
     AppliedProgress,
     Applier,
     StateMachine,
 )
 from dns_node.cluster.replication.consensus import NOT_LEADING, QUORUM_CONTACT_S, Consensus
 from dns_node.cluster.replication.executor import Executor, ThreadExecutor
+from dns_node.cluster.replication.housekeeping import Housekeeping, ReplicaSettings
 from dns_node.cluster.replication.incoming import Incoming
 from dns_node.cluster.replication.journal import Journal
 from dns_node.cluster.replication.journal_fit import fit_journal
 from dns_node.cluster.replication.leadership import Leadership
-from dns_node.cluster.replication.log_compaction import ABSENT_S_MAX, LOG_OCTETS_MAX, REACH_S
+from dns_node.cluster.replication.log_compaction import REACH_S
 from dns_node.cluster.replication.member_progress import ProgressTracker, Visible
 from dns_node.cluster.replication.memory import LostRevisions, VoterMemory
-from dns_node.cluster.replication.pace import Pace, Stream
 from dns_node.cluster.replication.participants import Participants
 from dns_node.cluster.replication.parts import Parts
 from dns_node.cluster.replication.peer_faults import PeerFaults
@@ -50,6 +47,7 @@ from dns_node.cluster.replication.raft_messages import (
 from dns_node.cluster.replication.reach import Reach
 from dns_node.cluster.replication.reports import Reports
 from dns_node.cluster.replication.status import ReplicaStatus, describe
+from dns_node.cluster.replication.steps import Steps
 from dns_node.diagnostics.errors import StoreError
 
 TICK_S = 0.025
@@ -57,22 +55,9 @@ HOUSEKEEPING_S = 0.1
 AWAKE_S = 0.5
 """For so long after anything but heartbeats, the replica ticks and keeps house at these rates."""
 RESTING_S = 1.0
-NEWS_S = 0.002
-"""While commands wait, the message that entries are committed waits so long for the next entry,
-which says it as well."""
 RETRY_S_MAX = 30.0
-LEADER_SILENT_S = 2.0
 
 log = Logger()
-
-
-@dataclass(frozen=True, slots=True)
-class ReplicaSettings:
-    """Limits of the log.  Beyond *log_octets_max*, or for a member that was silent for
-    *absent_s_max*, entries are dropped even if a member lacks them; it then needs a snapshot."""
-
-    log_octets_max: int = LOG_OCTETS_MAX
-    absent_s_max: float = ABSENT_S_MAX
 
 
 class Replica:
@@ -141,9 +126,6 @@ class Replica:
         self._is_kicked = self._is_stopped = False
         self._installing: Deferred[None] | None = None
         self._retry_s = 1.0
-        self._stream = Stream()
-        self._is_gathering = False
-        """Whether this follower leaves committed entries for its next tick."""
         self._pulse = Pulse(reactor, self._tick, self._find_rest_s, TICK_S, AWAKE_S)
         self._kept_house_s = self._seconds()
 
@@ -200,10 +182,6 @@ class Replica:
         self._assemble()
         self.forked_from: str | None = None
         """The leader, while this node has applied other entries than it has."""
-        self._pace = Pace()
-        self._committed_s: float | None = None
-        """Since when this leader has news for its followers."""
-        self._next_sync_s = 0.0
         self.progress.own_applied = self.progress.own_durable = self.applier.applied_index
         self._opening = opening
         self.participants.read_table()
@@ -250,6 +228,14 @@ class Replica:
             progress=self.progress,
         )
         self.participants = Participants(self._parts)
+        self._steps = Steps(
+            self._parts,
+            self.participants,
+            self.proposer,
+            self._seconds,
+            lambda leader, term: self.on_leader(leader, term),
+        )
+        self._housekeeping = Housekeeping(self._parts, self._settings)
         self._incoming = Incoming(
             self._parts,
             self.participants,
@@ -521,9 +507,7 @@ class Replica:
         if not self.is_open:
             return
         try:
-            has_work = self._incoming.take(peer.node, octets)
-            # The journal takes the next step when it has written the new entries.
-            if has_work and (not self._is_gathering or self.journal.is_durable):
+            if self._incoming.take(peer.node, octets) and not self._steps.awaits_journal:
                 self._kick()
         except Exception as error:
             self._fault(error)
@@ -555,22 +539,24 @@ class Replica:
 
     def _hurry(self) -> None:
         """Put nothing off for a while: somebody waits for a change to reach another node."""
-        if self._stream.interrupt():
+        if self.is_open and self._steps.hurry():
             self._kick()
 
     def _tick(self) -> None:
-        self._is_gathering = False
         now_s, is_resting = self._seconds(), self._pulse.is_resting
         period_s = RESTING_S if is_resting else HOUSEKEEPING_S
         if now_s // period_s != self._kept_house_s // period_s:
             self._kept_house_s = now_s
-            self._keep_house()
+            if self.is_open and not self.failure:
+                self._housekeeping.run(now_s, is_resting=is_resting)
+            self.proposer.tick()
         if not is_resting:
             for follower in self.followers:
                 follower.stir()
         core = self._core()
         if core is not None:
             core.set_resting(is_resting)
+            self._steps.tick()
         if is_resting and core is not None and (core.is_leader or now_s < core.election_s):
             self._try_step()
         else:
@@ -606,86 +592,13 @@ class Replica:
     def _try_step(self) -> None:
         if self.is_open and not self.failure:
             try:
-                self._step()
+                self._steps.step()
             except Exception as error:
                 self._fault(error)
 
     def _fault(self, error: Exception) -> None:
         log.failure("the raft core failed")
         self._halt(f"a fault in the program: {error!r}")
-
-    def _step(self) -> None:
-        """Do everything that is due.  An exception means a fault in the program."""
-        core = self.consensus.core
-        if core is None:
-            return
-        core.allow_to_stand(self.memory.may_stand(self.journal))
-        if self.proposer.waiting and self.consensus.may_propose(QUORUM_CONTACT_S):
-            self._append_proposals(core)
-        self.consensus.step()
-        if self.consensus.core is not core:
-            return
-        self.participants.expect()
-        facts = core.facts()
-        is_steady = self._stream.is_steady(self.journal.last_index, facts.now_s)
-        if not (is_steady and self._is_gathering):
-            self.applier.advance(min(facts.applied_index, self.journal.durable_index))
-        self._is_gathering = is_steady and not facts.is_leader
-        if facts.is_leader and not is_steady:
-            self._tell_news(core, facts.now_s)
-        self._follow(self._find_leader(core), facts.term, facts.is_leader)
-        self.reports.tell_leader()
-        # A membership change is in effect once it is appended (Raft section 6).
-        voters = self.permissions.raft_voters = self.journal.voters()
-        is_voter = self.node in voters
-        if is_voter != core.is_voter:
-            core.set_voter(is_voter)
-
-    def _tell_news(self, core: RaftCore, now_s: float) -> None:
-        """Tell the followers what is committed, unless the next entry will in a moment."""
-        since_s, self._committed_s = self._committed_s, None
-        if core.has_news:
-            since_s = now_s if since_s is None else since_s
-            if self.proposer.waiting and now_s - since_s < NEWS_S:
-                self._committed_s = since_s
-            else:
-                core.tell_news()
-
-    def _append_proposals(self, core: RaftCore) -> None:
-        now_s = self._seconds()
-        in_flight = self.journal.last_index - self.applier.applied_index
-        while self._pace.may_append(in_flight, self.proposer.waiting, now_s):
-            payload = self.proposer.next_entry()
-            if payload is None:
-                break
-            core.submit(payload)
-            in_flight += 1
-
-    def _find_leader(self, core: RaftCore) -> str | None:
-        """Return the leader that the core believes in.  The core gives up a silent one by standing
-        for election, which a node that has lost entries may not do."""
-        leader = core.leader()
-        is_silent = (
-            leader not in (None, self.node)
-            and not self.progress.is_heard(str(leader), LEADER_SILENT_S)
-            and not self.memory.may_stand(self.journal)
-        )
-        return None if is_silent else leader
-
-    def _follow(self, leader: str | None, term: int, is_leading: bool) -> None:
-        """Go on with this *leader* and *term*, if they are new."""
-        known = self.leadership
-        if (leader, term, is_leading) == (known.leader, known.term, known.is_leading):
-            return
-        was_leading, known.is_leading = known.is_leading, is_leading
-        known.leader, known.term = leader, term
-        self.reports.is_due = True  # A new leader knows nothing about this node yet.
-        if is_leading and not was_leading:
-            self.progress.begin_leading()
-        if leader == self.node and not is_leading:
-            leader = None
-        self.proposer.on_leader(leader, term)
-        self.on_leader(leader, term)
 
     def _applied(self, applied: AppliedProgress) -> None:
         self._pulse.stir()
@@ -704,45 +617,6 @@ class Replica:
         self.proposer.on_outcomes(applied.outcomes)
         self.on_outcomes(applied.outcomes)
         self.reports.tell_table()
-
-    def _keep_house(self) -> None:
-        """Make the store durable, shorten the log and inform the members; called ten times a
-        second, at rest once."""
-        if self.is_open and not self.failure:
-            self._keep_log()
-            if self.memory.look(self.journal, self._seconds()):
-                self.reports.remind_all()
-            self.reports.tell_table()
-            self.reports.repeat(self._pulse.is_resting)
-            self.progress.check_waits()
-        self.proposer.tick()
-
-    def _keep_log(self) -> None:
-        """Make the store durable, and drop what nobody needs of the log and the store."""
-        if self._seconds() >= self._next_sync_s:
-            self._next_sync_s = self._seconds() + SYNC_EVERY_S
-            self.applier.sync()
-            self.applier.collect_garbage()
-        self._remember()
-        progress, limits = self.progress, self._settings
-        progress.own_applied = self.applier.applied_index
-        progress.own_durable = self.applier.durable_index
-        if self.leadership.is_leading:
-            progress.find_checkpoint(
-                self.journal.octets, limits.log_octets_max, limits.absent_s_max
-            )
-        self.journal.retain_from = progress.retained_from()
-        self.journal.trim(self.journal.retain_from)
-
-    def _remember(self) -> None:
-        """Have it written down how far each voter has confirmed the log."""
-        core = self.consensus.core
-        if core is not None and core.is_leader:
-            for node in core.facts().voters:
-                index = core.confirmed_index(node)
-                if term := self.journal.term_at(index):
-                    self.memory.confirm(node, (term, index))
-        self.journal.marks = self.memory.table()
 
     # The status
 

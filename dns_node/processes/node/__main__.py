@@ -20,7 +20,7 @@ from twisted.internet.defer import Deferred, ensureDeferred
 from dns_node import __version__
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.replication.executor import ThreadExecutor
-from dns_node.cluster.replication.replica import ReplicaSettings
+from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.cluster.replication.status import NEAR_ENTRIES
 from dns_node.config.address import Address
 from dns_node.config.handover import launch_from

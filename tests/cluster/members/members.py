@@ -11,7 +11,7 @@ from dns_node.cluster.operations.command import Applied, Command
 from dns_node.cluster.operations.join_tokens import token_key
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.members import PutToken
-from dns_node.cluster.replication.replica import ReplicaSettings
+from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from tests.cluster.members.links import LinkCase, coroutine, free_locations, until
 from tests.cluster.operations.keyrings import first_keyring, first_keys
 

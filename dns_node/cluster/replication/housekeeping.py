@@ -1,0 +1,59 @@
+"""What a replica does now and then: make the store durable, shorten the log, inform the members."""
+
+from dataclasses import dataclass
+
+from dns_node.cluster.replication.applier import SYNC_EVERY_S
+from dns_node.cluster.replication.log_compaction import ABSENT_S_MAX, LOG_OCTETS_MAX
+from dns_node.cluster.replication.parts import Parts
+
+
+@dataclass(frozen=True, slots=True)
+class ReplicaSettings:
+    """Limits of the log.  Beyond *log_octets_max*, or for a member that was silent for
+    *absent_s_max*, entries are dropped even if a member lacks them; it then needs a snapshot."""
+
+    log_octets_max: int = LOG_OCTETS_MAX
+    absent_s_max: float = ABSENT_S_MAX
+
+
+class Housekeeping:
+    """For a replica that consists of *parts*, and whose log has these *limits*."""
+
+    def __init__(self, parts: Parts, limits: ReplicaSettings):
+        self._parts, self._limits = parts, limits
+        self._next_sync_s = 0.0
+
+    def run(self, now_s: float, *, is_resting: bool) -> None:
+        """Do what is due at *now_s*."""
+        parts = self._parts
+        if now_s >= self._next_sync_s:
+            self._next_sync_s = now_s + SYNC_EVERY_S
+            parts.applier.sync()
+            parts.applier.collect_garbage()
+        self._remember()
+        self._shorten_log()
+        if parts.memory.look(parts.journal, now_s):
+            parts.reports.remind_all()
+        parts.reports.tell_table()
+        parts.reports.repeat(is_resting)
+        parts.progress.check_waits()
+
+    def _remember(self) -> None:
+        """Have it written down how far each voter has confirmed the log."""
+        core, journal, memory = self._parts.consensus.core, self._parts.journal, self._parts.memory
+        if core is not None and core.is_leader:
+            for node in core.facts().voters:
+                index = core.confirmed_index(node)
+                if term := journal.term_at(index):
+                    memory.confirm(node, (term, index))
+        journal.marks = memory.table()
+
+    def _shorten_log(self) -> None:
+        parts, limits = self._parts, self._limits
+        progress, journal = parts.progress, parts.journal
+        progress.own_applied = parts.applier.applied_index
+        progress.own_durable = parts.applier.durable_index
+        if parts.leadership.is_leading:
+            progress.find_checkpoint(journal.octets, limits.log_octets_max, limits.absent_s_max)
+        journal.retain_from = progress.retained_from()
+        journal.trim(journal.retain_from)
