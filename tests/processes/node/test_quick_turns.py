@@ -1,6 +1,7 @@
 """A reactor with quick turns makes the same calls in the same order as Twisted's own."""
 
 import socket
+import threading
 
 import pytest
 from twisted.internet.epollreactor import EPollReactor
@@ -74,3 +75,27 @@ def test_sockets_are_read_between_turns(reactor):
         turn(reactor)
         reactor.disconnectAll()
     assert calls == [b"octets", "call"]
+
+
+def test_calls_from_other_threads_wake_it_and_run_in_order(reactor):
+    calls = []
+
+    def post():
+        for number in range(2000):
+            reactor.callFromThread(calls.append, number)
+
+    thread = threading.Thread(target=post)
+    thread.start()
+    while len(calls) < 2000:
+        reactor.doIteration(None)  # A call that does not wake it would leave it here.
+        reactor.runUntilCurrent()
+    thread.join()
+    assert calls == list(range(2000))
+
+
+def test_a_call_from_a_thread_that_fails_does_not_keep_the_next_from_running(reactor):
+    calls = []
+    reactor.callFromThread(int, "no number")
+    reactor.callFromThread(calls.append, "next")
+    turn(reactor)
+    assert calls == ["next"]
