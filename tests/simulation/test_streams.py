@@ -121,3 +121,32 @@ def test_a_stream_does_not_hold_up_a_wait_for_all_nodes(new_cluster, changes):
     while not seen:
         cluster.turn(TURN_S)
     assert len(seen[0][0]) == 3 and cluster.now_s - began_s <= SOON_S
+
+
+@pytest.mark.parametrize("which", [0, 1])
+@pytest.mark.parametrize("changes", range(60, 63))
+def test_any_voter_can_take_over_in_the_midst_of_a_stream(new_cluster, changes, which):
+    cluster, leader, _ = streaming(new_cluster, changes)
+    heir = sorted(set(cluster.replicas) - {leader})[which]
+    assert cluster.replicas[leader].transfer_leadership(heir)
+    assert max(changes_at(cluster, leader, 1000, 20)) <= 0.2
+    assert cluster.leader() == heir
+
+
+def test_changes_go_on_when_the_heir_hangs(new_cluster):
+    cluster, leader, heir = streaming(new_cluster, 60)
+    cluster.pause(heir, 60)
+    assert cluster.replicas[leader].transfer_leadership(heir)
+    assert change(cluster, leader, 1000) <= 0.6
+    changes_at(cluster, leader, 2000, 300)
+    assert not cluster.replicas[leader].transfer_leadership(heir)
+
+
+@pytest.mark.parametrize("changes", range(60, 63))
+def test_a_stream_survives_the_leader_although_one_follower_lacks_its_end(new_cluster, changes):
+    cluster, leader, follower = streaming(new_cluster, changes)
+    made = cluster.applied(leader)
+    cluster.crash(leader, is_power_lost=True)
+    cluster.run_until(lambda: cluster.leader() not in (None, leader))
+    change(cluster, follower, 1000)
+    assert len(made) == changes and cluster.applied(follower)[:changes] == made

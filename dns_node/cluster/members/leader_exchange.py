@@ -75,7 +75,7 @@ class LeaderExchange:
         if self._transfer(to):
             return ""
         return (
-            f"node {to} can't lead now: it is no voter, or not connected"
+            f"node {to} can't lead now: it is no voter, not connected, or far behind"
             if to
-            else ("no other voter is connected")
+            else "no other voter is connected and up to date"
         )

@@ -325,12 +325,12 @@ class RaftCore:
 
     def match_index(self, node: str) -> int:
         """Return the index up to which the log of *node* is known to match (0: unknown)."""
-        return self._core.getStatus().get(f"match_idx_server_{node}", 0)
+        return int(self._core._SyncObj__raftMatchIndex.get(Node(node), 0))
 
     def confirmed_index(self, node: str) -> int:
         """Return the last committed entry that the voter *node* has confirmed to this leader on its
         present connection."""
-        return min(self.commit_index, self._core._SyncObj__raftMatchIndex.get(Node(node), 0))
+        return min(self.commit_index, self.match_index(node))
 
     def tick(self) -> None:
         """Advance time (without work, every `IDLE_S`): elections, commit, queued commands."""
@@ -426,14 +426,16 @@ class RaftCore:
         else:
             self._core.removeNodeFromCluster(Node(node), callback=on_result)
 
-    def transfer(self, node: str | None) -> bool:
-        """Ask *node* (None: the most advanced voter) to lead; return whether a node was asked."""
+    def find_lags(self) -> dict[str, int]:
+        """Return for each connected voter how many entries it has not confirmed to this leader."""
+        voters = self._reported if self.is_leader else ()
+        return {node: self._journal.last_index - self.match_index(node) for node in voters}
+
+    def transfer(self, node: str) -> bool:
+        """Ask *node* to lead if it has confirmed the whole log; return whether it was asked."""
         results: list[int] = []
         with self._entered:
-            self._core.transferLeadership(
-                None if node is None else Node(node),
-                callback=lambda _, reason: results.append(reason),
-            )
+            self._core.transferLeadership(Node(node), lambda _, reason: results.append(reason))
         return results == [FAIL_REASON.SUCCESS]
 
     def set_up(self, node: str, is_readonly: bool) -> None:

@@ -391,10 +391,13 @@ class Replica:
         return ended
 
     def transfer_leadership(self, node: str | None = None) -> bool:
-        """Ask *node* (None: the most advanced voter) to lead; return whether a node was asked."""
+        """Have *node* (None: the most advanced voter) lead; return whether that has begun."""
         core = self._core()
-        self._pulse.stir()
-        return core is not None and core.transfer(node)
+        if core is None or not self._steps.hand_over.begin(core, node, self._seconds()):
+            return False
+        self._steps.hurry()
+        self._kick()
+        return True
 
     def lag(self, node: str) -> int | None:
         """On the leader: return how many entries *node*'s log is behind; None when unknown."""

@@ -3,6 +3,7 @@
 from collections.abc import Callable
 
 from dns_node.cluster.replication.consensus import QUORUM_CONTACT_S
+from dns_node.cluster.replication.hand_over import HandOver
 from dns_node.cluster.replication.pace import Pace, Stream
 from dns_node.cluster.replication.participants import Participants
 from dns_node.cluster.replication.parts import Parts
@@ -29,6 +30,7 @@ class Steps:
         self._parts, self._participants, self._proposer = parts, participants, proposer
         self._seconds, self._on_leader = seconds, on_leader
         self._pace, self._stream = Pace(), Stream()
+        self.hand_over = HandOver()
         self._is_gathering = False
         """Whether work is left for the next tick, because the stream of entries is steady."""
         self._committed_s: float | None = None
@@ -57,7 +59,8 @@ class Steps:
             return
         may_stand = parts.memory.may_stand(journal)
         core.allow_to_stand(may_stand)
-        if self._proposer.waiting and consensus.may_propose(QUORUM_CONTACT_S):
+        is_open = not self.hand_over.go_on(core, self._seconds())
+        if is_open and self._proposer.waiting and consensus.may_propose(QUORUM_CONTACT_S):
             self._append_proposals(core)
         core.is_thrifty = self._is_gathering
         consensus.step()

@@ -60,7 +60,7 @@ class LeaderDuty:
             self._better, self._since_s = better, now_s
         if better is None or now_s - self._since_s < self._pause_s:
             return
-        # This is refused as long as the log of the other one is behind.
+        # This is refused as long as the log of the other one is far behind.
         if self._member.replica.transfer_leadership(better):
             _log.info("node %s was asked to lead", better)
             self._since_s, self._pause_s = now_s, min(PAUSE_S_MAX, 2 * self._pause_s)
