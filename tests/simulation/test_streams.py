@@ -137,7 +137,9 @@ def test_changes_go_on_when_the_heir_hangs(new_cluster):
     cluster, leader, heir = streaming(new_cluster, 60)
     cluster.pause(heir, 60)
     assert cluster.replicas[leader].transfer_leadership(heir)
-    assert change(cluster, leader, 1000) <= 0.6
+    cluster.run(0.3)
+    assert cluster.replicas[leader].transfer_leadership(heir)
+    assert change(cluster, leader, 1000) <= 0.3
     changes_at(cluster, leader, 2000, 300)
     assert not cluster.replicas[leader].transfer_leadership(heir)
 

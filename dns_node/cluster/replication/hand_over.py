@@ -26,7 +26,9 @@ class HandOver:
         heir = min(sorted(lags), key=lags.__getitem__, default=None)
         if heir is None or lags[heir] > LAG_ENTRIES_MAX:
             return False
-        self._heir, self._term, self._until_s = heir, core.term, now_s + PATIENCE_S
+        if not self.go_on(core, now_s):  # Asking again must not make changes wait longer.
+            self._term, self._until_s = core.term, now_s + PATIENCE_S
+        self._heir = heir
         return self.go_on(core, now_s)
 
     def go_on(self, core: RaftCore, now_s: float) -> bool:
