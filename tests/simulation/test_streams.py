@@ -49,6 +49,12 @@ def count_messages(cluster, monkeypatch):
     return counts
 
 
+def move_away(cluster, leader, follower, delay_s_max):
+    cluster.network.connections[frozenset((leader, follower))].delays[leader, follower] = (
+        delay_s_max
+    )
+
+
 def changes_at(cluster, node, first, count):
     return [change(cluster, node, number) for number in range(first, first + count)]
 
@@ -86,7 +92,7 @@ def test_a_stream_goes_to_the_follower_that_is_nearest(new_cluster, monkeypatch)
     counts = count_messages(cluster, monkeypatch)
     changes_at(cluster, leader, 100, 10)
     far = counts.most_common(1)[0][0]
-    cluster.network.connections[frozenset((leader, far))].delays[leader, far] = 0.01
+    move_away(cluster, leader, far, 0.01)
     changes_at(cluster, leader, 200, 30)
     assert max(changes_at(cluster, leader, 300, 100)) <= 4 * TURN_S
 
@@ -128,8 +134,9 @@ def test_a_stream_does_not_hold_up_a_wait_for_all_nodes(new_cluster, changes):
 def test_any_voter_can_take_over_in_the_midst_of_a_stream(new_cluster, changes, which):
     cluster, leader, _ = streaming(new_cluster, changes)
     heir = sorted(set(cluster.replicas) - {leader})[which]
+    move_away(cluster, leader, heir, 0.03)
     assert cluster.replicas[leader].transfer_leadership(heir)
-    assert max(changes_at(cluster, leader, 1000, 20)) <= 0.2
+    assert max(changes_at(cluster, leader, 1000, 20)) <= 0.3
     assert cluster.leader() == heir
 
 
