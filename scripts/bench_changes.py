@@ -165,20 +165,23 @@ def _make_zones(talk: NodeControl) -> None:
         until(run)  # A new cluster has no keys at first.
 
 
-def measure_dns_node(directory: Path, wanted: argparse.Namespace) -> Results:
-    """Start three nodes and measure the leader."""
-    cluster = BenchCluster(directory, {})
+def measure_dns_node(
+    directory: Path, wanted: argparse.Namespace, name: str = "dns-node", size: int = len(NODES)
+) -> Results:
+    """Start *size* nodes and measure the leader."""
+    (directory := directory / str(size)).mkdir()
+    cluster = BenchCluster(directory, {}, nodes=NODES[:size])
     try:
-        for node in NODES:
+        for node in NODES[:size]:
             cluster.start(node)
         leader = cluster.leader()
         headers = f"Authorization: Bearer {cluster.make_token(leader)}\r\n"
         nodes = [process.pid for process in cluster.processes.values()]
-        requests = {"dns-node": partial(_compose_put, headers=headers, body={"value": VALUE})}
+        requests = {name: partial(_compose_put, headers=headers, body={"value": VALUE})}
         if wanted.records:
             _make_zones(cluster.control(leader))
             requests = {
-                f"dns-node, {zone}": partial(_compose_record, zone=zone, headers=headers)
+                f"{name}, {zone}": partial(_compose_record, zone=zone, headers=headers)
                 for zone in ("unsigned.bench", "signed.bench")
             }
         port = cluster.http_ports[leader]
@@ -205,6 +208,7 @@ def main() -> int:
     parser.add_argument("--seconds", type=float, default=4.0, help="for each number of clients")
     parser.add_argument("--clients", type=int, nargs="+", default=CLIENTS, help="how many")
     parser.add_argument("--records", action="store_true", help="records instead of values")
+    parser.add_argument("--alone", action="store_true", help="also a node without others")
     parser.add_argument("--rounds", type=int, default=3, help="how often to measure everything")
     options = parser.parse_args()
     has_peer = not options.records
@@ -215,6 +219,8 @@ def main() -> int:
     for _ in range(options.rounds):
         with tempfile.TemporaryDirectory(prefix="dns-node-bench-") as directory:
             results = measure_dns_node(Path(directory), options)
+            if options.alone:
+                results |= measure_dns_node(Path(directory), options, "dns-node alone", 1)
             rounds.append(results | (measure_etcd(Path(directory), options) if has_peer else {}))
     _print_medians(rounds)
     return 0
