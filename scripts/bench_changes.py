@@ -101,7 +101,7 @@ def measure(
 ) -> dict[int, Figures]:
     """Return the figures for each number of clients; *nodes* are the processes of the cluster."""
     seconds = wanted.seconds
-    asyncio.run(_load(port, request, WARM_UP_CLIENTS, WARM_UP_S))
+    asyncio.run(_load(port, lambda key: request(f"warm-{key}"), WARM_UP_CLIENTS, WARM_UP_S))
     found = {}
     for clients in wanted.clients:
         before_s = _spent_s(nodes)
