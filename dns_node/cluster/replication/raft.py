@@ -8,7 +8,7 @@ store.
 
 import logging
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection
 from pathlib import Path
 from typing import Any
 
@@ -133,16 +133,15 @@ class _RaftCore(SyncObj):
     now_ms: Callable[[], int] = staticmethod(lambda: 0)
     told_index = told_commit_index = 0
     """The end of the log and the commit index when this node last spoke as the leader."""
-    has_left_out = False
-    """Whether a follower did not hear it the last time."""
+    left_out: Collection[str] = ()
+    """The followers that did not hear it the last time."""
 
-    def send_entries(self, hearers: Sequence[str] = ()) -> None:
+    def send_entries(self, hearers: Collection[str] = ()) -> None:
         """Send all followers what they lack, or only the *hearers*."""
         self.told_index = self._SyncObj__raftLog.last_index
         self.told_commit_index = self._SyncObj__raftCommitIndex
         connected = self._SyncObj__connectedNodes
-        left_out = connected.difference(map(Node, hearers)) if hearers else ()
-        self.has_left_out = bool(left_out)
+        left_out = self.left_out = connected.difference(map(Node, hearers)) if hearers else ()
         # The core goes on with a node that was not connected from where it had stopped.
         connected.difference_update(left_out)
         super()._SyncObj__sendAppendEntries()
@@ -356,14 +355,15 @@ class RaftCore:
         return is_leader and core.told_commit_index < core._SyncObj__raftCommitIndex
 
     @property
-    def has_left_out(self) -> bool:
-        """Whether this leader has sent its last entries only to some of the followers."""
-        return self._core.has_left_out
+    def left_out(self) -> Collection[str]:
+        """The followers to which this leader did not send its last message."""
+        return self._core.left_out
 
-    def tell_news(self) -> None:
-        """Send all followers what they lack, and the commit index; this node must lead."""
+    def tell_news(self, hearers: Collection[str] = ()) -> None:
+        """Send all followers, or only the *hearers*, what they lack and the commit index; this node
+        must lead."""
         with self._entered:
-            self._core.send_entries()
+            self._core.send_entries(hearers)
 
     def _is_behind(self) -> bool:
         """Return whether the next tick applies entries; alone, it commits them as well."""

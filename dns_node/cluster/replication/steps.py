@@ -83,10 +83,10 @@ class Steps:
             core.set_voter(is_voter)
 
     def _tell_news(self, core: RaftCore, now_s: float) -> None:
-        """Tell all followers what they lack, unless the next entry will in a moment."""
+        """Tell the followers what they lack, unless the next entry will in a moment."""
         since_s, self._committed_s = self._committed_s, None
-        if core.has_left_out:
-            core.tell_news()
+        if core.left_out:
+            core.tell_news(core.left_out if self._is_gathering else ())
         elif core.has_news:
             since_s = now_s if since_s is None else since_s
             if self._proposer.waiting and now_s - since_s < NEWS_S:

@@ -234,10 +234,11 @@ def is_subdomain(name: WireName, apex: WireName) -> bool:
 def reverse_name(text: str) -> str | None:
     """Return ``55.2.0.192.in-addr.arpa`` for ``192.0.2.55``, the like for an IPv6 address, and None
     for what is no address."""
-    if ":" not in text and not text[:1].isdigit():
-        return None  # Nearly all texts are names.
+    address = text.removesuffix(".").partition("%")[0]
+    if ":" not in address and not address.replace(".", "").isdigit():
+        return None  # Nearly all texts are names, and ipaddress takes long to find that out.
     try:
-        return ipaddress.ip_address(text.removesuffix(".").partition("%")[0]).reverse_pointer
+        return ipaddress.ip_address(address).reverse_pointer
     except ValueError:
         return None
 
