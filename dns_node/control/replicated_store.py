@@ -59,6 +59,7 @@ from dns_node.control.sealed_settings import has_passwords
 from dns_node.control.signing.large_signing import LargeSigning
 from dns_node.control.signing.under_way import UnderWay
 from dns_node.control.signing.zone_signing import concerns_signed_zone
+from dns_node.control.tries import find_final_outcome
 from dns_node.control.view_guard import find_view_effects
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.dns.dnssec.signing import BadSignatureError
@@ -195,12 +196,27 @@ class ReplicatedStore:
         answer, options = await self._collisions.change(actor, request, options)
         if isinstance(answer, Edits):
             answer = await self.large_signing.change(actor, answer, options, note_progress)
+        if options.operation is not None and not (isinstance(answer, Done) and answer.has_changed):
+            answer = await self._find_earlier(options) or answer
         if isinstance(request, Undo) and isinstance(answer, Refused):
             return await self._explain_undo(actor, request.revision, answer)
         is_measured = options.is_measured and not options.is_dry_run
         if is_measured and isinstance(answer, Done) and answer.has_changed:
             return await self._measure(actor, answer)
         return answer
+
+    async def _find_earlier(self, options: Options) -> Answer | None:
+        """Return the answer to a request with the same id that has made its change meanwhile.  A
+        repetition that is judged by this node would find nothing to do, or a conflict."""
+        with suppress(StoreError):
+            earlier = (
+                None if options.is_dry_run else find_final_outcome(self.shared_view(), options)
+            )
+            if isinstance(earlier, log.Applied) and earlier.changed:
+                return answer_to(
+                    earlier, (), await self.wait_visible(earlier.revision, options.wait)
+                )
+        return None
 
     async def _explain_undo(self, actor: Actor, revision: int, answer: Refused) -> Refused:
         """Return *answer*; if *revision* is undone already, with that in place of the conflicts."""

@@ -227,6 +227,20 @@ def test_a_request_with_its_own_id_is_signed_again_and_made_once(node, repeats):
 OWN_ID = Options(operation=new_operation_id(0, b"chosen by the client"), has_later_tries=True)
 
 
+@pytest.mark.parametrize("has_collided", [False, True])
+def test_a_repetition_that_finds_its_change_made_gets_the_first_answer(node, has_collided):
+    log = sign(node)
+    if has_collided:
+        begin(other_node(node), add("first"))
+    first = begin(node.store, add("own"), options=OWN_ID)
+    log.finish()
+    begin(node.store, add("later"))
+    log.finish()
+    again = begin(other_node(node), add("own"), options=OWN_ID)
+    log.finish()
+    assert are_done([first, again]) and again.result.revision == first.result.revision
+
+
 def test_an_order_with_its_own_id_is_planned_again(node):
     log = sign(node)
     begin(other_node(node), add("first"))
