@@ -4,7 +4,12 @@ from collections import Counter
 
 import pytest
 
-from dns_node.cluster.replication.raft_messages import AppendEntries, parse_envelope, parse_message
+from dns_node.cluster.replication.raft_messages import (
+    AppendEntries,
+    RequestVote,
+    parse_envelope,
+    parse_message,
+)
 
 TURN_S = 0.0005
 SOON_S = 0.006
@@ -138,6 +143,30 @@ def test_any_voter_can_take_over_in_the_midst_of_a_stream(new_cluster, changes, 
     assert cluster.replicas[leader].transfer_leadership(heir)
     assert max(changes_at(cluster, leader, 1000, 20)) <= 0.3
     assert cluster.leader() == heir
+
+
+def test_the_old_leader_does_not_stand_against_an_heir_whose_votes_are_slow(
+    new_cluster, monkeypatch
+):
+    cluster, leader, heir = streaming(new_cluster, 5)
+    cluster.run(3)
+    held, send = [], cluster.network.send
+
+    def hold_requests(source, target, octets):
+        envelope = parse_envelope(octets)
+        is_raft = source == heir and envelope.kind == "raft"
+        if is_raft and isinstance(parse_message(envelope.body), RequestVote):
+            held.append((source, target, octets))
+            return True
+        return send(source, target, octets)
+
+    monkeypatch.setattr(cluster.network, "send", hold_requests)
+    assert cluster.replicas[leader].transfer_leadership(heir)
+    cluster.run(0.3)  # The answer to a heartbeat tells the old leader of the new term.
+    for each in held:
+        send(*each)
+    cluster.run(0.1)
+    assert held and cluster.leader() == heir
 
 
 def test_changes_go_on_when_the_heir_hangs(new_cluster):

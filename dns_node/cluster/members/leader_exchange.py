@@ -9,6 +9,8 @@ from dns_node.cluster.members.side_channel import ChannelClosedError, SideChanne
 from dns_node.diagnostics.errors import WireError
 
 ANSWER_S = 5.0
+AGAIN_S = 2.0
+"""The leader goes on if its heir is slow to catch up; it is asked again after this time."""
 CHANGE_S = 10.0
 """An election after a hand-over takes less than a second on a healthy network."""
 LOOK_S = 0.1
@@ -42,11 +44,15 @@ class LeaderExchange:
             return ""
         if why := await self._ask(before, to):
             return why
-        until_s = self._reactor.seconds() + CHANGE_S
-        while self._reactor.seconds() < until_s:
+        asked_s = self._reactor.seconds()
+        until_s = asked_s + CHANGE_S
+        while (now_s := self._reactor.seconds()) < until_s:
             now = self._leader()
             if now == to or (not to and now not in (None, before)):
                 return ""
+            if now == before and now_s - asked_s >= AGAIN_S:
+                asked_s = now_s
+                await self._ask(before, to)
             await deferLater(self._reactor, LOOK_S)
         wanted = f"node {to}" if to else "another voter"
         return f"node {self._leader() or before} still leads; see whether {wanted} is up to date"

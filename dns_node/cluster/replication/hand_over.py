@@ -16,7 +16,7 @@ class HandOver:
 
     def __init__(self) -> None:
         self._heir: str | None = None
-        """Who is still to be asked."""
+        """The voter that will be asked once it has the whole log."""
         self._term, self._until_s = 0, float("-inf")
 
     def begin(self, core: RaftCore, node: str | None, now_s: float) -> bool:

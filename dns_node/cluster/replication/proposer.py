@@ -353,6 +353,8 @@ class Proposer:
             if refusal.is_final and not pending.attempts:
                 text = f"node {node} leads: {refusal.reason} The change was not made; try again."
                 self._answer(pending, NotTaken((text,)))
+            elif not pending.attempts and pending.route is not None and pending.route[0] == node:
+                pending.route = None  # The next tick tries again: it may have just been elected.
 
     def _enqueue(self, queued: _Queued) -> None:
         queued.arrival = self._arrivals = self._arrivals + 1

@@ -436,7 +436,16 @@ class RaftCore:
         results: list[int] = []
         with self._entered:
             self._core.transferLeadership(Node(node), lambda _, reason: results.append(reason))
-        return results == [FAIL_REASON.SUCCESS]
+        if results != [FAIL_REASON.SUCCESS]:
+            return False
+        # The timer of a leader ran out long ago: at the first sign of a new term, this node would
+        # stand against its heir.
+        self._restart_election_timer()
+        return True
+
+    def _restart_election_timer(self) -> None:
+        patience_s = ELECTION_MIN_S + self._chance() * (ELECTION_MAX_S - ELECTION_MIN_S)
+        self._core._SyncObj__raftElectionDeadline = self._seconds() + patience_s
 
     def set_up(self, node: str, is_readonly: bool) -> None:
         """Note that *node* is connected; *is_readonly*: it may follow without a vote."""
@@ -487,8 +496,7 @@ class RaftCore:
         if wanted and not self._reported:
             # Its election timer ran out while it was cut off: give an existing leader time to be
             # heard.
-            patience_s = ELECTION_MIN_S + self._chance() * (ELECTION_MAX_S - ELECTION_MIN_S)
-            self._core._SyncObj__raftElectionDeadline = self._seconds() + patience_s
+            self._restart_election_timer()
         with self._entered:
             for node in self._reported_readonly - readonly:
                 if node not in voters:

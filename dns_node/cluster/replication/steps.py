@@ -39,8 +39,8 @@ class Steps:
     @property
     def awaits_journal(self) -> bool:
         """Whether no step is due before this follower has written its new entries."""
-        parts = self._parts
-        return self._is_gathering and not (parts.leadership.is_leading or parts.journal.is_durable)
+        core, journal = self._parts.consensus.core, self._parts.journal
+        return self._is_gathering and not journal.is_durable and not (core and core.is_leader)
 
     def tick(self) -> None:
         """Have the next step do what was put off."""

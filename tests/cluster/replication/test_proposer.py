@@ -170,6 +170,16 @@ def test_what_the_leader_refused_counts_as_not_handed_on(desk):
     assert "too busy" in answers[0].reasons[0]
 
 
+def test_what_came_too_early_for_a_new_leader_is_handed_on_again_at_the_next_tick(desk):
+    desk.proposer.on_leader("1", 1)
+    desk.propose(1)
+    attempt = msgspec.msgpack.decode(desk.frames.pop()[2], type=Forward).attempt
+    refusal = Refusal(attempt, command(1).operation_id, "not the leader")
+    desk.proposer.on_refusal("1", msgspec.msgpack.encode(refusal))
+    desk.proposer.tick()
+    assert [frame[:2] for frame in desk.frames] == [("1", "forward")]
+
+
 def test_what_was_refused_at_the_deadline_is_not_handed_on_after_it(desk):
     desk.is_connected = False
     desk.proposer.on_leader("1", 1)
