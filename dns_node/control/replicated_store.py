@@ -208,15 +208,12 @@ class ReplicatedStore:
     async def _find_earlier(self, options: Options) -> Answer | None:
         """Return the answer to a request with the same id that has made its change meanwhile.  A
         repetition that is judged by this node would find nothing to do, or a conflict."""
+        earlier = None
         with suppress(StoreError):
-            earlier = (
-                None if options.is_dry_run else find_final_outcome(self.shared_view(), options)
-            )
-            if isinstance(earlier, log.Applied) and earlier.changed:
-                return answer_to(
-                    earlier, (), await self.wait_visible(earlier.revision, options.wait)
-                )
-        return None
+            earlier = find_final_outcome(self.shared_view(), options)
+        if options.is_dry_run or not (isinstance(earlier, log.Applied) and earlier.changed):
+            return None
+        return answer_to(earlier, (), await self.wait_visible(earlier.revision, options.wait))
 
     async def _explain_undo(self, actor: Actor, revision: int, answer: Refused) -> Refused:
         """Return *answer*; if *revision* is undone already, with that in place of the conflicts."""

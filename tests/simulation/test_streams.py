@@ -145,9 +145,7 @@ def test_any_voter_can_take_over_in_the_midst_of_a_stream(new_cluster, changes, 
     assert cluster.leader() == heir
 
 
-def test_the_old_leader_does_not_stand_against_an_heir_whose_votes_are_slow(
-    new_cluster, monkeypatch
-):
+def test_the_old_leader_does_not_stand_against_a_slow_heir(new_cluster, monkeypatch):
     cluster, leader, heir = streaming(new_cluster, 5)
     cluster.run(3)
     held, send = [], cluster.network.send
