@@ -71,6 +71,7 @@ from dns_node.transports.control_channel import Channel
 
 reactor: Any = _reactor
 
+LOOK_S: Final = 0.25
 STOP_S: Final = 8.0
 """The supervisor kills after ten seconds; what is left to write is written by then."""
 
@@ -191,6 +192,7 @@ class NodeProcess:
         self._removal.recall()
         await self._member.start()
         reactor.callLater(WAITING_S, self._say_waiting)
+        reactor.callLater(LOOK_S, self._keep_looking)
         self._open_doors()
         self._upkeep.start()
         self._pauses.watch(reactor)
@@ -252,6 +254,13 @@ class NodeProcess:
             self._was_led = True
             self._removal.end()
             self._watch(ensureDeferred(self._begin_serving()))
+
+    def _keep_looking(self) -> None:
+        """Look again and again whether the start can go on.  No event tells that the leader has
+        been heard, or reaches a majority, and after a snapshot no further entry may come."""
+        if not self._was_led and not self._is_stopping:
+            reactor.callLater(LOOK_S, self._keep_looking)
+            self._begin_when_formed()
 
     def _say_waiting(self) -> None:
         """Say whom this node waits for, and let systemd go on: that may take until somebody has
