@@ -8,6 +8,7 @@ With ``--signed``, dns-node and Knot DNS sign the zone: one ECDSA P-256 key, and
 
 import argparse
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -136,6 +137,8 @@ def main() -> None:
     parser.add_argument("--own", action="store_true", help="leave out BIND and Knot DNS")
     parser.add_argument("--signed", action="store_true", help="in a signed zone; without BIND")
     options = parser.parse_args()
+    if not shutil.which("dnsperf"):
+        sys.exit("bench-updates: needs dnsperf (apt install dnsperf).")
     peers = ("knotd",) if options.signed else ("named", "knotd")
     with tempfile.TemporaryDirectory() as name:
         measure_own(Path(name) / "three", 3, options)

@@ -92,8 +92,8 @@ class Rivals:
             claim.until_s = now_s + claim.length_s
 
     def _serve(self, claims: dict[str | None, _Claim], node: str | None) -> _Claim | None:
-        """Remove the claim of *node* from *claims*, and return it.  Those behind it begin anew:
-        their nodes have been waiting."""
+        """Remove the claim of *node* from *claims*, and return it.  The later claims start again,
+        because their nodes have been waiting."""
         if node not in claims:
             return None
         for other in reversed(claims):
