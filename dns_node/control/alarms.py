@@ -18,7 +18,7 @@ _log = logging.getLogger("dns_node.alarm")
 
 @dataclass(frozen=True, slots=True)
 class Alarm:
-    """What is wrong with *subject* since *since_ms* (Unix time), in words that may change."""
+    """A problem with *subject* that began at *since_ms* (Unix time); its text may change."""
 
     subject: str
     text: str

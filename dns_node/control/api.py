@@ -114,7 +114,7 @@ class NodeApi:
         self.retransfer: Callable[[WireName], Awaitable[str]] = _copy_nothing
         """Fetches a copied zone again; returns why not, '' if it did."""
         self.note_version: Callable[[str, str], None] = lambda zone, address: None
-        """Called with a zone that has a new version, and the address of who says so."""
+        """Called with a zone that has a new version, and the address of the sender."""
         self.secondaries: Callable[[], tuple[SecondaryState, ...]] = tuple
         self.exchanged: Callable[[], Mapping[str, int]] = dict
         """Returns the progress of the secondary servers that this node notifies."""

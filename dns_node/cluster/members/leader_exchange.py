@@ -20,7 +20,7 @@ NODE_OCTETS_MAX = 32
 class LeaderExchange:
     """*open_channel(node)* opens a side connection, *role_of(channel)* is the role of its peer,
     *leader()* the id of the leader as this node knows it, and *transfer(node)* hands over if this
-    node leads ('' to whoever is the most advanced) and returns whether somebody was asked."""
+    node leads ('' to whoever is the most advanced) and returns whether that has begun."""
 
     def __init__(
         self,

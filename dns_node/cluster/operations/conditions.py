@@ -312,7 +312,7 @@ Precondition = (
     | IsInZone
 )
 RIGHTS = RightsAre, IsInZone
-"""What must still hold because an actor's rights were judged by it, in the store of one node."""
+"""The conditions on which one node judged an actor's rights; apply checks them again."""
 
 
 def find_unmet(view: StateView, preconditions: tuple[Precondition, ...]) -> list[str]:

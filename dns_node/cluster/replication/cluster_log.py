@@ -108,7 +108,7 @@ class ClusterLog:
         return self._replica.change_voter(node, is_added)
 
     def transfer_leadership(self) -> bool:
-        """Ask the follower that is furthest to lead; return whether one was asked."""
+        """Hand over to the most advanced voter; return whether that has begun."""
         return self._replica.transfer_leadership()
 
     def propose(

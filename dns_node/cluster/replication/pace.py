@@ -20,7 +20,7 @@ STEADY_ENTRIES = 16
 STEADY_GAP_S = 0.015
 """A stream is steady after so many entries, each within this time of the one before."""
 PAUSE_S = 0.1
-"""It has to begin anew after this time without an entry."""
+"""After this time without an entry, the count starts again."""
 
 
 class Pace:

@@ -134,7 +134,7 @@ class _RaftCore(SyncObj):
     told_index = told_commit_index = 0
     """The end of the log and the commit index when this node last spoke as the leader."""
     left_out: Collection[str] = ()
-    """The followers that did not hear it the last time."""
+    """The followers that its last message was not sent to."""
 
     def send_entries(self, hearers: Collection[str] = ()) -> None:
         """Send all followers what they lack, or only the *hearers*."""

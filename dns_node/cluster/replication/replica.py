@@ -152,7 +152,7 @@ class Replica:
         opening = object()
 
         def call_in_reactor(call: Callable[..., None], *arguments: Any) -> None:
-            # What comes after the disks were closed is about the past.
+            # Drop results that arrive after these disks were closed.
             self._reactor.callFromThread(
                 lambda: call(*arguments) if self._opening is opening else None
             )

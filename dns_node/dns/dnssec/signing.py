@@ -35,7 +35,7 @@ CSK, KSK, ZSK = "csk", "ksk", "zsk"
 FLAGS: Final = {CSK: 257, KSK: 257, ZSK: 256}
 """Zone key, and secure entry point if the DS record is for it."""
 OF_KEYS: Final = frozenset((DNSKEY, CDNSKEY, CDS))
-"""What a KSK signs; the last two need a key with a DS record (RFC 7344 section 4.1)."""
+"""The types that a KSK signs; the last two need a key with a DS record (RFC 7344 section 4.1)."""
 RSA_BITS: Final = 2048
 EXPONENT: Final = 65_537
 P256_OCTETS, ED25519_OCTETS = 32, 32
@@ -55,7 +55,7 @@ class SigningKey(msgspec.Struct, frozen=True):
 
     @property
     def name(self) -> bytes:
-        """What signatures say of the key (`name_of`)."""
+        """The algorithm and tag by which signatures name the key (`name_of`)."""
         return name_of(self.dnskey)
 
     @property
