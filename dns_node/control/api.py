@@ -14,6 +14,7 @@ from dns_node.cluster.members.member_changes import MemberChanges
 from dns_node.cluster.operations.join_tokens import TokenLimits, token_key
 from dns_node.cluster.operations.members import PutToken
 from dns_node.cluster.replication.replica import Replica
+from dns_node.cluster.replication.status import ReplicaStatus
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.config.cluster_settings import QUIET
 from dns_node.config.launch import Launch
@@ -35,7 +36,14 @@ from dns_node.control.request import Actor, Edits, Options
 from dns_node.control.resolver_orders import ResolverOrders
 from dns_node.control.shared_work import SharedWork
 from dns_node.control.statistics import OwnStatistics, Readings
-from dns_node.control.status import MemberStatus, NodeStatus, describe_store, find_members
+from dns_node.control.status import (
+    MemberStatus,
+    NodeStatus,
+    describe_lag,
+    describe_store,
+    find_members,
+    is_behind,
+)
 from dns_node.control.traffic.history import Report
 from dns_node.control.traffic.messages import Question
 from dns_node.control.workers import Workers
@@ -120,6 +128,8 @@ class NodeApi:
         """Returns the progress of the secondary servers that this node notifies."""
         self.waiting: Callable[[], str] = lambda: ""
         """Returns why this node does not take part yet; '' once it does."""
+        self.start_index = 0
+        """The last log entry that the cluster had when this node began to take part."""
         self.server_reminder = ""
         """See `NodeStatus`."""
         self._began_s = time.monotonic()
@@ -211,7 +221,7 @@ class NodeApi:
             __version__,
             replica,
             int(time.monotonic() - self._began_s),
-            tuple(self.alarms.texts() or self._find_delay(replica.leader)),
+            tuple(self.alarms.texts() or self._find_delay(replica)),
             store,
             store_problem,
             self.kept_out(),
@@ -262,11 +272,13 @@ class NodeApi:
         """Return the counters of all workers together (`dns_node.diagnostics.metrics`)."""
         return self._workers.totals()
 
-    def _find_delay(self, leader: str | None) -> list[str]:
+    def _find_delay(self, replica: ReplicaStatus) -> list[str]:
         """Return what is not as it should be, and no alarm as it may pass in a moment."""
         if waiting := self.waiting():
             return [waiting]
-        return [] if leader else [NO_LEADER_YET]
+        if is_behind(replica, self.start_index):
+            return [describe_lag(replica.lag)]
+        return [] if replica.leader else [NO_LEADER_YET]
 
     def count_zones(self) -> int:
         """Return how many zones are served."""

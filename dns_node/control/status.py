@@ -107,11 +107,25 @@ def find_members(replica: "ReplicaStatus") -> tuple[MemberStatus, ...]:
             member.node,
             member.role,
             member.applied_index,
-            max(0, replica.commit_index - member.applied_index),
+            max(0, replica.cluster_index - member.applied_index),
             max(0.0, member.silence_s),
             member.is_connected,
         )
         for member in replica.members
+    )
+
+
+def is_behind(replica: "ReplicaStatus", start_index: int) -> bool:
+    """Return whether one look at *replica* shows more lag than a stream of changes explains: it is
+    large, or includes entries up to *start_index*, which the cluster had when the node started."""
+    return replica.lag > (0 if replica.applied_index < start_index else LAG_MAX)
+
+
+def describe_lag(lag: int) -> str:
+    """Return what it means that this node has yet to apply *lag* committed log entries."""
+    return (
+        f"CATCHING UP: this node is behind the cluster (lag {lag}), so its answers may be out of "
+        "date. If the lag does not fall, check its log, its disk and the network to the leader."
     )
 
 

@@ -185,6 +185,11 @@ class ProgressTracker:
         """Return the progress of every member, by node id."""
         return self._all()
 
+    def applied_by(self, node: str | None) -> int:
+        """Return the applied index that another *node* has last told, 0 when there is none."""
+        known = self._others.get(node or "")
+        return 0 if known is None else known.applied_index
+
     def is_heard(self, node: str, within_s: float) -> bool:
         """Return whether the member *node* has said something within *within_s*."""
         known = self._others.get(node)

@@ -34,7 +34,7 @@ class ReplicaStatus:
     reach a majority.  *obstacle* is why a change that is made here now would not be taken, a
     sentence; '' if it would be.  *reachable* counts the voters that either can reach.
     *log_entries* excludes the base of the log.  *alarms* maps subjects to problems that need
-    attention.
+    attention.  *leader_applied_index* is what another node that leads has last told of itself.
     """
 
     node: str
@@ -54,6 +54,18 @@ class ReplicaStatus:
     revision: int = 0
     members: tuple[MemberProgress, ...] = ()
     alarms: Mapping[str, str] = field(default_factory=dict)
+    leader_applied_index: int = 0
+
+    @property
+    def cluster_index(self) -> int:
+        """The last entry that this node knows to be committed.  Its own *commit_index* never
+        passes the end of its log, however much it has missed."""
+        return max(self.commit_index, self.leader_applied_index)
+
+    @property
+    def lag(self) -> int:
+        """How many committed entries this node has yet to apply."""
+        return max(0, self.cluster_index - self.applied_index)
 
     @property
     def has_majority(self) -> bool:
@@ -123,6 +135,7 @@ def describe(
             **(describe_fork(node, forked_from) if forked_from else {}),
             **(describe_shortage(parts.memory.known[1]) if is_short else {}),
         },
+        leader_applied_index=0 if leader == node else progress.applied_by(leader),
     )
 
 
@@ -153,8 +166,7 @@ def find_obstacle(
         return f"Node {leader} leads, and is silent."
     if leader in progress.low_on_disk:
         return f"Node {leader} leads, and its disk is nearly full."
-    indexes = (each.applied_index for each in progress.all() if each.node == leader)
-    if max(commit_index, *indexes) - progress.own_applied > NEAR_ENTRIES:
+    if max(commit_index, progress.applied_by(leader)) - progress.own_applied > NEAR_ENTRIES:
         return "This node has yet to catch up with the cluster."
     return ""
 

@@ -29,6 +29,7 @@ from dns_node.control.answer import Refused, Unknown
 from dns_node.control.api import NodeApi
 from dns_node.control.host import read_host
 from dns_node.control.request import Actor
+from dns_node.control.status import describe_lag
 from dns_node.control.workers import Workers
 from dns_node.diagnostics import logs, sd_notify
 from dns_node.diagnostics.errors import DnsNodeError
@@ -249,9 +250,9 @@ class NodeProcess:
         if self._was_led or self._is_stopping:
             return
         status = self._member.replica.status()
-        is_near = status.commit_index - status.applied_index <= NEAR_ENTRIES
-        if status.leader is not None and is_near and self._api.store.is_formed():
+        if status.leader is not None and status.lag <= NEAR_ENTRIES and self._api.store.is_formed():
             self._was_led = True
+            self._api.start_index = status.cluster_index
             self._removal.end()
             self._watch(ensureDeferred(self._begin_serving()))
 
@@ -277,8 +278,10 @@ class NodeProcess:
         node, member, join = self._launch.node, self._member, self._launch.join
         if join is not None and not member.identity.cluster_uuid:
             return f"Waiting for the cluster at {join.member}."
-        if member.replica.status().leader is not None:
-            return "Copying the records of the cluster."
+        status = member.replica.status()
+        if status.leader is not None:
+            is_late = status.applied_index and status.lag
+            return describe_lag(status.lag) if is_late else "Copying the records of the cluster."
         missing = member.missing_voters()
         return waiting_text(str(node.raft_loc), missing, member.founding_file, node.data_dir)
 

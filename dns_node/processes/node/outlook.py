@@ -20,6 +20,8 @@ STORE_S: Final = 30.0
 """How long a member, the majority, a leader or a worker has to be away."""
 RESOLVER_S: Final = 5.0
 """How long none of the servers that a resolver needs may answer."""
+LAG_S: Final = 5.0
+"""How long a node may lack changes that are more than a second old."""
 STARTING_S: Final = 60.0
 """How long workers may take to start, which they do on a busy machine."""
 BACK_S: Final = 1.0
@@ -170,6 +172,8 @@ def describe_end(subject: str, sight: Sight) -> str:
             return f"the disk of node {node}, which had gone back in time, is in order"
         case ["changes", "of", node]:
             return f"the backup with lost changes on node {node} is gone"
+        case ["lag"]:
+            return "this node has caught up" if sight.leader else "the lag is unknown: no leader"
         case ["keys"]:
             return "this node has the cluster key again"
         case ["replication"]:
@@ -209,7 +213,7 @@ def settle(
 
 _PATIENCE_S: Final = {
     "majority": MAJORITY_S, "leader": LEADER_S, "missing": LEADER_S, "member": MEMBER_S,
-    "workers": WORKERS_S, "resolver": RESOLVER_S, "store": STORE_S,
+    "workers": WORKERS_S, "resolver": RESOLVER_S, "store": STORE_S, "lag": LAG_S,
 }  # fmt: skip
 
 

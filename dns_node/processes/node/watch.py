@@ -6,6 +6,7 @@ from typing import Any, Final
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.control.alarms import Alarms
+from dns_node.control.status import describe_lag
 from dns_node.processes.node.outlook import (
     Outlook,
     Sight,
@@ -41,6 +42,8 @@ class Watch:
         self._may_find_others = may_find_others
         self._outlook = Outlook()
         self._is_voter = False
+        self._due_index = 0
+        """The last entry that the cluster had at the previous look."""
         # Look later: replication is still being stopped.
         member.replica.on_stopped = lambda why: reactor.callLater(0, self.look)
 
@@ -48,6 +51,8 @@ class Watch:
         """Return whether a look can find news although the replica rests."""
         outlook, replica = self._outlook, self._member.replica
         if outlook.conditions or outlook.leader is None or replica.is_forked:
+            return True
+        if replica.progress.own_applied < self._due_index:
             return True
         # Only a voter is roused by a leader that falls silent.
         return not self._is_voter or bool(self._may_find_others())
@@ -75,6 +80,10 @@ class Watch:
             self._outlook, news = follow_leader(self._outlook, sight, now_s)
             if news:
                 _log.info("%s", news)
+        # A busy follower always lacks some entries, but none that is a second old.
+        if status.lag and status.applied_index < self._due_index:
+            found["lag"] = describe_lag(status.lag)
+        self._due_index = status.cluster_index
         if status.why:
             found["replication"] = (
                 f"REPLICATION STOPPED: {status.why} This node takes no changes and answers DNS "
