@@ -19,7 +19,7 @@ __all__ = ["Answer", "Done", "JoinToken", "Refused", "Unknown", "Visibility", "a
 @dataclass(frozen=True, slots=True)
 class Visibility:
     """The ids of the members whose workers serve a revision, of those that did not in time, and of
-    those that can't be reached."""
+    those that can't be reached or are known to answer no DNS."""
 
     on: tuple[str, ...]
     not_on: tuple[str, ...] = ()

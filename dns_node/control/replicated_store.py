@@ -129,6 +129,8 @@ class ReplicatedStore:
         """Finds out which domains exist for the clients of this node's resolver."""
         self.awaits_keys: Callable[[], bool] = lambda: False
         """Returns whether this node will have the keys that it lacks in a moment."""
+        self.is_mute: Callable[[str], bool] = lambda node: False
+        """Returns whether a member is known to answer no DNS, whatever its store holds."""
         self.host = Host()
         """The machine of this node."""
         self._has_begun = False
@@ -256,7 +258,10 @@ class ReplicatedStore:
         if wait == "node":
             return None
         deadline_s = float(self._settings().cluster.command_timeout_s)
-        return Visibility(*await self._replica.wait_visible(revision, wait, deadline_s))
+        stored, late, silent = await self._replica.wait_visible(revision, wait, deadline_s)
+        mute = [node for node in stored if self.is_mute(node)]
+        served = tuple(node for node in stored if node not in mute)
+        return Visibility(served, late, tuple(sorted((*silent, *mute))))
 
     async def change_once(self, actor: Actor, edits: Edits, options: Options) -> Answer:
         """Make a change, and don't try it again if others were quicker.  One that has other large

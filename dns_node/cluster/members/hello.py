@@ -29,7 +29,8 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     ``edge``, ``joiner`` or ''.  *kind* is the purpose of the connection.  A node whose key is not
     in the member table yet proves that it may join: *founding* proves the founding secret, or
     *claim* the join token with the id *token_id* and the nonce *token_nonce* (`join_tokens`).
-    *calm* means that it has no alarms that the other members have to show.
+    *calm* means that it has no alarms that the other members have to show, *mute* that it has
+    found that none of its workers answers DNS.
     """
 
     format: int = FORMAT
@@ -48,6 +49,7 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     token_nonce: _Proof = b""
     claim: _Proof = b""
     calm: bool = False
+    mute: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,6 +77,7 @@ class Peer:
     token_nonce: bytes = b""
     claim: bytes = b""
     is_calm: bool = False
+    is_mute: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -192,6 +195,7 @@ def peer_of(
         token_nonce=hello.token_nonce,
         claim=hello.claim,
         is_calm=hello.calm,
+        is_mute=hello.mute,
     )
 
 

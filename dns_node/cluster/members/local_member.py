@@ -90,7 +90,7 @@ class LocalMember:
         """Keeps the store before a snapshot replaces it that lacks its revisions from *first* to
         *last*."""
         self.snapshot_rate_octets_s: Callable[[], int] = lambda: 0
-        self._is_calm = True
+        self._is_calm, self._is_mute = True, False
         self.identity = open_identity(data_directory, node)
         self.key = open_key(data_directory)
         self.links = PeerLinks(reactor, raft_loc, self._hello, self.key, listen_at=raft_listen)
@@ -205,6 +205,19 @@ class LocalMember:
             self._is_calm = is_calm
             self.links.say_hello()
 
+    def say_mute(self, *, is_mute: bool) -> None:
+        """Tell the peers whether all workers of this node hang or keep crashing."""
+        if is_mute != self._is_mute:
+            self._is_mute = is_mute
+            self.links.say_hello()
+
+    def is_mute(self, node: str) -> bool:
+        """Return whether *node*, this one or a connected one, says that it answers no DNS."""
+        if node == self._node:
+            return self._is_mute
+        peer = self.links.peers().get(node)
+        return peer is not None and peer.is_mute
+
     def kept_out(self) -> dict[str, int]:
         """Return how often traffic on the raft port was refused, cut off or dropped, by reason;
         reasons that never occurred are left out."""
@@ -262,6 +275,7 @@ class LocalMember:
             "raft_loc": self.links.location,
             "term": self.replica.status().term if formed else 0,
             "calm": self._is_calm,
+            "mute": self._is_mute,
             **self.members.hello_fields(),
         }
 

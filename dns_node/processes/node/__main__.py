@@ -126,6 +126,7 @@ class NodeProcess:
         )
         self._removal = Removal(node.data_dir, self._api.alarms)
         self._api.store.host = read_host()
+        self._api.store.is_mute = self._member.is_mute
         self._api.kept_out = self._member.kept_out
         self._api.waiting = self._find_waiting
         self._files = ManagedFiles(

@@ -301,14 +301,20 @@ class Upkeep:
         )
 
     def _may_hear_news(self) -> bool:
-        return self._workers.has_open_pings() or self._api.alarms.is_on(HANGING)
+        is_mute = self._member.is_mute(self._api.node_id)
+        return self._workers.has_open_pings() or self._has_worker_alarm() or is_mute
+
+    def _has_worker_alarm(self) -> bool:
+        return self._api.alarms.is_on(HANGING) or self._api.alarms.is_on("workers")
 
     def check_silence(self) -> None:
-        """Raise an alarm about workers that have left a ping unanswered for some seconds."""
+        """Raise an alarm about workers that have left a ping unanswered for some seconds, and tell
+        the other members if no worker is left."""
         workers = self._workers
         workers.count_silence()
         text = describe_hanging(workers.hanging(), is_any_answering=workers.is_any_answering())
         self._api.alarms.note(HANGING, text, "no worker hangs any more")
+        self._member.say_mute(is_mute=self._has_worker_alarm() and not workers.is_any_answering())
 
     def ping_workers(self) -> None:
         """Replace a worker that hangs."""
