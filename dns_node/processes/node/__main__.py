@@ -21,7 +21,6 @@ from dns_node import __version__
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.replication.executor import ThreadExecutor
 from dns_node.cluster.replication.housekeeping import ReplicaSettings
-from dns_node.cluster.replication.status import NEAR_ENTRIES
 from dns_node.config.address import Address
 from dns_node.config.handover import launch_from
 from dns_node.config.launch import Launch
@@ -48,6 +47,7 @@ from dns_node.doors.listening import Ports
 from dns_node.doors.zone_files.managed_files import ManagedFiles
 from dns_node.doors.zone_files.report import LoadReport
 from dns_node.integrations.directadmin.router import PanelRouter
+from dns_node.processes.node.beginning import Beginning
 from dns_node.processes.node.dns_certificate import DnsCertificate
 from dns_node.processes.node.edge_return import EdgeReturn
 from dns_node.processes.node.first_administrator import make_first_administrator
@@ -72,7 +72,6 @@ from dns_node.transports.control_channel import Channel
 
 reactor: Any = _reactor
 
-LOOK_S: Final = 0.25
 STOP_S: Final = 8.0
 """The supervisor kills after ten seconds; what is left to write is written by then."""
 
@@ -89,7 +88,7 @@ class NodeProcess:
     def __init__(self, start: dict[str, Any], launch: Launch):
         self._launch = launch
         self._exit_status = 0
-        self._is_stopping = self._was_led = False
+        self._is_stopping = False
         self._addresses = [(host, port) for host, port in start["addresses"]]
         self._supervisor = Channel(start["supervisor"], self._on_supervisor)
         self._workers = Workers(start["workers"], start["running"])
@@ -125,6 +124,9 @@ class NodeProcess:
             self._workers,
         )
         self._removal = Removal(node.data_dir, self._api.alarms)
+        self._beginning = Beginning(
+            reactor, self._member.replica, self._api.store.is_formed, self._begin
+        )
         self._api.store.host = read_host()
         self._api.store.is_mute = self._member.is_mute
         self._api.kept_out = self._member.kept_out
@@ -187,14 +189,12 @@ class NodeProcess:
             places = self._listening()
             self._say(f"Serving {counted(zones, 'zone')} from the store on {places} already.")
         self._say("Initializing raft...")
-        self._member.replica.on_leader = lambda *_: self._begin_when_formed()
-        self._member.replica.on_applied = lambda *_: self._begin_when_formed()
+        self._beginning.start()
         self._member.replica.on_settings = self._follow_cluster
         self._member.on_removed = EdgeReturn(self._launch, self._member, self._on_removed).begin
         self._removal.recall()
         await self._member.start()
         reactor.callLater(WAITING_S, self._say_waiting)
-        reactor.callLater(LOOK_S, self._keep_looking)
         self._open_doors()
         self._upkeep.start()
         self._pauses.watch(reactor)
@@ -245,36 +245,22 @@ class NodeProcess:
         places = tuple((address.host, address.port) for address in addresses)
         return Ports(reactor, door, without_missing(places), self._inherited)
 
-    def _begin_when_formed(self) -> None:
-        """Go on with the start once a leader is known, the cluster has its first command, and this
-        node has about all that was committed: one that is far behind sends who asks to others."""
-        if self._was_led or self._is_stopping:
-            return
-        status = self._member.replica.status()
-        if status.leader is not None and status.lag <= NEAR_ENTRIES and self._api.store.is_formed():
-            self._was_led = True
-            self._api.start_index = status.cluster_index
-            self._removal.end()
-            self._watch(ensureDeferred(self._begin_serving()))
-
-    def _keep_looking(self) -> None:
-        """Look again and again whether the start can go on.  No event tells that the leader has
-        been heard, or reaches a majority, and after a snapshot no further entry may come."""
-        if not self._was_led and not self._is_stopping:
-            reactor.callLater(LOOK_S, self._keep_looking)
-            self._begin_when_formed()
+    def _begin(self, cluster_index: int) -> None:
+        self._api.start_index = cluster_index
+        self._removal.end()
+        self._watch(ensureDeferred(self._begin_serving()))
 
     def _say_waiting(self) -> None:
         """Say whom this node waits for, and let systemd go on: that may take until somebody has
         started the others."""
         text = self._find_waiting()
-        if text and not self._was_led and not self._is_stopping:
+        if text and not self._beginning.has_begun and not self._is_stopping:
             self._say(text, is_always=True)
             sd_notify.notify(f"READY=1\nSTATUS={text}")
 
     def _find_waiting(self) -> str:
         """Return what this node waits for before it does its work, '' once it does."""
-        if self._was_led:
+        if self._beginning.has_begun:
             return "" if self._workers.answering.called else STARTING
         node, member, join = self._launch.node, self._member, self._launch.join
         if join is not None and not member.identity.cluster_uuid:
@@ -306,12 +292,17 @@ class NodeProcess:
         """Stop in an orderly way, once.  After SIGUSR2, this node comes back in another release."""
         if not self._is_stopping:
             self._is_stopping = True
+            self._beginning.stop()
             reactor.callLater(STOP_S, self._end)
             ensureDeferred(self._stop(by)).addErrback(self._failed).addBoth(lambda _: self._end())
 
     async def _stop(self, by: int) -> None:
         self._member.on_removed = self._on_removed
-        if by != signal.SIGUSR2 and self._launch.settings.leave_on_stop and self._was_led:
+        if (
+            by != signal.SIGUSR2
+            and self._launch.settings.leave_on_stop
+            and self._beginning.has_begun
+        ):
             answer = await self._api.remove_member(self._launch.node.id, Actor("stop"))
             self._say(f"leaving the cluster: {answer}", is_always=True)
         self._files.stop()

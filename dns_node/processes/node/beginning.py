@@ -1,0 +1,53 @@
+"""When a node that has started may begin its work."""
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from dns_node.cluster.replication.replica import Replica
+from dns_node.cluster.replication.status import NEAR_ENTRIES
+
+LOOK_S: Final = 0.25
+
+
+class Beginning:
+    """Calls *on_begin(index)* once: when a leader is known, the cluster has its first command
+    (*is_formed()*), and *replica* has applied about all that was committed, which ends at *index*.
+    A node that is far behind leaves the clients to the others."""
+
+    def __init__(
+        self,
+        clock: Any,
+        replica: Replica,
+        is_formed: Callable[[], bool],
+        on_begin: Callable[[int], None],
+    ):
+        self._clock, self._replica = clock, replica
+        self._is_formed, self._on_begin = is_formed, on_begin
+        self._is_waiting = False
+        self.has_begun = False
+
+    def start(self) -> None:
+        """Follow the replica until the node can begin."""
+        self._is_waiting = True
+        self._replica.on_leader = lambda *_: self._look()
+        self._replica.on_applied = lambda *_: self._look()
+        self._clock.callLater(LOOK_S, self._keep_looking)
+
+    def stop(self) -> None:
+        """Never begin, unless that has happened."""
+        self._is_waiting = False
+
+    def _look(self) -> None:
+        if not self._is_waiting:
+            return
+        status = self._replica.status()
+        if status.leader is not None and status.lag <= NEAR_ENTRIES and self._is_formed():
+            self._is_waiting, self.has_begun = False, True
+            self._on_begin(status.cluster_index)
+
+    def _keep_looking(self) -> None:
+        """No event tells that the leader has been heard, or reaches a majority, and after a
+        snapshot no further entry may come."""
+        if self._is_waiting:
+            self._clock.callLater(LOOK_S, self._keep_looking)
+            self._look()
