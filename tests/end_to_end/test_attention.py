@@ -1,6 +1,8 @@
 """What a node tells its operator when others are gone, and when they are back."""
 
+import itertools
 import re
+import signal
 from pathlib import Path
 
 import pytest
@@ -111,3 +113,21 @@ def test_workers_log_in_the_common_form_and_a_quiet_node_logs_errors_only(
         return any(map(said.search, process.err.since()))
 
     eventually(is_noted, 20, "the worker to have the settings, and a query to log", 0.1)
+
+
+def test_no_change_is_called_visible_on_a_node_whose_workers_hang(cluster_of: ClusterOf) -> None:
+    cluster = cluster_of().start_all()
+    numbers = itertools.count()
+
+    def unreachable(n: int) -> str:
+        name = f"h{next(numbers)}.example.com"
+        reply = cluster.done(n, "ADD:", name, "A", "192.0.2.1", "wait=all").lines[-1]
+        return reply.partition("unreachable: ")[2]
+
+    cluster.kill(2, signal.SIGSTOP, "worker")
+    try:
+        eventually(lambda: unreachable(2) == "2", 18, "the node to notice", 0.2)
+        assert [unreachable(0), unreachable(1)] == ["2", "2"]
+    finally:
+        cluster.kill(2, signal.SIGCONT, "worker")
+    eventually(lambda: not any(map(unreachable, range(3))), 10, "all to serve again", 0.2)

@@ -1,0 +1,117 @@
+"""A node that has missed changes says so, and begins its work once it has them."""
+
+import random
+from types import SimpleNamespace
+
+import pytest
+
+from dns_node.cluster.operations.key_values import PutKey
+from dns_node.cluster.replication.housekeeping import ReplicaSettings
+from dns_node.cluster.replication.log_compaction import LIVE_S
+from dns_node.cluster.replication.status import NEAR_ENTRIES
+from dns_node.control.alarms import Alarms
+from dns_node.control.status import find_members
+from dns_node.processes.node.beginning import Beginning
+from dns_node.processes.node.outlook import LAG_S
+from dns_node.processes.node.watch import LOOK_S, Watch
+from tests.simulation.transfers import Transfers
+
+
+def come_back(new_cluster, size, missed):
+    """Return a cluster, its leader, and a node that has just started.  It has *missed* so many
+    entries, which the log has dropped: it stays behind until the test sends a snapshot."""
+    cluster = new_cluster(size, settings=ReplicaSettings(absent_s_max=1))
+    cluster.form()
+    leader = cluster.elect()
+    late = min(cluster.voters - {leader})
+    cluster.run_until(cluster.is_equal)
+    cluster.run(1)
+    cluster.crash(late)
+    for number in range(missed):
+        cluster.do(leader, PutKey("k", str(number)))
+    cluster.run(4)
+    cluster.boot(late)
+    return cluster, leader, late
+
+
+def begin(cluster, node):
+    """Return a list that gets the cluster's last entry when *node* begins its work."""
+    begun = []
+    host = cluster.hosts[node]
+    Beginning(host.reactor, host.replica, lambda: True, begun.append).start()
+    return begun
+
+
+def watch(cluster, node):
+    """Return the alarms of *node*, and the watch that raises them."""
+    host, alarms = cluster.hosts[node], Alarms()
+    members = SimpleNamespace(is_removed=False)
+    member = SimpleNamespace(replica=host.replica, members=members, missing=dict)
+    return alarms, Watch(host.reactor, member, alarms, dict, bool)
+
+
+def test_a_node_counts_the_entries_that_its_log_lacks_and_begins_when_it_has_them(new_cluster):
+    missed = NEAR_ENTRIES + 1
+    cluster, leader, late = come_back(new_cluster, 3, missed)
+    begun = begin(cluster, late)
+    cluster.run(3)
+    status = cluster.replicas[late].status()
+    assert (status.leader, status.lag, begun) == (leader, missed, [])
+    assert [each.lag for each in find_members(status) if each.node == late] == [missed]
+    Transfers(cluster, random.Random(1), 0)
+    cluster.run(3)
+    assert begun == [cluster.replicas[leader].status().applied_index]
+
+
+def test_a_node_begins_although_no_entry_follows_its_snapshot(new_cluster):
+    cluster, leader, late = come_back(new_cluster, 5, NEAR_ENTRIES + 1)
+    begun = begin(cluster, late)
+    cluster.elect()
+    last = cluster.replicas[leader].status().applied_index
+    transfers = Transfers(cluster, random.Random(1), 0)
+    transfers.want(late, leader)
+    cluster.isolate(late)
+    cluster.run(LIVE_S + 1)
+    assert (transfers.installed, begun) == (1, [])
+    # It hears the leader first, and only then that the leader reaches a majority.
+    cluster.connect(late, leader)
+    cluster.run(3)
+    assert begun == [last] == [cluster.replicas[leader].status().applied_index]
+
+
+@pytest.mark.parametrize("missed", [3, NEAR_ENTRIES + 1])
+def test_a_lag_that_lasts_is_an_alarm_until_the_node_has_caught_up(new_cluster, missed):
+    cluster, _, late = come_back(new_cluster, 3, missed)
+    alarms, watching = watch(cluster, late)
+    cluster.elect()
+
+    def look_for(seconds):
+        for _ in range(round(seconds / LOOK_S)):
+            if watching.has_work():
+                watching.look()
+            cluster.run(LOOK_S)
+        return list(alarms.by_subject())
+
+    assert look_for(LAG_S) == []
+    assert look_for(3) == ["lag"]
+    Transfers(cluster, random.Random(1), 0)
+    assert look_for(5) == []
+    assert not watching.has_work()
+
+
+def test_a_follower_that_always_lacks_the_newest_changes_raises_no_alarm(new_cluster):
+    cluster = new_cluster(3)
+    cluster.form()
+    leader = cluster.elect()
+    follower = min(cluster.voters - {leader})
+    alarms, watching = watch(cluster, follower)
+    looks_s = []
+    for number in range(round((LAG_S + 3) / 0.01)):
+        cluster.propose(leader, number)
+        cluster.run(0.009)
+        is_due = not looks_s or cluster.now_s >= looks_s[-1] + LOOK_S
+        if is_due and cluster.replicas[follower].status().lag:
+            looks_s.append(cluster.now_s)
+            watching.look()
+            assert alarms.listed() == []
+    assert looks_s[-1] - looks_s[0] > LAG_S
