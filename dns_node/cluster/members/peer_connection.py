@@ -18,6 +18,7 @@ from dns_node.cluster.members.hello import (
     parse_hello,
     parse_refusal,
 )
+from dns_node.cluster.members.lent_link import LentLink
 from dns_node.cluster.members.link_sockets import LinkCredentials
 from dns_node.cluster.members.location import join_location
 from dns_node.diagnostics.errors import WireError
@@ -107,6 +108,7 @@ class PeerConnection(TwistedProtocol):
         self._has_sent = False
         """Whether data was sent since the last tick."""
         self._timer: Any = None
+        self._lent: LentLink | None = None
 
     # Called by Twisted
 
@@ -218,6 +220,8 @@ class PeerConnection(TwistedProtocol):
 
     def close(self) -> None:
         """Close within a second, after sending what was written."""
+        if self._lent is not None:
+            self._lent.interrupt()
         if self.is_closed:
             return
         self.is_closed = True
@@ -231,7 +235,9 @@ class PeerConnection(TwistedProtocol):
 
     def abort(self) -> None:
         """Close at once; nothing more is delivered."""
-        if self.transport is not None and not self._is_lost:
+        if self._lent is not None:
+            self._lent.interrupt()
+        elif self.transport is not None and not self._is_lost:
             self.is_closed = True
             self.transport.abortConnection()
 
@@ -246,6 +252,21 @@ class PeerConnection(TwistedProtocol):
         self._silent_ticks = 0
         if not self.is_closed:
             self.transport.resumeProducing()
+
+    def lend(self) -> LentLink:
+        """Return the connection for another thread, which may use it from the next turn of the
+        reactor on.  Here, it counts as closed, and is lost once that thread has returned it."""
+        self.pause_reading()
+        self.is_closed = True
+
+        def take_back() -> None:
+            lent.close()
+            self._lent = None
+            self.abort()
+
+        reactor = self.owner.reactor
+        lent = self._lent = LentLink(self.transport, lambda: reactor.callFromThread(take_back))
+        return lent
 
     # Internal
 

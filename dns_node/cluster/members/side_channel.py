@@ -2,11 +2,13 @@
 keys and statistics."""
 
 from collections import deque
+from collections.abc import Callable
 from typing import Any
 
 from twisted.internet.defer import Deferred
 
 from dns_node.cluster.members.hello import Peer
+from dns_node.cluster.members.lent_link import LentLink
 from dns_node.cluster.members.peer_connection import PeerConnection
 
 RECEIVE_OCTETS_MAX = 4 * 1024 * 1024
@@ -20,8 +22,7 @@ class ChannelClosedError(Exception):
 
 
 class SideChannel:
-    """An accepted side connection to *peer*; *kind* is ``snapshot``, ``join``, ``key`` or
-    ``statistics``."""
+    """An accepted side connection to *peer*; *kind* is one of `hello.KINDS`."""
 
     def __init__(self, connection: PeerConnection, peer: Peer, kind: str) -> None:
         self.peer = peer
@@ -32,6 +33,8 @@ class SideChannel:
         self._reading: Deferred[None] | None = None
         self._writing: Deferred[None] | None = None
         self._why_closed = ""
+        self.on_frame: Callable[[bytes], None] | None = None
+        """If set, it gets the frames in place of `receive`."""
         connection.on_drained = self._on_drained
 
     async def receive(self, timeout_s: float = 30.0) -> bytes:
@@ -76,6 +79,14 @@ class SideChannel:
                     timer.cancel()
         self._check_open()
 
+    def send_now(self, octets: bytes) -> bool:
+        """Send one frame; return False, and send nothing, unless the socket has room."""
+        return not self._connection.is_paused and self._connection.send(octets)
+
+    def lend(self) -> LentLink:
+        """See `PeerConnection.lend`."""
+        return self._connection.lend()
+
     def close(self) -> None:
         """Close after everything was sent; closing twice is harmless."""
         self._connection.close()
@@ -86,6 +97,9 @@ class SideChannel:
 
     def frame_received(self, octets: bytes) -> None:
         """Take one frame from the connection; the peer has to wait while 4 MiB are unread."""
+        if self.on_frame is not None:
+            self.on_frame(octets)
+            return
         self._received.append(octets)
         self._received_octets += len(octets)
         if self._received_octets > RECEIVE_OCTETS_MAX and not self._connection.is_reading_paused:

@@ -4,6 +4,7 @@ from collections.abc import Callable
 
 from dns_node.cluster.operations.codec import CodecError
 from dns_node.cluster.operations.judge import describe_value_fault
+from dns_node.cluster.replication.express import parse_receipt
 from dns_node.cluster.replication.memory import are_apart, parse_reminder
 from dns_node.cluster.replication.participants import Participants
 from dns_node.cluster.replication.parts import Parts
@@ -51,9 +52,24 @@ class Incoming:
         try:
             return self._take(node, parse_envelope(octets))
         except CodecError as error:
-            self._faults.report("bad_frames", f"node {node}", f"sent {error}")
-            self._on_expel(node, "sent a frame that is not understood")
+            self._expel(node, error)
             return False
+
+    def take_receipt(self, node: str, octets: bytes) -> bool:
+        """Take the answer of *node* to express entries; return what `take` does."""
+        try:
+            receipt = parse_receipt(octets)
+        except CodecError as error:
+            self._expel(node, error)
+            return False
+        consensus = self._parts.consensus
+        if node in self._permissions.up:
+            consensus.take_receipt(node, receipt)
+        return consensus.core is not None and consensus.core.has_work
+
+    def _expel(self, node: str, error: CodecError) -> None:
+        self._faults.report("bad_frames", f"node {node}", f"sent {error}")
+        self._on_expel(node, "sent a frame that is not understood")
 
     def _take(self, node: str, envelope: Envelope) -> bool:
         if self._permissions.is_bound(node):

@@ -149,6 +149,11 @@ class _RaftCore(SyncObj):
 
     _SyncObj__sendAppendEntries = send_entries
 
+    def leave_out_all(self) -> None:
+        """Note that the followers get the new entries with the next message."""
+        self.told_index = self._SyncObj__raftLog.last_index
+        self.left_out = set(self._SyncObj__connectedNodes)
+
     def _SyncObj__setCurrentTerm(self, term: int, voted_for: str | None) -> None:  # noqa: N802
         if voted_for == self.selfNode.id:  # This node stands for election.
             term = find_new_term(term - 1, self.now_ms())
@@ -209,6 +214,8 @@ class RaftCore:
         """Whether a tick is due at once, and not only because of the time."""
         self.is_thrifty = False
         """While true, ticks send entries only to the quickest voters that make a majority."""
+        self.send_express: Callable[[str, int, int, int], bool] = lambda *_: False
+        """See `ExpressSender.send`."""
         self._quickest = Quickest()
         self._ticked_s = float("-inf")
         self._port = _Port(on_send)
@@ -341,11 +348,23 @@ class RaftCore:
         with self._entered:
             core.doTick()
             if core._SyncObj__raftState == _LEADER and core.told_index < self._journal.last_index:
-                hearers = self._quickest.choose(self._others.ids) if self.is_thrifty else ()
-                core.send_entries(hearers)
+                self._send_new_entries()
             self._hold_membership()
         self.has_work = self._is_behind()
         self._report()
+
+    def _send_new_entries(self) -> None:
+        core = self._core
+        quickest = self._quickest.choose(self._others.ids) if self.is_thrifty else ()
+        hearers = [
+            node
+            for node in quickest
+            if not self.send_express(node, self.term, core.told_index, self.match_index(node))
+        ]
+        if quickest and not hearers:
+            core.leave_out_all()
+        else:
+            core.send_entries(hearers)
 
     @property
     def has_news(self) -> bool:

@@ -1,0 +1,69 @@
+"""A connection between nodes that the reactor has lent to a thread, whose calls block."""
+
+import socket
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any
+
+from OpenSSL import SSL
+
+from dns_node.cluster.members.frames import DATA, FrameReader, compose_frame
+
+READ_OCTETS = 1 << 15
+SILENT_S_MAX = 6.0
+
+
+class LentLink:
+    """Uses the socket and the TLS session of Twisted's *transport*, which nobody else may touch
+    until *on_return* is called.  A ``with`` block returns it."""
+
+    def __init__(self, transport: Any, on_return: Callable[[], None]):
+        self._session: SSL.Connection = transport.getHandle()
+        self._socket: socket.socket = transport.transport.getHandle().dup()
+        self._socket.settimeout(SILENT_S_MAX)
+        self._on_return = on_return
+        self._reader = FrameReader()
+        self._reader.accept_all()
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, *_: object) -> None:
+        self._on_return()
+
+    def receive(self) -> bytes:
+        """Return the next data frame.  Raises EOFError when the connection has ended, failed or
+        gone silent, and WireError for a malformed frame."""
+        try:
+            while True:
+                while (frame := self._reader.next_frame()) is not None:
+                    if frame[0] == DATA:
+                        return frame[1]
+                self._read()
+        except (OSError, SSL.Error) as error:
+            raise EOFError from error
+
+    def _read(self) -> None:
+        if not (records := self._socket.recv(READ_OCTETS)):
+            raise EOFError
+        self._session.bio_write(records)
+        with suppress(SSL.WantReadError):
+            while True:
+                self._reader.feed(self._session.recv(READ_OCTETS))
+
+    def send(self, octets: bytes) -> None:
+        """Send a small data frame; raises EOFError."""
+        try:
+            self._session.send(compose_frame(DATA, octets))
+            self._socket.sendall(self._session.bio_read(READ_OCTETS))
+        except (OSError, SSL.Error) as error:
+            raise EOFError from error
+
+    def interrupt(self) -> None:
+        """Make the other calls raise EOFError; for the reactor's thread."""
+        with suppress(OSError):
+            self._socket.shutdown(socket.SHUT_RDWR)
+
+    def close(self) -> None:
+        """Let go of the socket, once the link is returned."""
+        self._socket.close()
