@@ -44,12 +44,14 @@ class LentLink:
             raise EOFError from error
 
     def _read(self) -> None:
-        if not (records := self._socket.recv(READ_OCTETS)):
-            raise EOFError
-        self._session.bio_write(records)
-        with suppress(SSL.WantReadError):
-            while True:
-                self._reader.feed(self._session.recv(READ_OCTETS))
+        try:
+            octets = self._session.recv(READ_OCTETS)
+        except SSL.WantReadError:
+            if not (records := self._socket.recv(READ_OCTETS)):
+                raise EOFError from None
+            self._session.bio_write(records)
+        else:
+            self._reader.feed(octets)
 
     def send(self, octets: bytes) -> None:
         """Send a small data frame; raises EOFError."""

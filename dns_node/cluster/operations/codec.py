@@ -90,6 +90,11 @@ class _NodeName(msgspec.Struct):
 _plain = Codec(_NodeName)
 
 
+def compose_regular(payload: bytes) -> bytes:
+    """Return the command of a log entry with *payload*, as the core writes it."""
+    return bytes((REGULAR_TYPE,)) + _plain.dumps((0, (payload,)))
+
+
 def parse_payload(command: bytes) -> bytes | None:
     """Return the payload of a log entry's *command* (None: a no-op or a change of membership).
 

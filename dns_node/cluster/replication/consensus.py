@@ -64,7 +64,7 @@ class Consensus:
         self.guard = Guard(ELECTION_MIN_S)
         self.express = ExpressReceiver(journal, find_leader)
         """`receive` and `step` have to be called within a ``with`` block of this."""
-        self._sender = ExpressSender(journal, send_express)
+        self._sender = ExpressSender(send_express)
         self.core: RaftCore | None = None
         self._up: dict[str, bool] = {}
         self._outbox: deque[tuple[int, int, str, RaftMessage]] = deque()

@@ -24,7 +24,7 @@ from dns_node.cluster.operations.codec import NOT_MSGPACK, REGULAR_TYPE, CodecEr
 from dns_node.cluster.replication.journal import Journal
 from dns_node.cluster.replication.raft_messages import LogEntry, Number
 
-FRAME_OCTETS_MAX = 64 << 10
+COMMAND_OCTETS_MAX = 64 << 10
 """For larger entries, the usual way adds little."""
 TAKEN_MAX = 256
 """So many entries may wait for a reactor that is busy."""
@@ -32,14 +32,6 @@ PATIENCE_S = 0.01
 """For so long an entry waits while the reactor works on the log."""
 
 _REGULAR = bytes((REGULAR_TYPE,))
-
-
-class Entries(msgspec.Struct, frozen=True, array_like=True):
-    """The *commands* of the entries of *term* from *first_index* on."""
-
-    term: Number
-    first_index: Number
-    commands: tuple[bytes, ...]
 
 
 class Receipt(msgspec.Struct, frozen=True, array_like=True):
@@ -50,7 +42,7 @@ class Receipt(msgspec.Struct, frozen=True, array_like=True):
 
 
 _encode = msgspec.msgpack.Encoder().encode
-_entries, _receipts = msgspec.msgpack.Decoder(Entries), msgspec.msgpack.Decoder(Receipt)
+_entries, _receipts = msgspec.msgpack.Decoder(LogEntry), msgspec.msgpack.Decoder(Receipt)
 
 
 def parse_receipt(octets: bytes) -> Receipt:
@@ -61,34 +53,23 @@ def parse_receipt(octets: bytes) -> Receipt:
         raise CodecError(f"a malformed receipt: {error}") from error
 
 
-def _are_regular(commands: tuple[bytes, ...]) -> bool:
-    """Return whether none of *commands* is one that the core has to see at once."""
-    return {each[:1] for each in commands} == {_REGULAR}
-
-
 class ExpressSender:
     """The leader's side.  *send(node, octets)* returns False when it has no connection for that."""
 
-    def __init__(self, journal: Journal, send: Callable[[str, bytes], bool]):
-        self._journal, self._send = journal, send
+    def __init__(self, send: Callable[[str, bytes], bool]):
+        self._send = send
         self._sent: dict[str, int] = {}
         """The last entry that each follower was sent, unless it has declined one since."""
 
-    def send(self, node: str, term: int, previous_index: int, match_index: int) -> bool:
-        """Send *node*, which has confirmed the log up to *match_index*, the entries after
-        *previous_index*.  Return False if they have to go the usual way."""
-        journal = self._journal
-        if match_index < previous_index != self._sent.get(node):
-            return False  # They would overtake others, and be declined.
-        if journal.term_at(previous_index) != term:
+    def send(self, node: str, entry: LogEntry, match_index: int) -> bool:
+        """Send *entry*, the next of the log, to *node*, which has confirmed the log up to
+        *match_index*.  Return False if it has to go the usual way."""
+        command, index, _ = entry
+        if index - 1 not in (match_index, self._sent.get(node)):
+            return False  # It would overtake others, and be declined.
+        if len(command) > COMMAND_OCTETS_MAX or not self._send(node, _encode(entry)):
             return False
-        entries = journal[previous_index + 1 - journal.first_index :]
-        commands = tuple([command for command, _, _ in entries])
-        if sum(map(len, commands)) > FRAME_OCTETS_MAX or not _are_regular(commands):
-            return False
-        if not self._send(node, _encode(Entries(term, previous_index + 1, commands))):
-            return False
-        self._sent[node] = previous_index + len(commands)
+        self._sent[node] = index
         return True
 
     def forget(self, node: str) -> None:
@@ -134,31 +115,30 @@ class ExpressReceiver:
                     self._journal.add(*entry)
 
     def answer(self, fingerprint: str, octets: bytes) -> bytes:
-        """Write the entries that the peer with this key has sent, and return the receipt.  Safe in
-        any thread; waits for the disk.  Raises CodecError when they are malformed."""
+        """Write the entry that the peer with this key has sent, and return the receipt.  Safe in
+        any thread; waits for the disk.  Raises CodecError when it is malformed."""
         try:
-            sent = _entries.decode(octets)
+            entry: LogEntry = _entries.decode(octets)
         except NOT_MSGPACK as error:
-            raise CodecError(f"malformed entries: {error}") from error
-        journal = self._journal
-        # First the disk: whatever the reactor makes of these entries is written after them.
-        with journal.disk_lock:
-            entries = self._take(fingerprint, sent)
-            is_written = entries is not None and journal.write(entries)  # E4
-        last_index = sent.first_index + len(sent.commands) - 1
-        return _encode(Receipt(sent.term, last_index if is_written else 0))
+            raise CodecError(f"a malformed entry: {error}") from error
+        command, index, term = entry
+        if command[:1] != _REGULAR or len(command) > COMMAND_OCTETS_MAX:
+            raise CodecError("an entry that has to go the usual way")
+        # First the disk: whatever the reactor makes of this entry is written after it.
+        with self._journal.disk_lock:
+            is_written = self._take(fingerprint, entry) and self._journal.write((entry,))  # E4
+        return _encode(Receipt(term, index if is_written else 0))
 
-    def _take(self, fingerprint: str, sent: Entries) -> list[LogEntry] | None:
-        if not _are_regular(sent.commands) or not self._lock.acquire(timeout=PATIENCE_S):
-            return None
+    def _take(self, fingerprint: str, entry: LogEntry) -> bool:
+        _, index, term = entry
+        if not self._lock.acquire(timeout=PATIENCE_S):
+            return False
         try:
-            if self._leader != (fingerprint, sent.term) or len(self._taken) >= TAKEN_MAX:  # E1
-                return None
-            if sent.first_index > self._journal.written_index + 1:  # E2
-                return None
-            numbered = enumerate(sent.commands, sent.first_index)
-            entries = [(command, index, sent.term) for index, command in numbered]
-            self._taken += entries
-            return entries
+            if self._leader != (fingerprint, term) or len(self._taken) >= TAKEN_MAX:  # E1
+                return False
+            if index > self._journal.written_index + 1:  # E2
+                return False
+            self._taken.append(entry)
+            return True
         finally:
             self._lock.release()

@@ -19,7 +19,7 @@ from pysyncobj import FAIL_REASON, SyncObj, SyncObjConf, replicated
 from pysyncobj.node import Node as CoreNode
 from pysyncobj.transport import Transport
 
-from dns_node.cluster.operations.codec import Codec, change_voters, parse_membership
+from dns_node.cluster.operations.codec import Codec, change_voters, compose_regular, parse_membership
 from dns_node.cluster.replication.core_tables import Indexes, Voters
 from dns_node.cluster.replication.guard import Facts
 from dns_node.cluster.replication.journal import Journal
@@ -27,6 +27,7 @@ from dns_node.cluster.replication.pace import Quickest
 from dns_node.cluster.replication.raft_messages import (
     Ack,
     AppendEntries,
+    LogEntry,
     RaftMessage,
     TimeoutNow,
     from_core,
@@ -213,8 +214,8 @@ class RaftCore:
         self.has_work = True
         """Whether a tick is due at once, and not only because of the time."""
         self.is_thrifty = False
-        """While true, ticks send entries only to the quickest voters that make a majority."""
-        self.send_express: Callable[[str, int, int, int], bool] = lambda *_: False
+        """While true, new entries go only to the quickest voters that make a majority."""
+        self.send_express: Callable[[str, LogEntry, int], bool] = lambda *_: False
         """See `ExpressSender.send`."""
         self._quickest = Quickest()
         self._ticked_s = float("-inf")
@@ -348,23 +349,14 @@ class RaftCore:
         with self._entered:
             core.doTick()
             if core._SyncObj__raftState == _LEADER and core.told_index < self._journal.last_index:
-                self._send_new_entries()
+                core.send_entries(self._find_hearers())
             self._hold_membership()
         self.has_work = self._is_behind()
         self._report()
 
-    def _send_new_entries(self) -> None:
-        core = self._core
-        quickest = self._quickest.choose(self._others.ids) if self.is_thrifty else ()
-        hearers = [
-            node
-            for node in quickest
-            if not self.send_express(node, self.term, core.told_index, self.match_index(node))
-        ]
-        if quickest and not hearers:
-            core.leave_out_all()
-        else:
-            core.send_entries(hearers)
+    def _find_hearers(self) -> list[str]:
+        """Return the followers that get new entries at once; none if all do."""
+        return self._quickest.choose(self._others.ids) if self.is_thrifty else []
 
     @property
     def has_news(self) -> bool:
@@ -425,9 +417,21 @@ class RaftCore:
         self._core.conf.raftMinTimeout = RESTING_ELECTION_MIN_S if is_resting else ELECTION_MIN_S
 
     def submit(self, payload: bytes) -> None:
-        """Queue a payload: the next tick appends it if this node still leads."""
-        self.has_work = True
-        self._core.cmd(payload)  # The store thread answers, by operation id.
+        """Have a payload appended, by the next tick at the latest, if this node still leads."""
+        hearers = self._find_hearers()
+        if not (hearers and self.is_leader):
+            self.has_work = True
+            self._core.cmd(payload)  # The store thread answers, by operation id.
+            return
+        # This is the entry that the tick would append.  It leaves first, because its way is longer
+        # than that to this node's disk.
+        entry = compose_regular(payload), self._journal.last_index + 1, self.term
+        are_sent = [self.send_express(node, entry, self.match_index(node)) for node in hearers]
+        self._journal.add(*entry)
+        if all(are_sent):
+            self._core.leave_out_all()
+        else:
+            self.has_work = True
 
     def change_voter(self, node: str, is_added: bool, on_end: Callable[[str], None]) -> None:
         """Queue the addition or removal of a voter.  ``on_end("")`` is called when it is committed.

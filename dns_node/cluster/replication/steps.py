@@ -59,10 +59,10 @@ class Steps:
             return
         may_stand = parts.memory.may_stand(journal)
         core.allow_to_stand(may_stand)
+        core.is_thrifty = self._is_gathering
         is_open = not self.hand_over.go_on(core, self._seconds())
         if is_open and self._proposer.waiting and consensus.may_propose(QUORUM_CONTACT_S):
             self._append_proposals(core)
-        core.is_thrifty = self._is_gathering
         consensus.step()
         if consensus.core is not core:
             return
