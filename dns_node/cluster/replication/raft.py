@@ -19,7 +19,12 @@ from pysyncobj import FAIL_REASON, SyncObj, SyncObjConf, replicated
 from pysyncobj.node import Node as CoreNode
 from pysyncobj.transport import Transport
 
-from dns_node.cluster.operations.codec import Codec, change_voters, compose_regular, parse_membership
+from dns_node.cluster.operations.codec import (
+    Codec,
+    change_voters,
+    compose_regular,
+    parse_membership,
+)
 from dns_node.cluster.replication.core_tables import Indexes, Voters
 from dns_node.cluster.replication.guard import Facts
 from dns_node.cluster.replication.journal import Journal
