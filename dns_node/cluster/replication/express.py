@@ -78,7 +78,8 @@ class ExpressSender:
 
 
 class ExpressReceiver:
-    """The follower's side.  The reactor works on the log only in a ``with`` block of this (E3).
+    """The follower's side.  The reactor works on the log only in a ``with`` block of this (E3),
+    and never in two at once.
 
     *find_leader()* returns the fingerprint and the term of the leader that the core follows."""
 
@@ -101,8 +102,8 @@ class ExpressReceiver:
         try:
             journal = self._journal
             leader = self._find_leader() if kind is None else None
-            if leader is not None and journal.term_at(journal.durable_index) == leader[1]:  # E1
-                self._leader = leader
+            is_prefix = leader is not None and journal.term_at(journal.durable_index) == leader[1]
+            self._leader = leader if is_prefix else None  # E1
         finally:
             self._lock.release()
 

@@ -57,6 +57,9 @@ class Journal:
         self._call_from_thread = call_from_thread
         self.on_durable = on_durable
         self.on_failure = on_failure
+        self.on_writing: Callable[[LogEntry], None] | None = None
+        """Called in the executor just before it writes a group that begins with this entry.  What
+        another thread does then no longer takes the interpreter from this one."""
         self._cache_octets = cache_octets
         self.is_whole = False
         """While true, open-ended slices are not capped (the core rolls back a conflicting tail)."""
@@ -430,6 +433,8 @@ class Journal:
         group.append(PutMeta(b"commit", commit_index))
         if marks != self._marks_written:
             group.append(PutMeta(b"memory", marks))
+        if (on_writing := self.on_writing) and isinstance(group[0], tuple):
+            on_writing(group[0])
         with self.disk_lock:
             if not self.write(group):
                 return

@@ -121,6 +121,7 @@ class Steps:
         was_leading, known.is_leading = known.is_leading, is_leading
         known.leader, known.term = leader, term
         parts.reports.is_due = True  # A new leader knows nothing about this node yet.
+        parts.journal.on_writing = parts.applier.prepare if is_leading else None
         if is_leading and not was_leading:
             parts.progress.begin_leading()
         if leader == self._proposer.node and not is_leading:
