@@ -31,6 +31,9 @@ class Machine:
     def digests(self):
         return []
 
+    def discard(self):
+        pass
+
     def apply(self, entries):
         self.seen += entries
         return []
