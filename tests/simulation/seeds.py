@@ -5,7 +5,7 @@ import tempfile
 import traceback
 import zlib
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from pathlib import Path
 from unittest.mock import patch
 
@@ -19,6 +19,8 @@ from tests.simulation.oracle import Violation
 
 FEW_OUTCOMES = 5
 """So few are remembered in one of three seeds: some changes are then too old to be tried again."""
+LOOSE_STREAMS = {"STEADY_ENTRIES": 0, "STEADY_GAP_S": 0.2, "PAUSE_S": 0.5}
+"""Under faults, few streams are as long and as fast as real ones; so any two entries make one."""
 
 
 @contextmanager
@@ -45,14 +47,13 @@ def run_seed(seed: int) -> Report:
     """Return what *seed* came to; its violation, if there is one, is text."""
     random.seed(seed)
     outcomes_max = OUTCOMES_MAX if seed % 3 else FEW_OUTCOMES
-    # Few seeds have streams as long as real ones, so for every second one any two entries are one.
-    steady_entries = pace.STEADY_ENTRIES if seed % 2 else 0
+    has_streams = seed % 2 == 0
     with (
         world() as directory,
         patch.object(outcomes, "OUTCOMES_MAX", outcomes_max),
-        patch.object(pace, "STEADY_ENTRIES", steady_entries),
+        patch.multiple(pace, **LOOSE_STREAMS) if has_streams else nullcontext(),
     ):
-        faults = Faults(directory, seed)
+        faults = Faults(directory, seed, has_streams)
         try:
             return faults.run()
         except Violation as violation:

@@ -10,17 +10,7 @@ from dns_node.cluster.replication.raft_messages import (
     parse_envelope,
     parse_message,
 )
-
-TURN_S = 0.0005
-SOON_S = 0.006
-
-
-def change(cluster, node, number):
-    """Make a change at *node*; return how long that took."""
-    began_s, answers = cluster.now_s, cluster.propose(node, number)
-    while not answers:
-        cluster.turn(TURN_S)
-    return cluster.now_s - began_s
+from tests.simulation.streaming import SOON_S, TURN_S, change, changes_at, streaming
 
 
 def until_equal(cluster):
@@ -31,18 +21,10 @@ def until_equal(cluster):
     return cluster.now_s - began_s
 
 
-def streaming(new_cluster, changes, size=3):
-    """Return a cluster that has just made *changes* one after the other, its leader and another."""
-    cluster = new_cluster(size)
-    leader = cluster.elect()
-    cluster.run(1)
-    changes_at(cluster, leader, 0, changes)
-    return cluster, leader, next(node for node in cluster.replicas if node != leader)
-
-
 def count_messages(cluster, monkeypatch):
-    """Return how many messages with or without entries each node gets from now on."""
+    """Return how many messages with or without entries each node gets from now on, by any way."""
     counts, send = Counter(), cluster.network.send
+    cluster.express.sent = counts
 
     def counted(source, target, octets):
         envelope = parse_envelope(octets)
@@ -58,10 +40,8 @@ def move_away(cluster, leader, follower, delay_s_max):
     cluster.network.connections[frozenset((leader, follower))].delays[leader, follower] = (
         delay_s_max
     )
-
-
-def changes_at(cluster, node, first, count):
-    return [change(cluster, node, number) for number in range(first, first + count)]
+    if line := cluster.express.lines.get((leader, follower)):
+        line.delay_s_max = delay_s_max
 
 
 @pytest.mark.parametrize("size", [3, 4, 5])

@@ -81,8 +81,9 @@ class Transfers:
         cluster = self._cluster
         node, host = transfer.target, cluster.hosts[transfer.target]
         replica = host.replica
-        is_same = replica is not None and host.lives == transfer.life
-        if not is_same or not replica.is_open:
+        if replica is None or host.lives != transfer.life:
+            return  # In its new life, the node may be busy with another snapshot.
+        if not replica.is_open:
             self._busy.pop(node, None)
             return
         machine = host.machine
