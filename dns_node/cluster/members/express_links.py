@@ -3,12 +3,12 @@ that gets them, for as long as the stream of changes lasts."""
 
 import threading
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
 from twisted.internet.defer import Deferred
-from twisted.internet.task import deferLater
 
 from dns_node.cluster.members.hello import Peer
 from dns_node.cluster.members.lent_link import LentLink
@@ -32,6 +32,15 @@ class _Follower:
     is_dialed: bool = False
     channel: SideChannel | None = None
     has_answered: bool = False
+    timer: Any = None
+
+    def hang_up(self) -> None:
+        """End the channel; the next frame dials again."""
+        if self.timer is not None and self.timer.active():
+            self.timer.cancel()
+        if self.channel is not None:
+            self.channel.abort()
+        self.channel, self.is_dialed = None, False
 
 
 class ExpressLinks:
@@ -59,9 +68,8 @@ class ExpressLinks:
 
     def peer_disconnected(self, peer: Peer) -> None:
         """Note that the link to *peer* is down: its receipts no longer count (M4)."""
-        follower = self._followers.pop(peer.node, None)
-        if follower is not None and follower.channel is not None:
-            follower.channel.abort()
+        if (follower := self._followers.pop(peer.node, None)) is not None:
+            follower.hang_up()
 
     def send(self, node: str, octets: bytes) -> bool:
         """Send a frame to *node*.  Return False when there is no connection; one is made then."""
@@ -71,26 +79,30 @@ class ExpressLinks:
             return follower.channel.send_now(octets)
         if not follower.is_dialed:
             follower.is_dialed = True
-            Deferred.fromCoroutine(self._keep(follower))
+            Deferred.fromCoroutine(self._dial(follower))
         return False
 
-    async def _keep(self, follower: _Follower) -> None:
-        """Connect to *follower*, and keep the connection while it answers."""
-        peer = follower.peer
-        try:
-            channel = await self._open_channel(peer.node)
-        except ChannelClosedError:
-            await deferLater(self._reactor, RETRY_S)  # A firewall may let only its own link pass.
-        else:
-            is_same = channel.peer.fingerprint == peer.fingerprint
-            if self._followers.get(peer.node) is follower and is_same:
-                channel.on_frame = partial(self._answered, follower)
-                follower.channel, follower.has_answered = channel, True
-            while follower.has_answered:
-                follower.has_answered = False
-                await deferLater(self._reactor, IDLE_S)
+    async def _dial(self, follower: _Follower) -> None:
+        node, channel = follower.peer.node, None
+        with suppress(ChannelClosedError):  # A firewall may let only the follower dial.
+            channel = await self._open_channel(node)
+        is_wanted = self._followers.get(node) is follower
+        if channel and is_wanted and channel.peer.fingerprint == follower.peer.fingerprint:
+            channel.on_frame = partial(self._answered, follower)
+            follower.channel, follower.has_answered = channel, True
+            self._watch(follower)
+            return
+        if channel is not None:
             channel.abort()
-        follower.channel, follower.is_dialed = None, False
+        if is_wanted:
+            follower.timer = self._reactor.callLater(RETRY_S, follower.hang_up)
+
+    def _watch(self, follower: _Follower) -> None:
+        if follower.has_answered:
+            follower.has_answered = False
+            follower.timer = self._reactor.callLater(IDLE_S, self._watch, follower)
+        else:
+            follower.hang_up()
 
     def _answered(self, follower: _Follower, octets: bytes) -> None:
         follower.has_answered = True
@@ -98,19 +110,23 @@ class ExpressLinks:
 
     # The follower's side
 
-    def serve(self, channel: SideChannel) -> None:
-        """Answer what comes on *channel* in a thread, until it ends."""
-        work = partial(self._work, channel.peer, channel.lend())
-        self._reactor.callLater(0, threading.Thread(target=work, name="express", daemon=True).start)
+    async def serve(self, channel: SideChannel) -> None:
+        """Answer what comes on *channel* in a thread, until it ends.  Raises ChannelClosedError."""
+        link = await channel.lend()
+        try:
+            threading.Thread(target=self._work, args=(channel.peer, link), daemon=True).start()
+        except RuntimeError as error:
+            link.give_back()
+            raise ChannelClosedError(str(error)) from error
 
     def _work(self, peer: Peer, link: LentLink) -> None:
-        with link:
-            try:
-                while True:
-                    link.send(self._answer(peer, link.receive()))
-            except EOFError:
-                pass
-            except (WireError, CodecError) as error:
-                self._reactor.callFromThread(
-                    self._faults.report, "bad_frames", f"node {peer.node}", f"sent {error}"
-                )
+        try:
+            while True:
+                link.send(self._answer(peer, link.receive()))
+        except EOFError:
+            pass
+        except (WireError, CodecError) as error:
+            who = f"node {peer.node}"
+            self._reactor.callFromThread(self._faults.report, "bad_frames", who, f"sent {error}")
+        finally:
+            link.give_back()

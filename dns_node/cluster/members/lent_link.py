@@ -8,28 +8,28 @@ from typing import Any
 from OpenSSL import SSL
 
 from dns_node.cluster.members.frames import DATA, FrameReader, compose_frame
+from dns_node.transports.sending import has_unsent
 
 READ_OCTETS = 1 << 15
 SILENT_S_MAX = 6.0
 
 
-class LentLink:
-    """Uses the socket and the TLS session of Twisted's *transport*, which nobody else may touch
-    until *on_return* is called.  A ``with`` block returns it."""
+def is_idle(transport: Any) -> bool:
+    """Return whether Twisted leaves the TLS *transport* alone, given that it does not read it."""
+    return not (transport.transport.disconnecting or has_unsent(transport.transport))
 
-    def __init__(self, transport: Any, on_return: Callable[[], None]):
+
+class LentLink:
+    """Uses the socket and the TLS session of Twisted's *transport*.  Nobody else may touch them
+    until the thread calls *give_back*: OpenSSL runs without the interpreter's lock."""
+
+    def __init__(self, transport: Any, give_back: Callable[[], None]):
         self._session: SSL.Connection = transport.getHandle()
         self._socket: socket.socket = transport.transport.getHandle().dup()
         self._socket.settimeout(SILENT_S_MAX)
-        self._on_return = on_return
+        self.give_back = give_back
         self._reader = FrameReader()
         self._reader.accept_all()
-
-    def __enter__(self) -> None:
-        pass
-
-    def __exit__(self, *_: object) -> None:
-        self._on_return()
 
     def receive(self) -> bytes:
         """Return the next data frame.  Raises EOFError when the connection has ended, failed or
@@ -67,5 +67,5 @@ class LentLink:
             self._socket.shutdown(socket.SHUT_RDWR)
 
     def close(self) -> None:
-        """Let go of the socket, once the link is returned."""
+        """Let go of the socket, once the link is given back."""
         self._socket.close()

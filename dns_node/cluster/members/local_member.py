@@ -313,7 +313,7 @@ class LocalMember:
         elif kind == "lead":
             await self.leading.serve(channel)
         elif kind == "express" and self.role_of(channel) in VOTING:
-            self.express.serve(channel)
+            await self.express.serve(channel)
         else:
             channel.close()
 

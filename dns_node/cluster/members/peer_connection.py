@@ -18,7 +18,7 @@ from dns_node.cluster.members.hello import (
     parse_hello,
     parse_refusal,
 )
-from dns_node.cluster.members.lent_link import LentLink
+from dns_node.cluster.members.lent_link import LentLink, is_idle
 from dns_node.cluster.members.link_sockets import LinkCredentials
 from dns_node.cluster.members.location import join_location
 from dns_node.diagnostics.errors import WireError
@@ -253,11 +253,12 @@ class PeerConnection(TwistedProtocol):
         if not self.is_closed:
             self.transport.resumeProducing()
 
-    def lend(self) -> LentLink:
-        """Return the connection for another thread, which may use it from the next turn of the
-        reactor on.  Here, it counts as closed, and is lost once that thread has returned it."""
-        self.pause_reading()
-        self.is_closed = True
+    def lend(self) -> LentLink | None:
+        """Return the connection for another thread; None if the reactor is not done with it.
+        Reading has to be paused since an earlier turn.  Here, it counts as closed from now on, and
+        is lost once that thread has given it back."""
+        if self.is_closed or not is_idle(self.transport):
+            return None
 
         def take_back() -> None:
             lent.close()
@@ -266,6 +267,7 @@ class PeerConnection(TwistedProtocol):
 
         reactor = self.owner.reactor
         lent = self._lent = LentLink(self.transport, lambda: reactor.callFromThread(take_back))
+        self.is_closed = True
         return lent
 
     # Internal

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from twisted.internet.defer import Deferred
+from twisted.internet.task import deferLater
 
 from dns_node.cluster.members.hello import Peer
 from dns_node.cluster.members.lent_link import LentLink
@@ -83,9 +84,15 @@ class SideChannel:
         """Send one frame; return False, and send nothing, unless the socket has room."""
         return not self._connection.is_paused and self._connection.send(octets)
 
-    def lend(self) -> LentLink:
-        """See `PeerConnection.lend`."""
-        return self._connection.lend()
+    async def lend(self) -> LentLink:
+        """Return the connection for another thread, in place of this channel.  Raises
+        ChannelClosedError when it is ending."""
+        self._connection.pause_reading()
+        # Twisted goes on with the TLS session after it has passed on the hello.
+        await deferLater(self._connection.owner.reactor, 0)
+        if (lent := self._connection.lend()) is None:
+            raise ChannelClosedError("the connection is closing")
+        return lent
 
     def close(self) -> None:
         """Close after everything was sent; closing twice is harmless."""
