@@ -80,7 +80,7 @@ class Incoming:
             self._drop(node, envelope.kind)
             return False
         try:
-            self._take_body(node, envelope.kind, envelope.body)
+            self._take_body(node, envelope)
         except Exception as error:
             # The values are the peer's fault, and this node's own state is intact.
             if fault := describe_value_fault(error):
@@ -128,11 +128,11 @@ class Incoming:
         self._participants.expect()
         return core is None or core.has_work
 
-    def _take_body(self, node: str, kind: str, body: bytes) -> None:
-        parts = self._parts
+    def _take_body(self, node: str, envelope: Envelope) -> None:
+        parts, kind, body = self._parts, envelope.kind, envelope.body
         match kind:
             case "roster":
-                self._permissions.take_roster(node, body)
+                self._permissions.take_roster(node, body, envelope.applied_term)
             case "memory":
                 if parts.memory.take_reminder(node, parse_reminder(body), parts.journal):
                     parts.reports.remind_all()

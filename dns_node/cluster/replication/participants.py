@@ -42,6 +42,7 @@ class Participants:
         parts, permissions = self._parts, self._permissions
         members, voters = parts.machine.members(), parts.journal.voters()
         permissions.applied_index = parts.applier.applied_index
+        permissions.applied_term = parts.applier.applied_term
         permissions.raft_voters = voters
         roles = {node: role for node, (_, role) in members.items()}
         parts.progress.take_members(roles or dict.fromkeys(voters, "voter"))

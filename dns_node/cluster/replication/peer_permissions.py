@@ -74,9 +74,10 @@ class PeerPermissions:
         self.raft_voters: frozenset[str] = frozenset()
         """The voters according to the log: the row of a voter that was just promoted may not say so
         yet."""
-        self.applied_index = 0
+        self.applied_index = self.applied_term = 0
         self.rosters: dict[str, Roster] = {}
         """The last roster of each voter."""
+        self._roster_terms: dict[str, int] = {}
 
     @property
     def table(self) -> MemberTable:
@@ -150,18 +151,19 @@ class PeerPermissions:
         if self.table.get(node, ("", ""))[0] == fingerprint != "":
             return True
         return any(
-            self.rosters[other].index > self.applied_index
-            and self.rosters[other].voters.get(node) == fingerprint
+            self._is_newer(other) and self.rosters[other].voters.get(node) == fingerprint
             for other in self._others(node)
             if other in self.rosters
         )
 
-    def take_roster(self, node: str, body: bytes) -> None:
-        """Remember the roster of the voter *node*; raises CodecError when it is malformed."""
+    def take_roster(self, node: str, body: bytes, applied_term: int = 0) -> None:
+        """Remember the roster of the voter *node*, whose last applied entry has *applied_term*.
+        Raises CodecError when it is malformed."""
         try:
             self.rosters[node] = _rosters.decode(body)
         except NOT_MSGPACK as error:
             raise CodecError(f"a malformed roster: {error}") from error
+        self._roster_terms[node] = applied_term
 
     def roster(self) -> bytes:
         """Return the body of this node's own roster."""
@@ -202,9 +204,15 @@ class PeerPermissions:
         roster = self.rosters.get(other)
         if roster is None or node not in self.peers:
             return False
-        if roster.index <= self.applied_index:
+        if not self._is_newer(other):
             return is_named
         return roster.voters.get(node) == self.peers[node].fingerprint
+
+    def _is_newer(self, other: str) -> bool:
+        """Return whether the roster of *other* is newer than this node's table.  After a fork,
+        that of the later term is, however short its history (M5)."""
+        is_further = self.rosters[other].index > self.applied_index
+        return is_further or self._roster_terms[other] > self.applied_term
 
 
 def find_founders(commands: Iterable[bytes]) -> Mapping[str, tuple[str, str]]:

@@ -637,6 +637,7 @@ class Replica:
     def _applied(self, applied: AppliedProgress) -> None:
         self._pulse.stir()
         self.progress.own_applied = self.permissions.applied_index = applied.index
+        self.permissions.applied_term = applied.term
         self.reports.applied(applied.index, applied.digests)
         if applied.concerns_cluster:
             self.participants.read_table()
