@@ -67,9 +67,12 @@ class Content:
 
 
 class Transaction:
-    def __init__(self, environment: "Environment", may_write: bool, table: Table | None):
-        self._environment, self._may_write, self._table = environment, may_write, table
-        self._undo: list[tuple[Table, bytes, bytes | None]] = []
+    """It writes to copies of the tables: until it commits, no reader, copy or crash sees that."""
+
+    def __init__(self, environment: "Environment", table: Table | None):
+        self._environment, self._table = environment, table
+        self._copies: dict[Table, Table] = {}
+        self._writes: list[tuple[Table, bytes, bytes | None]] = []
 
     def __enter__(self):
         return self
@@ -80,53 +83,53 @@ class Transaction:
         else:
             self.abort()
 
+    def view(self, table: Table) -> Table:
+        return self._copies.get(table, table)
+
     def get(self, key, default=None, db=None):
-        return (db or self._table).rows.get(key, default)
+        return self.view(db or self._table).rows.get(key, default)
 
     def put(self, key, value, dupdata=True, overwrite=True, append=False, db=None):
-        table = db or self._table
-        old = table.rows.get(key)
-        if old is not None and not overwrite:
+        if not overwrite and self.get(key, db=db) is not None:
             return False
-        self._undo.append((table, key, old))
-        table.set(bytes(key), bytes(value))
+        self._set(db or self._table, bytes(key), bytes(value))
         return True
 
     def delete(self, key, value=b"", db=None):
-        table = db or self._table
-        old = table.rows.get(key)
-        if old is None:
+        if self.get(key, db=db) is None:
             return False
-        self._undo.append((table, key, old))
-        table.set(key, None)
+        self._set(db or self._table, key, None)
         return True
+
+    def _set(self, table: Table, key: bytes, value: bytes | None):
+        if table not in self._copies:
+            self._copies[table] = Table(dict(table.rows))
+        self._copies[table].set(key, value)
+        self._writes.append((table, key, value))
 
     def cursor(self, db=None):
         return Cursor(self, db or self._table)
 
     def commit(self):
-        if self._may_write and self._undo:
-            try:
-                self._environment.commit(self._undo)
-            except Crashed:
-                if self._environment.content.undurable[-1:] != [self._undo]:
-                    self.abort()
-                raise
-            except BaseException:
-                self.abort()
-                raise
-        self._undo = []
+        writes = self._writes
+        self.abort()
+        if writes:
+            self._environment.commit(writes)
 
     def abort(self):
-        for table, key, old in reversed(self._undo):
-            table.set(key, old)
-        self._undo = []
+        self._copies, self._writes = {}, []
+        if self._environment.writer is self:
+            self._environment.writer = None
 
 
 class Cursor:
     def __init__(self, transaction: Transaction, table: Table):
-        self._transaction, self._table = transaction, table
+        self._transaction, self._db = transaction, table
         self._key: bytes | None = None
+
+    @property
+    def _table(self) -> Table:
+        return self._transaction.view(self._db)
 
     def _at(self, position: int) -> bool:
         keys = self._table.keys()
@@ -168,7 +171,7 @@ class Cursor:
 
     def delete(self):
         position = self._position()
-        self._transaction.delete(self._key, db=self._table)
+        self._transaction.delete(self._key, db=self._db)
         self._at(position)
         return True
 
@@ -188,18 +191,27 @@ class Environment:
     def __init__(self, path: Path, disk, content: Content, is_synced: bool):
         self.path, self._disk, self.content, self._is_synced = path, disk, content, is_synced
         self._transactions = 0
+        self.writer: Transaction | None = None
 
     def open_db(self, name, create=True, **_):
         return self.content.tables.setdefault(name, Table())
 
     def begin(self, db=None, write=False, buffers=False, **_):
-        return Transaction(self, write, db or self.content.tables.setdefault(b"", Table()))
+        transaction = Transaction(self, db or self.content.tables.setdefault(b"", Table()))
+        if write:
+            assert self.writer is None, "LMDB would wait for ever: another transaction writes"
+            self.writer = transaction
+        return transaction
 
-    def commit(self, undo):
+    def commit(self, writes: list[tuple[Table, bytes, bytes | None]]):
         what = self.path.name
         self._disk.point(f"before a commit to {what}")
         self._disk.check_space()
         self._transactions += 1
+        undo = []
+        for table, key, value in writes:
+            undo.append((table, key, table.rows.get(key)))
+            table.set(key, value)
         self.content.undurable.append(undo)
         self._disk.point(f"within a commit to {what}")
         if self._is_synced:
