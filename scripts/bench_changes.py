@@ -64,7 +64,7 @@ def _compose_put(key: str, headers: str, body: dict[str, str]) -> bytes:
 
 
 async def _change(
-    port: int, name: str, request: Request, end_s: float, times_s: list[float]
+    port: int, name: str, request: Request, end_s: float, pause_s: float, times_s: list[float]
 ) -> None:
     reader, writer = await asyncio.open_connection("127.0.0.1", port)
     number = 0
@@ -75,15 +75,19 @@ async def _change(
         await reader.readexactly(int(head.split(b"content-length:")[1].split(b"\r\n")[0]))
         times_s.append(time.perf_counter() - began_s)
         number += 1
+        if pause_s:
+            await asyncio.sleep(pause_s)
     writer.close()
 
 
-async def _load(port: int, request: Request, clients: int, seconds: float) -> list[float]:
+async def _load(
+    port: int, request: Request, clients: int, seconds: float, pause_s: float = 0.0
+) -> list[float]:
     """Return how long each change took."""
     times_s: list[float] = []
     end_s = time.perf_counter() + seconds
     names = [f"{clients}-{number}" for number in range(clients)]
-    await asyncio.gather(*(_change(port, name, request, end_s, times_s) for name in names))
+    await asyncio.gather(*(_change(port, name, request, end_s, pause_s, times_s) for name in names))
     return times_s
 
 
@@ -105,7 +109,7 @@ def measure(
     found = {}
     for clients in wanted.clients:
         before_s = _spent_s(nodes)
-        times_s = asyncio.run(_load(port, request, clients, seconds))
+        times_s = asyncio.run(_load(port, request, clients, seconds, wanted.pause_ms / 1000))
         spent_ms = (_spent_s(nodes) - before_s) * 1000 / len(times_s)
         times_s.sort()
         p50_ms, p99_ms = (times_s[int(len(times_s) * part)] * 1000 for part in (0.5, 0.99))
@@ -207,6 +211,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
     parser.add_argument("--seconds", type=float, default=4.0, help="for each number of clients")
     parser.add_argument("--clients", type=int, nargs="+", default=CLIENTS, help="how many")
+    parser.add_argument("--pause-ms", type=float, default=0.0, help="after each change")
     parser.add_argument("--records", action="store_true", help="records instead of values")
     parser.add_argument("--alone", action="store_true", help="also a node without others")
     parser.add_argument("--rounds", type=int, default=3, help="how often to measure everything")
