@@ -2,6 +2,7 @@
 
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from queue import SimpleQueue
 
 import msgspec
@@ -107,6 +108,29 @@ def test_a_new_leader_replaces_express_entries(new_follower, tmp_path):
     assert not follower.offer(5, 2) and follower.offer(4, 2)
     expected = [entry(1), entry(2), entry(3, 2), entry(4, 2)]
     assert follower.find_after_kill(tmp_path / "copy") == expected
+
+
+def test_an_entry_that_waits_for_the_disk_is_not_written_after_a_new_leaders(
+    new_follower, tmp_path
+):
+    follower = new_follower(executor := ManualExecutor())
+    journal, lock = follower.journal, follower.journal.disk_lock
+    assert follower.offer(2)
+
+    @contextmanager
+    def after_the_journals_thread():
+        journal.disk_lock = lock
+        with follower.express:
+            follower.term = 2
+            journal.deleteEntriesFrom(1)
+            journal.add(*entry(2, 2))
+        executor.run()
+        with lock:
+            yield
+
+    journal.disk_lock = after_the_journals_thread()
+    assert not follower.offer(3)
+    assert follower.find_after_kill(tmp_path / "copy") == [entry(1), entry(2, 2)]
 
 
 def test_only_so_many_entries_wait_for_a_reactor_that_hangs(new_follower):
