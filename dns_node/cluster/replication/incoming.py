@@ -95,14 +95,14 @@ class Incoming:
         parts.progress.clocks.hear(node, envelope.clock_ms)
         if envelope.table is not None and node == leadership.other:
             parts.progress.learn(node, envelope.table)
+        mark = envelope.applied_term, envelope.applied
         if self._permissions.is_voter(node):
-            mark = envelope.applied_term, envelope.applied
             parts.memory.hear(node, envelope.term, mark, self._seconds())
+        # After a fork, this node's table may not have the leader as a voter.
+        if node == leadership.heard == leadership.leader and envelope.applied_term:
             own = parts.applier.applied_term, parts.applier.applied_index
-            is_leader = node == leadership.heard == leadership.leader
-            if is_leader and envelope.applied_term and are_apart(mark, own):
-                # Its log may have become too short to show it.
-                self._on_fork(node)
+            if are_apart(mark, own):
+                self._on_fork(node)  # Its log may have become too short to show it.
 
     def _take_message(self, node: str, envelope: Envelope) -> bool:
         journal, consensus = self._parts.journal, self._parts.consensus
