@@ -9,6 +9,7 @@ import signal
 import socket
 import sys
 import tempfile
+import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -60,9 +61,8 @@ def processor_time(processes: list[int]) -> ProcessorTime:
             fields = Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
             user_s += int(fields[11]) * _TICK_S
             kernel_s += int(fields[12]) * _TICK_S
-            for task in os.listdir(f"/proc/{pid}/task"):
-                text = Path(f"/proc/{pid}/task/{task}/schedstat").read_text()
-                exact_s += int(text.split()[0]) / 1e9
+            # Linux's clock of a process (clock_getcpuclockid) includes threads that have ended.
+            exact_s += time.clock_gettime(~pid << 3 | 2)
     sampled_s = user_s + kernel_s
     share = user_s / sampled_s if sampled_s else 0.0
     return ProcessorTime(exact_s * share, exact_s * (1 - share))
