@@ -159,6 +159,8 @@ class Incoming:
             self._faults.counts["unconfirmed_frames"] += 1  # most voters have sent no roster yet
             return
         role = self._role(node)
+        if (role, kind) == ("learner", "roster"):
+            return  # Every learner sends one, which counts once it votes.
         what = f"{f'has the role {role}' if role else 'is not'} in this node's member table"
         self._faults.report("unbound_frames", f"node {node}", f"{what}; {kind} dropped")
         if role == "edge":

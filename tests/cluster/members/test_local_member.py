@@ -133,6 +133,7 @@ class TestLocalMember(MemberCase):
         await joiner.join(configured["0"], token)
         assert refused
         await self.settled([seed, joiner])
+        assert seed.kept_out() == {}
 
     @pytest.mark.long
     @coroutine
