@@ -267,7 +267,7 @@ class NodeProcess:
             return f"Waiting for the cluster at {join.member}."
         status = member.replica.status()
         if status.leader is not None:
-            is_late = status.applied_index and status.lag
+            is_late = status.revision and status.lag
             return describe_lag(status.lag) if is_late else "Copying the records of the cluster."
         missing = member.missing_voters()
         return waiting_text(str(node.raft_loc), missing, member.founding_file, node.data_dir)

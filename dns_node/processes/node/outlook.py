@@ -83,10 +83,10 @@ def find_conditions(sight: Sight) -> dict[str, str]:
     found = {}
     if not sight.has_majority:
         voters = [node for node in sight.missing if sight.members.get(node) not in FOLLOWING]
-        found["majority"] = (
-            f"NO MAJORITY: {sight.count}. No change is taken; {ANSWERS} "
-            f"Start the missing nodes ({', '.join(voters)}) or repair the network."
-        )
+        cure = f"Start the missing nodes ({', '.join(voters)}) or repair the network."
+        if not voters:  # Their connections have not ended yet.
+            cure = "The other voters hang, or the network does: see MEMBERS."
+        found["majority"] = f"NO MAJORITY: {sight.count}. No change is taken; {ANSWERS} {cure}"
     elif sight.leader is None:
         found["leader"] = (
             f"NO LEADER, although {sight.count}. No change is taken; {ANSWERS} "

@@ -58,6 +58,11 @@ def test_a_lost_majority_is_said_with_what_it_means_for_changes_and_answers():
     assert found.keys() == {"majority", "member 1", "member 2", "member e"}
 
 
+def test_voters_that_hang_are_not_asked_to_be_started():
+    found = find_conditions(replace(WELL, reachable=1, leader=None))
+    assert "()" not in found["majority"] and "MEMBERS" in found["majority"]
+
+
 def test_the_end_tells_a_member_that_came_back_from_one_that_was_removed():
     back = "node 2 is connected again: 3 of 3 voters are connected"
     assert describe_end("member 2", WELL) == back
