@@ -10,11 +10,12 @@ thrown away unless this very entry is the next to be committed.
 
 import threading
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, Protocol
 
-from dns_node.cluster.operations.codec import parse_payload
+from dns_node.cluster.operations.codec import CodecError, parse_payload
 from dns_node.cluster.operations.command import Outcome
 from dns_node.cluster.replication.executor import Executor
 from dns_node.cluster.replication.journal import Journal
@@ -233,7 +234,8 @@ class Applier:
     def _prepare(self, entry: LogEntry) -> None:
         command, index, term = entry
         if index == self._index + 1 and not self._is_failed:
-            self._machine.prepare((index, term, parse_payload(command)))
+            with suppress(CodecError):  # If the entry is committed, `_work` reports that.
+                self._machine.prepare((index, term, parse_payload(command)))
 
     def _work(self) -> None:
         try:

@@ -37,6 +37,7 @@ OLD, NEW, NEXT = (
     entry(2, 2, PutKey("new", "2")),
     entry(3, 2, PutKey("next", "3")),
 )
+UNREADABLE = (compose_regular(b"\xfa of a newer release"), 2, 1), (b"\0\xc1", 2, 1)
 
 
 class Node:
@@ -76,7 +77,7 @@ def test_nobody_sees_what_is_prepared(new_node):
 
 @pytest.mark.parametrize("between", ["nothing", "sync", "collect_garbage"])
 @pytest.mark.parametrize("committed", [[NEW], [NEW, NEXT]])
-@pytest.mark.parametrize("prepared", [NEW, OLD, NEXT, (compose_regular(b"\xfa newer"), 2, 1)])
+@pytest.mark.parametrize("prepared", [NEW, OLD, NEXT, *UNREADABLE])
 def test_the_result_is_that_of_the_committed_entries(new_node, prepared, committed, between):
     node, plain = new_node(), new_node()
     node.applier.prepare(prepared)
