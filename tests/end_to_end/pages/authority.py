@@ -11,7 +11,9 @@ cat >pebble.json <<'END'
 {{"pebble": {{"listenAddress": "127.0.0.1:14000", "managementListenAddress": "127.0.0.1:15000",
   "certificate": "ca.crt", "privateKey": "ca.key", "httpPort": 5002, "tlsPort": 5001}}}}
 END
-PEBBLE_VA_NOSLEEP=1 pebble -config pebble.json -dnsserver 192.0.2.1:53 >pebble.log 2>&1 &
+# Pebble refuses some good nonces on purpose, and two in a row are too many for certbot.
+export PEBBLE_VA_NOSLEEP=1 PEBBLE_WFE_NONCEREJECT=0
+pebble -config pebble.json -dnsserver 192.0.2.1:53 >pebble.log 2>&1 &
 soon curl -sk {URL}
 mkdir -p /etc/letsencrypt
 cat >/etc/letsencrypt/cli.ini <<'END'
