@@ -11,7 +11,6 @@ from dns_node.cluster.members.frames import DATA, FrameReader, compose_frame
 from dns_node.transports.sending import has_unsent
 
 READ_OCTETS = 1 << 15
-SILENT_S_MAX = 6.0
 
 
 def is_idle(transport: Any) -> bool:
@@ -23,10 +22,10 @@ class LentLink:
     """Uses the socket and the TLS session of Twisted's *transport*.  Nobody else may touch them
     until the thread calls *give_back*: OpenSSL runs without the interpreter's lock."""
 
-    def __init__(self, transport: Any, give_back: Callable[[], None]):
+    def __init__(self, transport: Any, silent_s_max: float, give_back: Callable[[], None]):
         self._session: SSL.Connection = transport.getHandle()
         self._socket: socket.socket = transport.transport.getHandle().dup()
-        self._socket.settimeout(SILENT_S_MAX)
+        self._socket.settimeout(silent_s_max)
         self.give_back = give_back
         self._reader = FrameReader()
         self._reader.accept_all()

@@ -1,6 +1,7 @@
 """One connection between two nodes: hello, frames, pings, bounded buffers."""
 
 from collections import deque
+from functools import partial
 from typing import Any, Protocol
 
 from twisted.internet.interfaces import IHandshakeListener, IPushProducer
@@ -265,8 +266,8 @@ class PeerConnection(TwistedProtocol):
             self._lent = None
             self.abort()
 
-        reactor = self.owner.reactor
-        lent = self._lent = LentLink(self.transport, lambda: reactor.callFromThread(take_back))
+        give_back = partial(self.owner.reactor.callFromThread, take_back)
+        lent = self._lent = LentLink(self.transport, SILENT_TICKS_MAX, give_back)
         self.is_closed = True
         return lent
 

@@ -14,7 +14,8 @@ NODE_ID_OCTETS_MAX = 255
 
 NO_OP = b"\x01"
 """The command of a log entry that changes nothing: a new leader's first entry."""
-REGULAR_TYPE = 0
+REGULAR = b"\x00"
+"""The first octet of a command that has a payload."""
 MEMBERSHIP_TYPE = 2
 
 
@@ -92,7 +93,7 @@ _plain = Codec(_NodeName)
 
 def compose_regular(payload: bytes) -> bytes:
     """Return the command of a log entry with *payload*, as the core writes it."""
-    return bytes((REGULAR_TYPE,)) + _plain.dumps((0, (payload,)))
+    return REGULAR + _plain.dumps((0, (payload,)))
 
 
 def parse_payload(command: bytes) -> bytes | None:
@@ -101,7 +102,7 @@ def parse_payload(command: bytes) -> bytes | None:
     A command is a type octet and, for type 0, the encoding of ``(0, (payload,))``.
     Raises CodecError on any other form.
     """
-    if command[:1] != bytes((REGULAR_TYPE,)):
+    if command[:1] != REGULAR:
         return None
     value = _plain.loads(command[1:])
     if not (isinstance(value, tuple) and len(value) == 2 and value[0] == 0):

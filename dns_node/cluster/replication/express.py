@@ -1,11 +1,11 @@
 """Express entries: a follower writes and confirms them first, and its core sees them later.
 
-In a steady stream, most of the time of a change went into the follower's way from the socket
-through guard and core to the journal's thread, and back.  An express entry comes on a connection of
-its own, and one thread reads, writes and confirms it.  To the leader's core, that is an ordinary
-ack.  To the follower's core, it is as if the entry had come just before the next message.
+An ordinary entry passes a follower's guard and core, and changes threads twice, before it is
+confirmed.  An express entry comes on a connection of its own, and one thread reads, writes and
+confirms it.  To the leader's core, that is an ordinary ack.  To the follower's core, it is as if
+the entry had come just before the next message.
 
-It is only a shortcut: what is lost or declined here goes the usual way.  The rules:
+It is only a shortcut: the leader sends a lost or declined entry again, the usual way.  The rules:
 
 * E1: A follower takes entries only from the leader and in the term that its core follows, and only
   once it has an entry of that term on its disk.  Its log is then a prefix of the leader's.
@@ -20,7 +20,7 @@ from collections.abc import Callable
 
 import msgspec
 
-from dns_node.cluster.operations.codec import NOT_MSGPACK, REGULAR_TYPE, CodecError
+from dns_node.cluster.operations.codec import NOT_MSGPACK, REGULAR, CodecError
 from dns_node.cluster.replication.journal import Journal
 from dns_node.cluster.replication.raft_messages import LogEntry, Number
 
@@ -30,8 +30,6 @@ TAKEN_MAX = 256
 """So many entries may wait for a reactor that is busy."""
 PATIENCE_S = 0.01
 """For so long an entry waits while the reactor works on the log."""
-
-_REGULAR = bytes((REGULAR_TYPE,))
 
 
 class Receipt(msgspec.Struct, frozen=True, array_like=True):
@@ -123,9 +121,9 @@ class ExpressReceiver:
         except NOT_MSGPACK as error:
             raise CodecError(f"a malformed entry: {error}") from error
         command, index, term = entry
-        if command[:1] != _REGULAR or len(command) > COMMAND_OCTETS_MAX:
+        if command[:1] != REGULAR or len(command) > COMMAND_OCTETS_MAX:
             raise CodecError("an entry that has to go the usual way")
-        # First the disk: whatever the reactor makes of this entry is written after it.
+        # Lock the disk first, so that this write precedes any truncation that removes the entry.
         with self._journal.disk_lock:
             is_written = self._take(fingerprint, entry) and self._journal.write((entry,))  # E4
         return _encode(Receipt(term, index if is_written else 0))

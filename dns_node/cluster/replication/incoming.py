@@ -160,7 +160,7 @@ class Incoming:
             return
         role = self._role(node)
         if (role, kind) == ("learner", "roster"):
-            return  # Every learner sends one, which counts once it votes.
+            return  # Learners send rosters too, but only those of voters count.
         what = f"{f'has the role {role}' if role else 'is not'} in this node's member table"
         self._faults.report("unbound_frames", f"node {node}", f"{what}; {kind} dropped")
         if role == "edge":

@@ -58,8 +58,8 @@ class Journal:
         self.on_durable = on_durable
         self.on_failure = on_failure
         self.on_writing: Callable[[LogEntry], None] | None = None
-        """Called in the executor just before it writes a group that begins with this entry.  What
-        another thread does then no longer takes the interpreter from this one."""
+        """Called in the executor just before it writes a group that begins with this entry.  A
+        thread that is woken then can't delay the write by holding the interpreter's lock."""
         self._cache_octets = cache_octets
         self.is_whole = False
         """While true, open-ended slices are not capped (the core rolls back a conflicting tail)."""
