@@ -13,7 +13,6 @@ from dns_node.cluster.operations.comments import COMMENTS_SINCE, PutComments
 from dns_node.cluster.operations.conditions import Precondition, RightsAre
 from dns_node.cluster.operations.cost import reading_octets
 from dns_node.cluster.operations.judge import judge
-from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.operation import ITEM_OCTETS
 from dns_node.cluster.operations.records import ZONE_SINCE, Add, Remove, Replace
 from dns_node.cluster.operations.undo import bring_back_parts, undo_command_parts
@@ -25,6 +24,7 @@ from dns_node.control.compose import compose, suggest_zones
 from dns_node.control.domain_guard import find_claim
 from dns_node.control.extent import find_extent
 from dns_node.control.host import Host
+from dns_node.control.key_space import check_room
 from dns_node.control.mass_removal import (
     NO_LOSS,
     find_loss,
@@ -134,7 +134,7 @@ def prepare(
         edits = seal_settings(view, edits, given.keys)
         edits = find_large(view, edits, given.keys, now_s, is_forced=options.is_forced)
     check_views(view, edits.operations, given.settings)
-    _check_room(view, edits.operations, given.settings.kv.size_max_mib)
+    check_room(view, actor, edits.operations, given.settings)
     if edits.large:
         problem = find_mass_removal(edits.loss or find_exchanged(view, edits.large), percent)
         if problem and not options.is_forced:
@@ -195,7 +195,7 @@ def prepare_ordinary(
     )  # fmt: skip
     if rights.problems:
         return Refused(rights.problems, is_forbidden=True)
-    _check_room(view, operations, settings.kv.size_max_mib)
+    check_room(view, actor, operations, settings)
     return compose(actor, edits, options, now_ms, operation_id, assumed + rights.conditions)
 
 
@@ -233,26 +233,6 @@ def _without_zones(view: LmdbReader, operations: Sequence[Operation]) -> Iterato
 
 def _unforced(problem: Problem) -> Refused:
     return Refused((problem,), needs_force=True)
-
-
-def _check_room(view: LmdbReader, operations: Sequence[Operation], size_max_mib: int) -> None:
-    """Return if the keys that *operations* set have room; otherwise raise InputError."""
-    values: dict[str, str] = {}
-    texts: list[str] = []
-    for each in operations:
-        if isinstance(each, PutKey):
-            values[each.key] = each.value
-        elif isinstance(each, PutComments):
-            texts += (comment[2] for comment in each.comments)
-    if not values and not texts:
-        return
-    growth = len("".join([*values.values(), *texts]).encode())
-    if view.key_octets() + growth <= size_max_mib << 20:
-        return
-    growth -= sum(len((view.value(key) or "").encode()) for key in values)
-    if growth > 0 and view.key_octets() + growth > size_max_mib << 20:
-        what = f"all keys and their values may take {size_max_mib} MiB together."
-        raise InputError([Problem("", what, "Delete some keys, or raise kv.size_max_mib.")])
 
 
 def _as_it_is_now(view: LmdbReader, actor: Actor) -> tuple[Actor, tuple[Precondition, ...]]:
