@@ -58,6 +58,42 @@ def test_the_last_member_that_is_up_is_paused_only_by_force(pool, console, node)
     assert pool(f"pause {TWO} force").answered == (ONE,)
 
 
+def judge(node, stored, health):
+    node.pools.verdicts = {
+        key_of(stored.name, stored.pool, address): Verdict(is_up, "", 0)
+        for address, is_up in health.items()
+    }
+
+
+@pytest.mark.parametrize("first", ["", "check=tcp:22", "status=200", "pause", "add 192.0.2.3"])
+@pytest.mark.parametrize(
+    "last", [f"pause {TWO}", f"remove {TWO}", "192.0.2.4", f"{ONE} check=tcp:23"]
+)
+@pytest.mark.parametrize("has_verdicts", [True, False])
+def test_the_last_member_that_is_up_is_not_exchanged_for_one_without_a_verdict(
+    pool, console, node, first, last, has_verdicts
+):
+    ask(console, f"REMOVE {WWW} A {ONE}")
+    judge(node, pool(""), {ONE: False, TWO: True} if has_verdicts else {})
+    pool(first)
+    assert ask(console, f"POOL {WWW} {last}").exit_status == 1
+    assert pool("").answered == (TWO,)
+    assert TWO not in pool(f"{last} force").answered
+
+
+def test_a_member_that_is_down_but_still_answered_does_not_count_as_up(pool, console, node):
+    judge(node, pool(f"add {SIX}"), {ONE: False, TWO: True, SIX: False})
+    for words in (f"pause {TWO}", f"remove {ONE} {TWO}", f"{ONE} check=tcp:22"):
+        assert ask(console, f"POOL {WWW} {words}").exit_status == 1
+
+
+def test_no_force_is_needed_if_another_member_is_up_or_none_was(pool, node):
+    judge(node, pool("add 192.0.2.3 priority=2"), {"192.0.2.3": True})
+    assert pool(f"remove {ONE} {TWO}").answered == ("192.0.2.3",)
+    judge(node, pool(""), {"192.0.2.3": False})
+    assert pool("192.0.2.4").answered == ("192.0.2.4",)
+
+
 def test_members_and_pools_are_paused_and_removed(pool):
     assert pool(f"pause {ONE}").answered == (TWO,)
     assert pool("pause").pool.paused and not pool("resume").pool.paused

@@ -47,12 +47,34 @@ def choose_addresses(
     return tuple(each.address for each in candidates if each.priority == best)
 
 
-def find_dead_end(pool: Pool, health: Health, answered: Collection[str]) -> list[str]:
-    """Return the members that are down and would be answered in place of those that are now, if a
-    pool became *pool*."""
-    chosen = (each for t in (A, AAAA) for each in choose_addresses(pool, t, health, answered))
-    is_checked = pool.check is not None
-    return [e for e in chosen if is_checked and health.get(e) is False and e not in answered]
+def find_dead_end(
+    before: Pool, health_before: Health, after: Pool, health: Health, answered: Collection[str]
+) -> list[str]:
+    """Return the members that would be answered although none of them is known to be up, if a pool
+    that has a member up changed from *before* to *after*.  This applies to each address family and
+    to the pool as a whole.
+
+    *health_before* is by the old check, and *health* by the new one.  A member without a verdict
+    counts as up only while it is *answered*: the others may have been withdrawn because they are
+    down, or have never been checked.
+    """
+    if after.check is None:
+        return []
+    presumed_up = [each for each in answered if health_before.get(each, True)]
+
+    def has_member_up(pool: Pool, known: Health, rrtypes: tuple[int, ...]) -> bool:
+        members = (each for each in pool.members if each.rrtype in rrtypes and not each.paused)
+        return any(known.get(each.address, each.address in presumed_up) for each in members)
+
+    doubtful = (
+        address
+        for rrtypes in ((A,), (AAAA,), (A, AAAA))
+        if has_member_up(before, health_before, rrtypes)
+        and not has_member_up(after, health, rrtypes)
+        for rrtype in rrtypes
+        for address in choose_addresses(after, rrtype, health, answered)
+    )
+    return list(dict.fromkeys(doubtful))
 
 
 def address_operations(

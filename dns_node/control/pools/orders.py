@@ -1,6 +1,6 @@
 """Make, change, pause and remove a pool, for the console and HTTP alike."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -13,7 +13,7 @@ from dns_node.control.answer import Answer, Done, Refused, answer_to
 from dns_node.control.pools.addresses import addresses_at, find_dead_end, pool_operations, put_pool
 from dns_node.control.pools.own_ports import describe_owned
 from dns_node.control.pools.stored import StoredPool, find_obstacle, find_pool
-from dns_node.control.pools.votes import health_of, target_of, verdicts_on
+from dns_node.control.pools.votes import Verdict, health_of, target_of, verdicts_on
 from dns_node.control.request import Actor, Edits, Options
 from dns_node.control.tries import find_final_outcome, find_next_options
 from dns_node.diagnostics.errors import InputError, Problem
@@ -131,11 +131,8 @@ async def _try_change(
         health = health_of(verdicts_on(name_text(owner), pool, api.pools.verdicts))
         answered = stored.answered if stored else ()
         operations = pool_operations(apex, owner, pool, node, health, answered)
-        if before and not options.is_forced and (dead := find_dead_end(pool, health, answered)):
-            what = f"only members that are down would be left, and answered: {', '.join(dead)}."
-            return Refused(
-                (Problem("", what, "Add force if that is meant."),), needs_force=True
-            ), None
+        if stored and not options.is_forced and (risk := _risk(stored, pool, api.pools.verdicts)):
+            return Refused((risk,), needs_force=True), None
         notes = list(_tell_of_change(before, pool) if before else _tell_of_start(pool, node))
     condition = LayerHas(apex, POOLS, owner, POOL, stored.rrset if stored else None)
     answer = await api.store.change(actor, Edits(operations, (condition,)), options)
@@ -146,6 +143,20 @@ async def _try_change(
 
 def _forbidden(what: str, cure: str = "") -> Refused:
     return Refused((Problem("", what, cure),), is_forbidden=True)
+
+
+def _risk(stored: StoredPool, pool: Pool, verdicts: Mapping[str, Verdict]) -> Problem | None:
+    """Return the problem if changing *stored* to *pool* takes away the last member that is up."""
+    old, new = (health_of(verdicts_on(stored.name, each, verdicts)) for each in (stored.pool, pool))
+    left = find_dead_end(stored.pool, old, pool, new, stored.answered)
+    if not left:
+        return None
+    if all(address in new for address in left):
+        what = f"only members that are down would be left, and answered: {', '.join(left)}."
+        return Problem("", what, "Add force if that is meant.")
+    what = f"only members that have not passed the check yet would be answered: {', '.join(left)}."
+    hint = f"Keep a working member until POOL {stored.name} shows another one up, or add force."
+    return Problem("", what, hint)
 
 
 def _complete(api: "NodeApi", before: Pool | None, pool: Pool) -> Pool:

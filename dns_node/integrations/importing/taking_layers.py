@@ -116,7 +116,8 @@ class Layers:
         return pool
 
     def _change_pool(self, zone: str, line: str) -> None:
-        if self.node.is_dry_run or self.node.ask(line)["changed"]:
+        # The other server decides on the members, even if none of the new ones is checked yet.
+        if self.node.is_dry_run or self.node.ask(f"{line} force")["changed"]:
             self.changed.add(zone)
             self.pools += 1
 
