@@ -3,13 +3,14 @@
 import json
 import os
 
+import msgspec
 import pytest
 
 from dns_node.backup import restore as restoring
 from dns_node.backup.restore import recover
 from dns_node.cluster.members.identity import open_identity
 from dns_node.cluster.members.node_key import open_key
-from dns_node.cluster.operations.codec import NO_OP, compose_regular, parse_payload
+from dns_node.cluster.operations.codec import NO_OP, REGULAR_TYPE, parse_payload
 from dns_node.cluster.operations.command import compose_entry
 from dns_node.cluster.replication import recovery_journal
 from dns_node.cluster.replication.journal import Journal
@@ -48,7 +49,7 @@ def node(tmp_path):
 
 def entry_command(payload):
     """Return the core's encoding of a call with *payload*."""
-    octets = compose_regular(payload)
+    octets = bytes((REGULAR_TYPE,)) + msgspec.msgpack.encode((0, (payload,)))
     assert parse_payload(octets) == payload
     return octets
 

@@ -11,7 +11,7 @@ from dns_node.diagnostics.errors import WireError
 from dns_node.store.layout import OLDEST_SCHEMA, STORE_SCHEMA
 
 FORMAT = 1
-KINDS = ("raft", "snapshot", "join", "key", "statistics", "lead", "pools", "traffic", "express")
+KINDS = ("raft", "snapshot", "join", "key", "statistics", "lead", "pools", "traffic")
 
 _Id = Annotated[str, msgspec.Meta(pattern=r"\A[A-Za-z0-9._-]{1,64}\Z")]
 _Uuid = Annotated[str, msgspec.Meta(pattern=r"\A[A-Za-z0-9._-]{0,64}\Z")]
@@ -31,7 +31,6 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     *claim* the join token with the id *token_id* and the nonce *token_nonce* (`join_tokens`).
     *calm* means that it has no alarms that the other members have to show, *mute* that it has
     found that none of its workers answers DNS.
-    *express* means that its release accepts connections of that kind.
     """
 
     format: int = FORMAT
@@ -51,7 +50,6 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     claim: _Proof = b""
     calm: bool = False
     mute: bool = False
-    express: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,7 +78,6 @@ class Peer:
     claim: bytes = b""
     is_calm: bool = False
     is_mute: bool = False
-    takes_express: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -199,7 +196,6 @@ def peer_of(
         claim=hello.claim,
         is_calm=hello.calm,
         is_mute=hello.mute,
-        takes_express=hello.express,
     )
 
 

@@ -10,7 +10,6 @@ from typing import Any
 from twisted.internet.defer import Deferred, succeed
 from twisted.logger import Logger
 
-from dns_node.cluster.members.express_links import ExpressLinks
 from dns_node.cluster.members.founding_secret import (
     forget_founding_secret,
     founding_path,
@@ -136,13 +135,6 @@ class LocalMember:
             lambda channel: self.role_of(channel) is not None,
         )
         self.leading = self._leader_exchange()
-        self.express = ExpressLinks(
-            reactor,
-            lambda other: self._open_channel("express", other),
-            self.replica.answer_express,
-            self.replica.receipt_received,
-            self.links.faults,
-        )
         self.members.join_service.voters_keys = self.keys.voters_keys
         self.changes = MemberChanges(reactor, node, self.links, self.log, self.keys.voters_keys)
         self._wire()
@@ -236,8 +228,8 @@ class LocalMember:
 
     def _wire(self) -> None:
         links, replica = self.links, self.replica
-        links.on_connected = self._connected
-        links.on_disconnected = self._disconnected
+        links.on_connected = replica.peer_connected
+        links.on_disconnected = replica.peer_disconnected
         links.on_hello = replica.peer_changed
         links.on_frame = replica.frame_received
         links.on_request = self._requested
@@ -248,21 +240,12 @@ class LocalMember:
         self.members.on_removed = lambda text: self.on_removed(text)
         self.members.on_founded = self._forget_founding
         replica.followers.append(self.members.pulse)
-        replica.send_express = self.express.send
         replica.on_frame = self._framed
         replica.proposer.find_schema = lambda: self._store().schema
         replica.proposer.find_missing_right = self.log.find_missing_right
         replica.proposer.find_cost = self.log.find_cost
         replica.on_behind = self._receiver.want
         replica.on_expel = lambda node, why: links.refuse(node, "misconduct", why)
-
-    def _connected(self, peer: Peer) -> None:
-        self.express.peer_connected(peer)
-        self.replica.peer_connected(peer)
-
-    def _disconnected(self, peer: Peer) -> None:
-        self.express.peer_disconnected(peer)
-        self.replica.peer_disconnected(peer)
 
     def _transfers(self) -> tuple[SnapshotSender, SnapshotReceiver]:
         sender = SnapshotSender(
@@ -293,7 +276,6 @@ class LocalMember:
             "term": self.replica.status().term if formed else 0,
             "calm": self._is_calm,
             "mute": self._is_mute,
-            "express": True,
             **self.members.hello_fields(),
         }
 
@@ -312,8 +294,6 @@ class LocalMember:
             await self.traffic.serve(channel)
         elif kind == "lead":
             await self.leading.serve(channel)
-        elif kind == "express" and self.role_of(channel) in VOTING:
-            await self.express.serve(channel)
         else:
             channel.close()
 

@@ -1,7 +1,6 @@
 """One connection between two nodes: hello, frames, pings, bounded buffers."""
 
 from collections import deque
-from functools import partial
 from typing import Any, Protocol
 
 from twisted.internet.interfaces import IHandshakeListener, IPushProducer
@@ -19,7 +18,6 @@ from dns_node.cluster.members.hello import (
     parse_hello,
     parse_refusal,
 )
-from dns_node.cluster.members.lent_link import LentLink, is_idle
 from dns_node.cluster.members.link_sockets import LinkCredentials
 from dns_node.cluster.members.location import join_location
 from dns_node.diagnostics.errors import WireError
@@ -109,7 +107,6 @@ class PeerConnection(TwistedProtocol):
         self._has_sent = False
         """Whether data was sent since the last tick."""
         self._timer: Any = None
-        self._lent: LentLink | None = None
 
     # Called by Twisted
 
@@ -221,8 +218,6 @@ class PeerConnection(TwistedProtocol):
 
     def close(self) -> None:
         """Close within a second, after sending what was written."""
-        if self._lent is not None:
-            self._lent.interrupt()
         if self.is_closed:
             return
         self.is_closed = True
@@ -236,9 +231,7 @@ class PeerConnection(TwistedProtocol):
 
     def abort(self) -> None:
         """Close at once; nothing more is delivered."""
-        if self._lent is not None:
-            self._lent.interrupt()
-        elif self.transport is not None and not self._is_lost:
+        if self.transport is not None and not self._is_lost:
             self.is_closed = True
             self.transport.abortConnection()
 
@@ -253,23 +246,6 @@ class PeerConnection(TwistedProtocol):
         self._silent_ticks = 0
         if not self.is_closed:
             self.transport.resumeProducing()
-
-    def lend(self) -> LentLink | None:
-        """Return the connection for another thread; None if the reactor is not done with it.
-        Reading has to be paused since an earlier turn.  Here, it counts as closed from now on, and
-        is lost once that thread has given it back."""
-        if self.is_closed or not is_idle(self.transport):
-            return None
-
-        def take_back() -> None:
-            lent.close()
-            self._lent = None
-            self.abort()
-
-        give_back = partial(self.owner.reactor.callFromThread, take_back)
-        lent = self._lent = LentLink(self.transport, SILENT_TICKS_MAX, give_back)
-        self.is_closed = True
-        return lent
 
     # Internal
 

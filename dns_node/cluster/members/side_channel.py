@@ -2,14 +2,11 @@
 keys and statistics."""
 
 from collections import deque
-from collections.abc import Callable
 from typing import Any
 
 from twisted.internet.defer import Deferred
-from twisted.internet.task import deferLater
 
 from dns_node.cluster.members.hello import Peer
-from dns_node.cluster.members.lent_link import LentLink
 from dns_node.cluster.members.peer_connection import PeerConnection
 
 RECEIVE_OCTETS_MAX = 4 * 1024 * 1024
@@ -34,8 +31,6 @@ class SideChannel:
         self._reading: Deferred[None] | None = None
         self._writing: Deferred[None] | None = None
         self._why_closed = ""
-        self.on_frame: Callable[[bytes], None] | None = None
-        """If set, it gets the frames in place of `receive`."""
         connection.on_drained = self._on_drained
 
     async def receive(self, timeout_s: float = 30.0) -> bytes:
@@ -80,20 +75,6 @@ class SideChannel:
                     timer.cancel()
         self._check_open()
 
-    def send_now(self, octets: bytes) -> bool:
-        """Send one frame; return False, and send nothing, unless the socket has room."""
-        return not self._connection.is_paused and self._connection.send(octets)
-
-    async def lend(self) -> LentLink:
-        """Return the connection for another thread, in place of this channel.  Raises
-        ChannelClosedError when it is ending."""
-        self._connection.pause_reading()
-        # Twisted goes on with the TLS session after it has passed on the hello.
-        await deferLater(self._connection.owner.reactor, 0)
-        if (lent := self._connection.lend()) is None:
-            raise ChannelClosedError("the connection is closing")
-        return lent
-
     def close(self) -> None:
         """Close after everything was sent; closing twice is harmless."""
         self._connection.close()
@@ -104,9 +85,6 @@ class SideChannel:
 
     def frame_received(self, octets: bytes) -> None:
         """Take one frame from the connection; the peer has to wait while 4 MiB are unread."""
-        if self.on_frame is not None:
-            self.on_frame(octets)
-            return
         self._received.append(octets)
         self._received_octets += len(octets)
         if self._received_octets > RECEIVE_OCTETS_MAX and not self._connection.is_reading_paused:

@@ -13,7 +13,7 @@ from dns_node.cluster.members.side_channel import ChannelClosedError, SideChanne
 from dns_node.cluster.replication.peer_faults import PeerFaults
 
 CHANNELS_MAX = 32
-CHANNELS_OF_PEER_MAX = 5
+CHANNELS_OF_PEER_MAX = 4
 
 
 class SideConnections:

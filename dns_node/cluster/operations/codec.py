@@ -14,8 +14,7 @@ NODE_ID_OCTETS_MAX = 255
 
 NO_OP = b"\x01"
 """The command of a log entry that changes nothing: a new leader's first entry."""
-REGULAR = b"\x00"
-"""The first octet of a command that has a payload."""
+REGULAR_TYPE = 0
 MEMBERSHIP_TYPE = 2
 
 
@@ -91,18 +90,13 @@ class _NodeName(msgspec.Struct):
 _plain = Codec(_NodeName)
 
 
-def compose_regular(payload: bytes) -> bytes:
-    """Return the command of a log entry with *payload*, as the core writes it."""
-    return REGULAR + _plain.dumps((0, (payload,)))
-
-
 def parse_payload(command: bytes) -> bytes | None:
     """Return the payload of a log entry's *command* (None: a no-op or a change of membership).
 
     A command is a type octet and, for type 0, the encoding of ``(0, (payload,))``.
     Raises CodecError on any other form.
     """
-    if command[:1] != REGULAR:
+    if command[:1] != bytes((REGULAR_TYPE,)):
         return None
     value = _plain.loads(command[1:])
     if not (isinstance(value, tuple) and len(value) == 2 and value[0] == 0):

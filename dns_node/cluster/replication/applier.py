@@ -3,19 +3,14 @@
 It applies a group of entries in one transaction.  The reactor hands it the newest ones if they are
 small; all others it reads from the journal, where they are durable, so no queue grows in memory.
 Its only state is the applied index in the store: applied entries are never read again.
-
-A leader prepares the transaction of an entry while the disks write it.  Nobody sees that, and it is
-thrown away unless this very entry is the next to be committed.
 """
 
 import threading
 from collections.abc import Callable
-from contextlib import suppress
 from dataclasses import dataclass
-from functools import partial
 from typing import Any, Protocol
 
-from dns_node.cluster.operations.codec import CodecError, parse_payload
+from dns_node.cluster.operations.codec import parse_payload
 from dns_node.cluster.operations.command import Outcome
 from dns_node.cluster.replication.executor import Executor
 from dns_node.cluster.replication.journal import Journal
@@ -28,8 +23,6 @@ HANDED_MAX = 64
 HANDED_OCTETS_MAX = 16 * 1024
 """So many entries may wait in memory, each time with so many octets at most."""
 
-Entry = tuple[int, int, bytes | None]
-"""(index, term, payload).  A payload of None only advances the applied index."""
 Outcomes = list[tuple[bytes, Outcome]]
 
 
@@ -48,17 +41,9 @@ class StateMachine(Protocol):
         """Return the store's revision."""
         ...
 
-    def prepare(self, entry: Entry) -> None:
-        """Do what can be done for the next *entry* before it is committed; never raises.  `apply`
-        or `discard` has to come before any other call that writes."""
-        ...
-
-    def discard(self) -> None:
-        """Forget what was prepared."""
-        ...
-
-    def apply(self, entries: list[Entry]) -> Outcomes:
-        """Apply *entries* in one transaction and return the outcome of each command."""
+    def apply(self, entries: list[tuple[int, int, bytes | None]]) -> Outcomes:
+        """Apply (index, term, payload) entries in one transaction and return the outcome of each
+        command.  A payload of None only advances the applied index."""
         ...
 
     def digests(self) -> list[tuple[int, bytes]]:
@@ -149,13 +134,6 @@ class Applier:
         if is_due:
             self._executor.submit(self._work)
 
-    def prepare(self, entry: LogEntry) -> None:
-        """Prepare *entry*, which is not committed yet, if it is small and the next one.  Safe in
-        any thread."""
-        command, index, _ = entry
-        if index == self._index + 1 and len(command) <= HANDED_OCTETS_MAX:
-            self._executor.submit(partial(self._prepare, entry))
-
     def _hand_over(self, index: int) -> None:
         """Keep the entries after the target up to *index* for the executor.  The journal still has
         them in memory; reading them from its disk, the executor would lose the interpreter's lock
@@ -173,13 +151,13 @@ class Applier:
         """Make everything applied durable, if it is not yet; `durable_index` follows."""
         if self.durable_index < self.applied_index and not self._is_syncing:
             self._is_syncing = True
-            self._submit(self._sync)
+            self._executor.submit(self._sync)
 
     def collect_garbage(self) -> None:
         """Delete some garbage, unless there are entries to apply."""
         if self._has_garbage and not self._is_running and not self._is_collecting:
             self._is_collecting = True
-            self._submit(self._collect)
+            self._executor.submit(self._collect)
 
     def install(self, swap: Callable[[], tuple[int, int]], on_end: Callable[[], None]) -> None:
         """Run *swap* in the executor.  It replaces the contents of the store durably and returns
@@ -198,7 +176,7 @@ class Applier:
                 return
             self._call_from_thread(self._installed, self._index, self._term, revision, on_end)
 
-        self._submit(job)
+        self._executor.submit(job)
 
     def run(self, job: Callable[[], None]) -> None:
         """Run *job* in the executor, between two transactions; if it fails, replication stops."""
@@ -209,33 +187,17 @@ class Applier:
             except Exception as error:
                 self._fail(error)
 
-        self._submit(guarded)
+        self._executor.submit(guarded)
 
     def close(self) -> None:
         """Finish the submitted jobs, stop the executor and close the store."""
         with self._lock:
             self._is_failed = True
-        self._executor.submit(self._machine.discard)
         self._executor.stop()
         self._machine.close()
         # The last results are still on their way to the reactor, which would look them up in the
         # store.
         self._on_applied = lambda applied: None
-
-    def _submit(self, job: Callable[[], None]) -> None:
-        """Run *job* in the executor, while no transaction is open."""
-
-        def alone() -> None:
-            self._machine.discard()
-            job()
-
-        self._executor.submit(alone)
-
-    def _prepare(self, entry: LogEntry) -> None:
-        command, index, term = entry
-        if index == self._index + 1 and not self._is_failed:
-            with suppress(CodecError):  # If the entry is committed, `_work` reports that.
-                self._machine.prepare((index, term, parse_payload(command)))
 
     def _work(self) -> None:
         try:

@@ -9,7 +9,6 @@ from collections import deque
 from collections.abc import Callable
 from pathlib import Path
 
-from dns_node.cluster.replication.express import ExpressReceiver, ExpressSender, Receipt
 from dns_node.cluster.replication.guard import (
     Deliver,
     Distrust,
@@ -36,8 +35,7 @@ class Consensus:
     """*send(node, message)* returns False when the connection could not take the message.
     *on_stop(why)* is called when this node must stop, *on_need_snapshot(node)* when the log can't
     serve *node*, *on_distrust(node, why)* when *node* sends something that no correct leader sends,
-    and *on_fork(node)* when this node has applied other entries than its leader *node*.
-    *send_express* is for the `ExpressSender`, *find_leader* for the `ExpressReceiver`."""
+    and *on_fork(node)* when this node has applied other entries than its leader *node*."""
 
     def __init__(
         self,
@@ -51,9 +49,7 @@ class Consensus:
         on_need_snapshot: Callable[[str], None],
         on_distrust: Callable[[str, str], None],
         on_fork: Callable[[str], None],
-        now_ms: Callable[[], int],
-        send_express: Callable[[str, bytes], bool],
-        find_leader: Callable[[], tuple[str, int] | None],
+        now_ms: Callable[[], int] = lambda: 0,
     ):
         self.node, self.journal = node, journal
         self._directory, self._send = directory, send
@@ -62,9 +58,6 @@ class Consensus:
         self._on_distrust, self._on_fork = on_distrust, on_fork
         self._now_ms = now_ms
         self.guard = Guard(ELECTION_MIN_S)
-        self.express = ExpressReceiver(journal, find_leader)
-        """`receive` and `step` have to be called within a ``with`` block of this."""
-        self._sender = ExpressSender(send_express)
         self.core: RaftCore | None = None
         self._up: dict[str, bool] = {}
         self._outbox: deque[tuple[int, int, str, RaftMessage]] = deque()
@@ -87,13 +80,11 @@ class Consensus:
             self._chance,
             self._now_ms,
         )
-        self.core.send_express = self._sender.send
         for node, is_readonly in self._up.items():
             self.core.set_up(node, is_readonly)
 
     def end(self) -> None:
         """Remove the core; messages are dropped until `begin`."""
-        self.express.close()
         if self.core is not None:
             self.core.destroy()
         self.core = None
@@ -112,7 +103,6 @@ class Consensus:
         """Note that a member has disconnected."""
         self._up.pop(node, None)
         self.guard.lose(node)
-        self._sender.forget(node)
         if self.core is not None:
             self.core.set_down(node)
 
@@ -121,17 +111,6 @@ class Consensus:
         if self.core is not None:
             facts = self.core.facts()
             self._do(self.guard.receive(node, envelope_term, message, facts, self.journal))
-
-    def take_receipt(self, node: str, receipt: Receipt) -> None:
-        """Take the answer of *node* to express entries."""
-        core = self.core
-        if core is None or not core.is_leader or receipt.term != core.term:
-            return
-        if receipt.index:
-            self.receive(node, receipt.term, Ack(receipt.index + 1, reset=False, success=True))
-        else:
-            self._sender.forget(node)
-            core.tell_news((node,))
 
     def step(self) -> None:
         """Send messages whose data has become durable, give the core what it is waiting for, and

@@ -4,7 +4,6 @@ from collections.abc import Callable
 
 from dns_node.cluster.operations.codec import CodecError
 from dns_node.cluster.operations.judge import describe_value_fault
-from dns_node.cluster.replication.express import parse_receipt
 from dns_node.cluster.replication.memory import are_apart, parse_reminder
 from dns_node.cluster.replication.participants import Participants
 from dns_node.cluster.replication.parts import Parts
@@ -24,9 +23,8 @@ from dns_node.cluster.replication.raft_messages import (
 
 class Incoming:
     """*on_frame(node, kind, body)* gets the frames that replication does not need itself.
-    *on_waiting()* is called when another member waits for a change, *on_expel(node, why)* when the
-    connection to *node* has to end, and *on_fork(node)* when this node has applied other entries
-    than its leader *node*."""
+    *on_expel(node, why)* is called when the connection to *node* has to end, and *on_fork(node)*
+    when this node has applied other entries than its leader *node*."""
 
     def __init__(
         self,
@@ -35,7 +33,6 @@ class Incoming:
         proposer: Proposer,
         faults: PeerFaults,
         seconds: Callable[[], float],
-        on_waiting: Callable[[], None],
         on_frame: Callable[[str, str, bytes], None],
         on_expel: Callable[[str, str], None],
         on_fork: Callable[[str], None],
@@ -44,7 +41,6 @@ class Incoming:
         self._permissions = parts.permissions
         self._proposer, self._faults, self._seconds = proposer, faults, seconds
         self._on_frame, self._on_expel, self._on_fork = on_frame, on_expel, on_fork
-        self._on_waiting = on_waiting
 
     def take(self, node: str, octets: bytes) -> bool:
         """Take a frame from the peer that is connected as *node*; return whether the core has
@@ -52,24 +48,9 @@ class Incoming:
         try:
             return self._take(node, parse_envelope(octets))
         except CodecError as error:
-            self._expel(node, error)
+            self._faults.report("bad_frames", f"node {node}", f"sent {error}")
+            self._on_expel(node, "sent a frame that is not understood")
             return False
-
-    def take_receipt(self, node: str, octets: bytes) -> bool:
-        """Take the answer of *node* to express entries; return what `take` does."""
-        try:
-            receipt = parse_receipt(octets)
-        except CodecError as error:
-            self._expel(node, error)
-            return False
-        consensus = self._parts.consensus
-        if node in self._permissions.up:
-            consensus.take_receipt(node, receipt)
-        return consensus.core is not None and consensus.core.has_work
-
-    def _expel(self, node: str, error: CodecError) -> None:
-        self._faults.report("bad_frames", f"node {node}", f"sent {error}")
-        self._on_expel(node, "sent a frame that is not understood")
 
     def _take(self, node: str, envelope: Envelope) -> bool:
         if self._permissions.is_bound(node):
@@ -142,12 +123,10 @@ class Incoming:
                 parts.progress.check_waits()
                 parts.reports.ask()
             case "forward":
-                self._on_waiting()
                 self._proposer.on_forward(node, body)
             case "refusal":
                 self._proposer.on_refusal(node, body)
             case _ if kind == QUESTION:
-                self._on_waiting()
                 parts.reports.take_question(node, body, parts.applier.applied_index)
             case _:
                 self._on_frame(node, kind, body)

@@ -9,7 +9,7 @@ messages back until then.
 import threading
 from bisect import bisect_right
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -57,9 +57,6 @@ class Journal:
         self._call_from_thread = call_from_thread
         self.on_durable = on_durable
         self.on_failure = on_failure
-        self.on_writing: Callable[[LogEntry], None] | None = None
-        """Called in the executor just before it writes a group that begins with this entry.  A
-        thread that is woken then can't delay the write by holding the interpreter's lock."""
         self._cache_octets = cache_octets
         self.is_whole = False
         """While true, open-ended slices are not capped (the core rolls back a conflicting tail)."""
@@ -93,10 +90,6 @@ class Journal:
         self._marks_written = self.marks
         self.placeholder_index: int = self._disk.get(b"placeholder") or 0
         self._scan()
-        self.disk_lock = threading.Lock()
-        """Held by the thread that writes."""
-        self.written_index = self.last_index
-        """The last entry on the disk.  Express entries get there before they are added."""
 
     def _scan(self) -> None:
         """Read indexes, terms, sizes and membership changes; fill the cache with the last
@@ -358,13 +351,12 @@ class Journal:
         """Write the queued changes, stop the executor, settle the files and close them."""
         self._waiting = None
         self._executor.stop()
-        with self.disk_lock:
-            try:
-                if not self._is_failed:
-                    self._disk.settle()
-            except StoreError as error:
-                log.warn("{error}. Nothing is lost, but older releases can't open it.", error=error)
-            self._disk.close()
+        try:
+            if not self._is_failed:
+                self._disk.settle()
+        except StoreError as error:
+            log.warn("{error}. Nothing is lost, but older releases can't open it.", error=error)
+        self._disk.close()
 
     # Cache and disk
 
@@ -427,46 +419,24 @@ class Journal:
                 if isinstance(operation, tuple):
                     octets += len(operation[0])
             self._is_flush_due = is_more = bool(self._queue)
+        if self._is_failed:
+            return
         count = len(group)
         # The reactor may have newer values already; a later group then writes them.
         commit_index, marks = self._commit_index, self.marks
         group.append(PutMeta(b"commit", commit_index))
         if marks != self._marks_written:
             group.append(PutMeta(b"memory", marks))
-        if (on_writing := self.on_writing) and isinstance(group[0], tuple):
-            on_writing(group[0])
-        with self.disk_lock:
-            if not self.write(group):
-                return
+        try:
+            self._disk.write(group)
+        except StoreError as error:
+            self._is_failed = True
+            self._call_from_thread(self.on_failure, error)
+            return
         self._marks_written = marks
         self._call_from_thread(self._committed, count, commit_index)
         if is_more:
             self._executor.submit(self._flush)
-
-    def write(self, operations: Iterable[JournalWrite]) -> bool:
-        """Carry out *operations* durably, leaving out entries that the disk has.  The caller holds
-        `disk_lock`.  Return False when the disk fails, or has failed; *on_failure* hears of it."""
-        if self._is_failed:
-            return False
-        group: list[JournalWrite] = []
-        last_index = self.written_index
-        for operation in operations:
-            if isinstance(operation, tuple):
-                if operation[1] <= last_index:
-                    continue
-                last_index = operation[1]
-            elif isinstance(operation, DropFrom):
-                last_index = min(last_index, operation.index - 1)
-            group.append(operation)
-        try:
-            if group:
-                self._disk.write(group)
-        except StoreError as error:
-            self._is_failed = True
-            self._call_from_thread(self.on_failure, error)
-            return False
-        self.written_index = last_index
-        return True
 
     def _committed(self, count: int, commit_index: int) -> None:
         """Note that a group is on disk (in the reactor)."""

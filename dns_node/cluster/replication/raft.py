@@ -8,7 +8,7 @@ store.
 
 import logging
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -19,20 +19,13 @@ from pysyncobj import FAIL_REASON, SyncObj, SyncObjConf, replicated
 from pysyncobj.node import Node as CoreNode
 from pysyncobj.transport import Transport
 
-from dns_node.cluster.operations.codec import (
-    Codec,
-    change_voters,
-    compose_regular,
-    parse_membership,
-)
+from dns_node.cluster.operations.codec import Codec, change_voters, parse_membership
 from dns_node.cluster.replication.core_tables import Indexes, Voters
 from dns_node.cluster.replication.guard import Facts
 from dns_node.cluster.replication.journal import Journal
-from dns_node.cluster.replication.pace import Quickest
 from dns_node.cluster.replication.raft_messages import (
     Ack,
     AppendEntries,
-    LogEntry,
     RaftMessage,
     TimeoutNow,
     from_core,
@@ -139,26 +132,11 @@ class _RaftCore(SyncObj):
     now_ms: Callable[[], int] = staticmethod(lambda: 0)
     told_index = told_commit_index = 0
     """The end of the log and the commit index when this node last spoke as the leader."""
-    left_out: Collection[str] = ()
-    """The followers that its last message was not sent to."""
 
-    def send_entries(self, hearers: Collection[str] = ()) -> None:
-        """Send all followers what they lack, or only the *hearers*."""
+    def _SyncObj__sendAppendEntries(self) -> None:  # noqa: N802
         self.told_index = self._SyncObj__raftLog.last_index
         self.told_commit_index = self._SyncObj__raftCommitIndex
-        connected = self._SyncObj__connectedNodes
-        left_out = self.left_out = connected.difference(map(Node, hearers)) if hearers else ()
-        # The core goes on with a node that was not connected from where it had stopped.
-        connected.difference_update(left_out)
         super()._SyncObj__sendAppendEntries()
-        connected.update(left_out)
-
-    _SyncObj__sendAppendEntries = send_entries
-
-    def leave_out_all(self) -> None:
-        """Note that the followers get the new entries with the next message."""
-        self.told_index = self._SyncObj__raftLog.last_index
-        self.left_out = set(self._SyncObj__connectedNodes)
 
     def _SyncObj__setCurrentTerm(self, term: int, voted_for: str | None) -> None:  # noqa: N802
         if voted_for == self.selfNode.id:  # This node stands for election.
@@ -218,11 +196,6 @@ class RaftCore:
         self._told: object = None  # what `_report` went by the last time
         self.has_work = True
         """Whether a tick is due at once, and not only because of the time."""
-        self.is_thrifty = False
-        """While true, new entries go only to the quickest voters that make a majority."""
-        self.send_express: Callable[[str, LogEntry, int], bool] = lambda *_: False
-        """See `ExpressSender.send`."""
-        self._quickest = Quickest()
         self._ticked_s = float("-inf")
         self._port = _Port(on_send)
         self._manifest = directory / "raft.manifest"
@@ -354,14 +327,10 @@ class RaftCore:
         with self._entered:
             core.doTick()
             if core._SyncObj__raftState == _LEADER and core.told_index < self._journal.last_index:
-                core.send_entries(self._find_hearers())
+                core._SyncObj__sendAppendEntries()
             self._hold_membership()
         self.has_work = self._is_behind()
         self._report()
-
-    def _find_hearers(self) -> list[str]:
-        """Return the followers that get new entries at once; none if all do."""
-        return self._quickest.choose(self._others.ids) if self.is_thrifty else []
 
     @property
     def has_news(self) -> bool:
@@ -370,16 +339,11 @@ class RaftCore:
         is_leader = core._SyncObj__raftState == _LEADER
         return is_leader and core.told_commit_index < core._SyncObj__raftCommitIndex
 
-    @property
-    def left_out(self) -> Collection[str]:
-        """The followers to which this leader did not send its last message."""
-        return self._core.left_out
-
-    def tell_news(self, hearers: Collection[str] = ()) -> None:
-        """Send all followers, or only the *hearers*, what they lack and the commit index; this node
-        must lead."""
+    def tell_news(self) -> None:
+        """Send all followers the entries that they lack and the commit index; this node must
+        lead."""
         with self._entered:
-            self._core.send_entries(hearers)
+            self._core._SyncObj__sendAppendEntries()
 
     def _is_behind(self) -> bool:
         """Return whether the next tick applies entries; alone, it commits them as well."""
@@ -401,8 +365,6 @@ class RaftCore:
             self._journal.is_whole = False
         if isinstance(message, Ack) and not message.reset:
             is_new = message.next_index > self.commit_index + 1  # else it is committed already
-            if message.success:
-                self._quickest.note(node, message.next_index)
         self.has_work = self.has_work or is_new or self._is_behind()
         self._report()
 
@@ -422,21 +384,9 @@ class RaftCore:
         self._core.conf.raftMinTimeout = RESTING_ELECTION_MIN_S if is_resting else ELECTION_MIN_S
 
     def submit(self, payload: bytes) -> None:
-        """Have a payload appended, by the next tick at the latest, if this node still leads."""
-        hearers = self._find_hearers()
-        if not (hearers and self.is_leader):
-            self.has_work = True
-            self._core.cmd(payload)  # The store thread answers, by operation id.
-            return
-        # This is the entry that the tick would append.  It leaves first, because its way is longer
-        # than that to this node's disk.
-        entry = compose_regular(payload), self._journal.last_index + 1, self.term
-        are_sent = [self.send_express(node, entry, self.match_index(node)) for node in hearers]
-        self._journal.add(*entry)
-        if all(are_sent):
-            self._core.leave_out_all()
-        else:
-            self.has_work = True
+        """Queue a payload: the next tick appends it if this node still leads."""
+        self.has_work = True
+        self._core.cmd(payload)  # The store thread answers, by operation id.
 
     def change_voter(self, node: str, is_added: bool, on_end: Callable[[str], None]) -> None:
         """Queue the addition or removal of a voter.  ``on_end("")`` is called when it is committed.
@@ -483,7 +433,6 @@ class RaftCore:
     def set_down(self, node: str) -> None:
         """Note that *node* is no longer connected.  It has to confirm its log again (M4)."""
         self._up.pop(node, None)
-        self._quickest.forget(node)
         self._core._SyncObj__raftMatchIndex.pop(Node(node), None)
         self._report()
 

@@ -63,11 +63,9 @@ log = Logger()
 class Replica:
     """Replicates *data_directory* over *send(node, octets) -> bool* (the link's).
 
-    The link's callbacks are `peer_connected`, `peer_changed`, `peer_disconnected`,
-    `frame_received`, `answer_express` and `receipt_received`.  Assign before `start`, all called in
-    the reactor:
+    The link's callbacks are `peer_connected`, `peer_changed`, `peer_disconnected` and
+    `frame_received`.  Assign before `start`, all called in the reactor:
 
-    * ``send_express(node, octets) -> bool``: like *send*, for `answer_express` on that node.
     * ``on_leader(leader, term)``, ``on_applied(index, revision)``, ``on_outcomes(outcomes)``.
     * ``on_settings()``: the settings or secrets of the cluster may have changed.
     * ``on_need_snapshot(node)`` on a leader whose log can't serve *node*, ``on_behind(leader)`` on
@@ -104,7 +102,6 @@ class Replica:
         self._settings = settings or ReplicaSettings()
         self._send_octets, self._chance, self._new_executor = send, chance, new_executor
         self._seconds: Callable[[], float] = reactor.seconds
-        self.send_express: Callable[[str, bytes], bool] = lambda node, octets: False
         self.on_leader: Callable[[str | None, int], None] = lambda leader, term: None
         self.on_applied: Callable[[int, int], None] = lambda index, revision: None
         self.on_settings: Callable[[], None] = lambda: None
@@ -205,8 +202,6 @@ class Replica:
             lambda node, why: self.on_expel(node, why),
             self._forked,
             self.progress.now_ms,
-            lambda node, octets: self.send_express(node, octets),
-            self._find_followed,
         )
         self.memory = VoterMemory(
             self.node, self.journal.marks, self.journal.getCurrentTerm(), self._seconds()
@@ -247,7 +242,6 @@ class Replica:
             self.proposer,
             self.faults,
             self._seconds,
-            self._hurry,
             self._take_other,
             lambda node, why: self.on_expel(node, why),
             self._forked,
@@ -400,7 +394,6 @@ class Replica:
         core = self._core()
         if core is None or not self._steps.hand_over.begin(core, node, self._seconds()):
             return False
-        self._steps.hurry()
         self._kick()
         return True
 
@@ -430,8 +423,6 @@ class Replica:
         certain, Unknown is not.  The deadline is per log entry.  *is_new*: it is proposed first."""
         command = structs.replace(command, node=self.node)
         self._pulse.stir()
-        if self.is_open and not self.leadership.is_leading:
-            self._hurry()
         return self.proposer.propose(command, deadline_s, is_new=is_new)
 
     def wait_visible(self, revision: int, mode: str, deadline_s: float) -> "Deferred[Visible]":
@@ -440,7 +431,6 @@ class Replica:
         waiting: Deferred[Visible] = Deferred()
         index = self.progress.find_entry(revision)
         self._pulse.stir()
-        self._hurry()
         self.progress.wait(index, mode, deadline_s, waiting.callback)
         if self.is_open:
             self.reports.ask()
@@ -515,35 +505,10 @@ class Replica:
         if not self.is_open:
             return
         try:
-            with self.consensus.express:
-                has_work = self._incoming.take(peer.node, octets)
-            if has_work and not self._steps.awaits_journal:
+            if self._incoming.take(peer.node, octets):
                 self._kick()
         except Exception as error:
             self._fault(error)
-
-    def answer_express(self, peer: IdentifiedPeer, octets: bytes) -> bytes:
-        """Return the receipt for express entries from *peer*, once they are on the disk.  Call it
-        in a thread of its own.  Raises CodecError when they are malformed."""
-        return self.consensus.express.answer(peer.fingerprint, octets)
-
-    def receipt_received(self, peer: IdentifiedPeer, octets: bytes) -> None:
-        """Take what `answer_express` has returned on *peer*, which was connected all the time."""
-        if not self.is_open:
-            return
-        try:
-            if self._incoming.take_receipt(peer.node, octets):
-                self._step_now()
-        except Exception as error:
-            self._fault(error)
-
-    def _find_followed(self) -> tuple[str, int] | None:
-        """Return the fingerprint and the term of the leader whose entries this node takes."""
-        core, permissions = self.consensus.core, self.permissions
-        if core is None or (leader := core.leader()) not in permissions.up:
-            return None
-        is_heard = permissions.is_confirmed(leader)
-        return (permissions.peers[leader].fingerprint, core.term) if is_heard else None
 
     def _take_other(self, node: str, kind: str, body: bytes) -> None:
         if kind == "behind":
@@ -570,11 +535,6 @@ class Replica:
         self._pulse.stir()
         self._try_step()
 
-    def _hurry(self) -> None:
-        """Put nothing off for a while: somebody waits for a change to reach another node."""
-        if self.is_open and self._steps.hurry():
-            self._kick()
-
     def _tick(self) -> None:
         now_s, is_resting = self._seconds(), self._pulse.is_resting
         period_s = RESTING_S if is_resting else HOUSEKEEPING_S
@@ -589,7 +549,6 @@ class Replica:
         core = self._core()
         if core is not None:
             core.set_resting(is_resting)
-            self._steps.tick()
         if is_resting and core is not None and (core.is_leader or now_s < core.election_s):
             self._try_step()
         else:
@@ -625,8 +584,7 @@ class Replica:
     def _try_step(self) -> None:
         if self.is_open and not self.failure:
             try:
-                with self.consensus.express:
-                    self._steps.step()
+                self._steps.step()
             except Exception as error:
                 self._fault(error)
 

@@ -1,34 +1,21 @@
 """The store as the state machine of the replica."""
 
 from collections.abc import Callable
-from contextlib import suppress
-from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
 from dns_node.cluster.operations.apply_entry import apply_entry
 from dns_node.cluster.operations.command import Outcome, parse_outcome
-from dns_node.cluster.replication.applier import Entry, Outcomes
+from dns_node.cluster.replication.applier import Outcomes
 from dns_node.native_module import find_module
 from dns_node.store.reader import LmdbReader, describe_copy, open_copy
 from dns_node.store.shared_reader import SharedReader
-from dns_node.store.transaction import WriteTransaction
 from dns_node.store.writer import StoreWriter
 
 GARBAGE_ROWS = 2000
 
 GARBAGE_SLICE_ROWS = 1000
 GARBAGE_SLICES = 10
-
-
-@dataclass(slots=True)
-class _Group:
-    """An open *transaction* that begins with the entry *first*, and what its entries came to."""
-
-    transaction: WriteTransaction
-    first: Entry
-    outcomes: Outcomes = field(default_factory=list)
-    digests: list[tuple[int, bytes]] = field(default_factory=list)
 
 
 class StoreMachine:
@@ -50,7 +37,6 @@ class StoreMachine:
         self.concerns_cluster = False
         self.native: Any = None
         """The native module, once `sync` has found it."""
-        self._prepared: _Group | None = None
         self._call_soon = call_soon
         self._shared: tuple[int, SharedReader] | None = None
         """The view of this turn of the reactor, and the last entry that was applied before it."""
@@ -63,48 +49,22 @@ class StoreMachine:
         """Return the store's revision."""
         return self._revision
 
-    def prepare(self, entry: Entry) -> None:
-        """Apply *entry* in a transaction that stays open."""
-        self.discard()
-        with suppress(Exception):  # If the entry is committed, `apply` fails in the same way.
-            self._prepared = self._begin(entry)
-
-    def discard(self) -> None:
-        """Forget what was prepared."""
-        group, self._prepared = self._prepared, None
-        if group is not None:
-            group.transaction.abort()
-
-    def apply(self, entries: list[Entry]) -> Outcomes:
+    def apply(self, entries: list[tuple[int, int, bytes | None]]) -> Outcomes:
         """Apply the entries in one transaction."""
-        if self._prepared is None or self._prepared.first != entries[0]:
-            self.discard()
-        group, self._prepared = self._prepared or self._begin(entries[0]), None
-        with group.transaction as transaction:
-            for entry in entries[1:]:
-                self._add(group, entry)
+        outcomes: Outcomes = []
+        digests = []
+        with self.writer.begin() as transaction:
+            for index, term, payload in entries:
+                if payload is None:
+                    transaction.put_applied(index, term)
+                else:
+                    outcomes += apply_entry(transaction, index, term, payload, self.native)
+                digests.append((index, transaction.meta().digest))
             meta = transaction.meta()
         self.concerns_cluster, self.schema = transaction.concerns_cluster, meta.schema
         self._index, self._term = entries[-1][0], entries[-1][1]
-        self._revision, self._digests = meta.revision, group.digests
-        return group.outcomes
-
-    def _begin(self, entry: Entry) -> _Group:
-        group = _Group(self.writer.begin(), entry)
-        try:
-            self._add(group, entry)
-        except BaseException:
-            group.transaction.abort()
-            raise
-        return group
-
-    def _add(self, group: _Group, entry: Entry) -> None:
-        (index, term, payload), transaction = entry, group.transaction
-        if payload is None:
-            transaction.put_applied(index, term)
-        else:
-            group.outcomes += apply_entry(transaction, index, term, payload, self.native)
-        group.digests.append((index, transaction.meta().digest))
+        self._revision, self._digests = meta.revision, digests
+        return outcomes
 
     def digests(self) -> list[tuple[int, bytes]]:
         """Return (index, digest of the store after it) for the entries applied last."""

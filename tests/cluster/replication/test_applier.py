@@ -31,9 +31,6 @@ class Machine:
     def digests(self):
         return []
 
-    def discard(self):
-        pass
-
     def apply(self, entries):
         self.seen += entries
         return []
