@@ -6,7 +6,6 @@ from dataclasses import dataclass, field
 from dns_node.cluster.operations.command import (
     Applied,
     Command,
-    Operation,
     Rejected,
     Unknown,
     new_operation_id,
@@ -76,7 +75,7 @@ class Client:
         if not running:
             return
         last = self.calls[-1] if self.calls else None
-        node = self._choose(running)
+        node = self._chance.choice(running)
         if last is not None and last.tries[-1].answer is None:
             host = cluster.hosts[last.tries[-1].node]
             if host.replica is not None and host.lives == last.tries[-1].life:
@@ -90,9 +89,6 @@ class Client:
             call = Call(self._make_command(node))
             self.calls.append(call)
             self._ask(call, node)
-
-    def _choose(self, running: list[str]) -> str:
-        return self._chance.choice(running)
 
     def _try_again(self, call: Call, node: str):
         age_s = self._cluster.now_s - call.tries[0].asked_s
@@ -125,7 +121,8 @@ class Client:
         roll = chance.random()
         key = chance.choice(KEYS)
         fields: dict = {}
-        number = cluster._number + 1
+        cluster._number += 1
+        number = cluster._number
         if roll < 0.45:
             size = chance.choice((0, 0, 0, 100, 40_000))
             operation = PutKey(key, f"{number} {noise(size, number)}")
@@ -147,12 +144,7 @@ class Client:
             operation = PutKey(key, f"{number} {noise(300_000)}")
         else:
             operation = PutKey(f"own-{self.name}", f"{number}")
-        return self._compose(node, operation, **fields)
-
-    def _compose(self, node: str, operation: Operation, **fields) -> Command:
-        cluster = self._cluster
-        cluster._number += 1
-        number, progress = cluster._number, cluster.replicas[node].progress
+        progress = cluster.replicas[node].progress
         operation_id = new_operation_id(progress.own_applied, number.to_bytes(10, "big"))
         return Command(
             operation_id, progress.now_ms(), "test", self.name, (operation,),

@@ -16,7 +16,6 @@ from dns_node.cluster.replication.memory import LostRevisions
 from dns_node.cluster.replication.replica import Replica
 from dns_node.store.rows import Member
 from tests.simulation.disk import Crashed, Disk, SavedDisk, mount
-from tests.simulation.express_lines import ExpressLines
 from tests.simulation.network import Network
 from tests.simulation.noise import noise
 from tests.simulation.oracle import Oracle, Violation, WatchedMachine
@@ -59,10 +58,6 @@ class Host:
         """Whether its disk was ever replaced by an older state of itself."""
         self.clock_ms = 0
         """How wrong its wall clock is."""
-        self.has_express = True
-        """Whether its release knows express entries."""
-        self.is_stalled = False
-        """Whether its disk hangs."""
 
 
 class Cluster:
@@ -87,17 +82,6 @@ class Cluster:
         self.network = Network(
             self.random, self._deliver, self._peer_up, self._peer_down, self._is_listening
         )
-        self.express = ExpressLines(
-            random.Random(f"express {seed}"),
-            self.network,
-            self.answer_express,
-            self._deliver_receipt,
-            lambda node: not self.hosts[node].is_stalled,
-            self._is_listening,
-        )
-        self.is_write_slow: Callable[[], bool] = lambda: False
-        """Whether the reactor takes frames while the next express entries are written.  That needs
-        executors that wait."""
         self.new_executor, self.settings = new_executor, settings
         self.failures: list[str] = []
         self.may_fail = False
@@ -163,7 +147,6 @@ class Cluster:
             new_executor=new_executor,
         )
         replica.progress.clocks.read_ms = lambda: max(0, self.now_ms() + host.clock_ms)
-        replica.send_express = lambda to, octets: self._send_express(node, to, octets)
         replica.on_stopped = lambda why: self._stopped(node, why)
         replica.on_behind = lambda leader: self.on_behind(node, leader)
         replica.on_expel = lambda peer, why: self._stopped(node, f"{peer} {why}")
@@ -200,7 +183,6 @@ class Cluster:
         host.executors = []
         host.disk.crash_in = None
         self.network.forget(node)
-        self.express.forget(node)
         lost = host.disk.lose_power() if is_power_lost else None
         how = "is killed" if lost is None else f"loses power ({lost} steps lost)"
         at, host.disk.crashed_at = host.disk.crashed_at, ""
@@ -249,58 +231,25 @@ class Cluster:
     def _is_listening(self, node: str) -> bool:
         return self.hosts[node].replica is not None and not self.is_paused(node)
 
-    def peer(self, node: str) -> FakePeer:
-        """Return *node* as the others see it."""
-        return FakePeer(node, self.hosts[node].fingerprint)
-
     def _deliver(self, source: str, target: str, octets: bytes):
         replica = self.hosts[target].replica
         if replica is not None:
             with self.dying(target):
-                replica.frame_received(self.peer(source), octets)
+                replica.frame_received(FakePeer(source, self.hosts[source].fingerprint), octets)
 
     def _send(self, source: str, target: str, octets: bytes) -> bool:
         self.promises.check_frame(source, target, octets)
         return self.network.send(source, target, octets)
 
-    def _send_express(self, source: str, target: str, octets: bytes) -> bool:
-        is_known = self.hosts[source].has_express and self.hosts[target].has_express
-        return is_known and self.express.send(source, target, octets)
-
-    def answer_express(self, leader: str, follower: str, octets: bytes) -> bytes | None:
-        """Return the receipt of *follower*, None when it dies first."""
-        host = self.hosts[follower]
-        on_point = host.disk.on_point
-
-        def take_frames(step: str):
-            host.disk.on_point = on_point
-            self.network.hasten(follower)
-            on_point(step)
-
-        if self.is_write_slow():
-            host.disk.on_point = take_frames
-        receipt = None
-        with self.dying(follower):
-            receipt = host.replica.answer_express(self.peer(leader), octets)
-            self.promises.check_receipt(follower, receipt)
-        if host.disk.on_point is take_frames:
-            host.disk.on_point = on_point
-        return receipt
-
-    def _deliver_receipt(self, follower: str, leader: str, octets: bytes):
-        with self.dying(leader):
-            self.hosts[leader].replica.receipt_received(self.peer(follower), octets)
-
     def _peer_up(self, node: str, peer: str):
         replica = self.hosts[node].replica
         if replica is not None:
-            replica.peer_connected(self.peer(peer))
+            replica.peer_connected(FakePeer(peer, self.hosts[peer].fingerprint))
 
     def _peer_down(self, node: str, peer: str):
-        self.express.end(node, peer)
         replica = self.hosts[node].replica
         if replica is not None:
-            replica.peer_disconnected(self.peer(peer))
+            replica.peer_disconnected(FakePeer(peer, self.hosts[peer].fingerprint))
 
     def connect(self, one: str, other: str):
         if one in self.replicas and other in self.replicas:
@@ -331,7 +280,6 @@ class Cluster:
         """Pass a little time: frames arrive, due calls run."""
         self.now_s += seconds
         self.network.step(self.now_s)
-        self.express.step()
         for node, host in self.hosts.items():
             if host.reactor is None:
                 continue

@@ -17,12 +17,9 @@ from tests.simulation.members import Operator
 from tests.simulation.network import Weather
 from tests.simulation.oracle import Violation
 from tests.simulation.relapses import Relapses
-from tests.simulation.streams import Streams
 from tests.simulation.transfers import Transfers
 
 STEPS = 420
-MENDS_FOR_STREAMS = 6
-"""Streams need a cluster that often works, so their seeds get more chances to end a fault."""
 HEALING_S_MAX = 90.0
 CLOCK_JUMP_MS_MAX = 3_600_000
 CLOCK_SCALES = (0.001, 1.0, 100.0, 100_000.0)
@@ -53,14 +50,12 @@ class Report:
     snapshots: int = 0
     changes: int = 0
     terms: int = 0
-    express_receipts: int = 0
-    express_declines: int = 0
 
 
 class Faults:
-    """The faults of *seed*, on a cluster in *directory*; it may have steady streams."""
+    """The faults of *seed*, on a cluster in *directory*."""
 
-    def __init__(self, directory: Path, seed: int, has_streams: bool):
+    def __init__(self, directory: Path, seed: int):
         chance = self.chance = random.Random(seed)
         size = chance.choice((3, 3, 3, 5, 5, 4, 2, 1))
         kinds = ("kill", "power", "steps", "cut", "oneway", "weather", "stall", "full", "pause",
@@ -83,11 +78,7 @@ class Faults:
             self.kinds -= {"wipe", "clock"}
             self.kinds.add("back")
         self.scales = random.Random(f"clocks {seed}")
-        self.streams = None
-        self.all_clients = list(self.clients)
-        if has_streams:
-            self.streams = Streams(cluster, seed, self.kinds, self._crash, self._run_disks)
-            self.all_clients += self.streams.clients
+        self.stalled: set[str] = set()
         self.report = Report(seed, size=size, trace=cluster.trace)
         cluster.note(f"{size} nodes; faults: {', '.join(sorted(self.kinds))}")
 
@@ -117,19 +108,16 @@ class Faults:
         for _ in range(STEPS):
             if chance.random() < pace:
                 self._go_wrong()
-            for _ in range(0 if self.streams is None else MENDS_FOR_STREAMS):
-                self._go_right()
             if "back" in self.kinds:
                 self.relapses.step()
             for client in self.clients:
                 if chance.random() < 0.12:
                     client.step()
-            if self.streams is None or not self.streams.step():
-                self._run_disks(chance.choice((0.0, 0.3, 1.0)))
-                cluster.turn(chance.choice((0.002, 0.01, 0.03, 0.15)))
+            self._run_disks(chance.choice((0.0, 0.3, 1.0)))
+            cluster.turn(chance.choice((0.002, 0.01, 0.03, 0.15)))
         self._heal()
-        calls = [call for client in self.all_clients for call in client.calls]
-        reads = [read for client in self.all_clients for read in client.reads]
+        calls = [call for client in self.clients for call in client.calls]
+        reads = [read for client in self.clients for read in client.reads]
         check(cluster, calls, reads, cluster.directory / "reference")
         return self._count(calls, reads)
 
@@ -155,7 +143,7 @@ class Faults:
         elif roll < 0.09 and len(cluster.nodes) > 1:
             self._tear(*chance.sample(cluster.nodes, 2))
         elif roll < 0.10 and "stall" in self.kinds:
-            cluster.hosts[node].is_stalled = True
+            self.stalled.add(node)
             cluster.note(f"the disk of {node} stalls")
         elif roll < 0.11 and "full" in self.kinds:
             disk.full_in = chance.choice((0, 0, 1, 2, 3, 5, 8))
@@ -191,8 +179,8 @@ class Faults:
             for pair in ((one, other), (other, one)):
                 if cluster.network.blocked.pop(pair, None) is not None:
                     cluster.note(f"frames from {pair[0]} reach {pair[1]} again")
-        elif roll < 0.24 and cluster.hosts[node].is_stalled:
-            cluster.hosts[node].is_stalled = False
+        elif roll < 0.24 and node in self.stalled:
+            self.stalled.discard(node)
             cluster.note(f"the disk of {node} works")
         elif roll < 0.28 and cluster.hosts[node].disk.is_full:
             cluster.hosts[node].disk.free()
@@ -234,7 +222,7 @@ class Faults:
     def _run_disks(self, chance: float):
         cluster = self.cluster
         for node, host in cluster.hosts.items():
-            if host.is_stalled or cluster.is_paused(node):
+            if node in self.stalled or cluster.is_paused(node):
                 continue
             for executor in list(host.executors):
                 if self.chance.random() < chance:
@@ -255,14 +243,13 @@ class Faults:
     def _heal(self):
         cluster = self.cluster
         cluster.note("everything heals")
+        self.stalled.clear()
         self.operator.rest_no_more()
         cluster.network.weather = Weather()
         cluster.network.late.clear()
-        cluster.express.weather = Weather()
         for node, host in cluster.hosts.items():
             host.disk.free()
             host.disk.crash_in = None
-            host.is_stalled = False
             host.paused_until_s = 0.0
             host.clock_ms = 0
             if host.replica is None:
@@ -289,7 +276,7 @@ class Faults:
         return cluster.is_equal() and cluster.is_log_empty() and not self._is_waiting()
 
     def _is_waiting(self) -> bool:
-        for client in self.all_clients:
+        for client in self.clients:
             last = client.calls[-1].tries[-1] if client.calls else None
             if last is not None and last.answer is None:
                 host = self.cluster.hosts[last.node]
@@ -309,6 +296,4 @@ class Faults:
         report.relapses = 0 if self.relapses is None else self.relapses.count
         report.snapshots, report.changes = self.transfers.installed, self.operator.changes
         report.terms = len(cluster.oracle.leaders)
-        report.express_receipts = cluster.express.confirmed
-        report.express_declines = cluster.express.declined
         return report

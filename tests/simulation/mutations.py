@@ -30,7 +30,6 @@ from dns_node.cluster.replication.raft import RaftCore
 from dns_node.cluster.replication.raft_messages import Ack, RequestVote, ResponseVote
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.store import transaction
-from tests.simulation.mutations_express import EXPRESS
 from tests.simulation.unsynced import SYNCS, Mutation, method
 
 # The guard
@@ -396,6 +395,5 @@ MUTATIONS = (
              method(replica.Replica, "_forked", _stay)),
     Mutation("own apply", "a node answers done after its own apply",
              method(proposer.Proposer, "next_entry", _answer_at_append)),
-    *EXPRESS,
 )  # fmt: skip
 """Every rule that can be switched off."""

@@ -97,20 +97,6 @@ class Network:
                 self._down(other, node)
         self.late = [frame for frame in self.late if node not in frame[1:3]]
 
-    def is_up(self, node: str, peer: str) -> bool:
-        """Whether *node* believes that it is connected to *peer*."""
-        connection = self.connections.get(frozenset((node, peer)))
-        return connection is not None and node in connection.open_ends
-
-    def hasten(self, target: str):
-        """Deliver now what is on its way to *target*."""
-        for ends, connection in list(self.connections.items()):
-            for pair, queue in connection.queues.items():
-                if pair[1] == target and self.connections.get(ends) is connection:
-                    for _ in range(len(queue)):
-                        queue.append((self.now_s, queue.popleft()[1]))
-                    self._step_queue(connection, pair)
-
     def send(self, source: str, target: str, octets: bytes) -> bool:
         connection = self.connections.get(frozenset((source, target)))
         if connection is None or source not in connection.open_ends:

@@ -12,7 +12,6 @@ import msgspec
 
 from dns_node.cluster.operations.codec import NO_OP
 from dns_node.cluster.replication import write_ahead
-from dns_node.cluster.replication.express import parse_receipt
 from dns_node.cluster.replication.raft_messages import (
     Ack,
     AppendEntries,
@@ -119,21 +118,6 @@ class Promises:
             case AppendEntries(term, commit_index):
                 self._check_append(content, node, term, commit_index)
         self.sent += 1
-
-    def check_receipt(self, node: str, octets: bytes):
-        """*node* answers express entries: it promises all that an ack does."""
-        receipt = parse_receipt(octets)
-        if not receipt.index:
-            return
-        content, host = self.journal_of(node), self._cluster.hosts[node]
-        # No log check came with the entry, so look at those before it, too.
-        for index in range(min(host.machine.applied()[0] + 1, receipt.index), receipt.index + 1):
-            self._check_ack(content, node, index, receipt.term)
-        if (on_disk := content.vote()[0]) != receipt.term:
-            self._cluster.oracle.problem = (
-                f"raft I1: node {node} confirms entry {receipt.index} in term {receipt.term}; its "
-                f"disk has term {on_disk}"
-            )
 
     def _check_vote(self, content, node: str, term: int, candidate: str):
         on_disk = content.vote()

@@ -17,14 +17,6 @@ from tests.simulation.scripted_alone import (
     what_a_node_alone_says_is_on_its_disk,
     who_hears_nobody_deposes_nobody_later,
 )
-from tests.simulation.scripted_express import (
-    a_deposed_leader_gets_no_receipt,
-    a_follower_votes_with_its_express_entries,
-    a_journal_has_each_express_entry_once,
-    a_log_that_differs_takes_no_express_entry,
-    an_express_entry_after_a_lost_one_is_declined,
-    express_entries_survive_a_power_loss,
-)
 from tests.simulation.scripted_members import (
     a_laggard_follows_a_leader_that_came_back_with_an_empty_disk,
     a_removed_member_leads_nobody_who_was_away,
@@ -417,11 +409,5 @@ SCRIPTED = {
     "M4": what_a_disk_has_lost_counts_for_no_majority,
     "M5": a_cluster_that_went_on_without_a_change_says_so,
     "M6": a_cluster_that_went_on_without_a_change_says_so,
-    "E1 leader": a_deposed_leader_gets_no_receipt,
-    "E1 prefix": a_log_that_differs_takes_no_express_entry,
-    "E2": an_express_entry_after_a_lost_one_is_declined,
-    "E3": a_follower_votes_with_its_express_entries,
-    "E4": express_entries_survive_a_power_loss,
-    "written once": a_journal_has_each_express_entry_once,
 }
 """By the mutation that they kill."""

@@ -5,11 +5,10 @@ import tempfile
 import traceback
 import zlib
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 from pathlib import Path
 from unittest.mock import patch
 
-from dns_node.cluster.replication import pace
 from dns_node.cluster.replication.raft import Node
 from dns_node.store import outcomes
 from dns_node.store.outcomes import OUTCOMES_MAX
@@ -19,8 +18,6 @@ from tests.simulation.oracle import Violation
 
 FEW_OUTCOMES = 5
 """So few are remembered in one of three seeds: some changes are then too old to be tried again."""
-LOOSE_STREAMS = {"STEADY_ENTRIES": 0, "STEADY_GAP_S": 0.2, "PAUSE_S": 0.5}
-"""Under faults, few streams are as long and as fast as real ones; so any two entries make one."""
 
 
 @contextmanager
@@ -47,13 +44,8 @@ def run_seed(seed: int) -> Report:
     """Return what *seed* came to; its violation, if there is one, is text."""
     random.seed(seed)
     outcomes_max = OUTCOMES_MAX if seed % 3 else FEW_OUTCOMES
-    has_streams = seed % 2 == 0
-    with (
-        world() as directory,
-        patch.object(outcomes, "OUTCOMES_MAX", outcomes_max),
-        patch.multiple(pace, **LOOSE_STREAMS) if has_streams else nullcontext(),
-    ):
-        faults = Faults(directory, seed, has_streams)
+    with world() as directory, patch.object(outcomes, "OUTCOMES_MAX", outcomes_max):
+        faults = Faults(directory, seed)
         try:
             return faults.run()
         except Violation as violation:

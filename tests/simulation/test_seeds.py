@@ -28,7 +28,6 @@ def test_no_seed_breaks_a_promise():
     ended = simulate("--seeds", str(SEEDS), "--jobs", str(JOBS))
     assert ended.returncode == 0, ended.stdout + ended.stderr
     assert f"{SEEDS} seeds from 1, 0 violations" in ended.stdout
-    assert int(re.search(r"(\d+) express receipts", ended.stdout)[1]) > 5 * SEEDS
 
 
 @pytest.mark.long

@@ -1,16 +1,19 @@
-"""In a steady stream of changes, followers get and apply them in groups, unless somebody waits."""
-
-from collections import Counter
+"""While changes stream in, all followers keep up, and the leadership can change."""
 
 import pytest
 
-from dns_node.cluster.replication.raft_messages import (
-    AppendEntries,
-    RequestVote,
-    parse_envelope,
-    parse_message,
-)
-from tests.simulation.streaming import SOON_S, TURN_S, change, changes_at, streaming
+from dns_node.cluster.replication.raft_messages import RequestVote, parse_envelope, parse_message
+
+TURN_S = 0.0005
+SOON_S = 0.006
+
+
+def change(cluster, node, number):
+    """Make a change at *node*; return how long that took."""
+    began_s, answers = cluster.now_s, cluster.propose(node, number)
+    while not answers:
+        cluster.turn(TURN_S)
+    return cluster.now_s - began_s
 
 
 def until_equal(cluster):
@@ -21,92 +24,47 @@ def until_equal(cluster):
     return cluster.now_s - began_s
 
 
-def count_messages(cluster, monkeypatch):
-    """Return how many messages with or without entries each node gets from now on, by any way."""
-    counts, send = Counter(), cluster.network.send
-    cluster.express.sent = counts
-
-    def counted(source, target, octets):
-        envelope = parse_envelope(octets)
-        if envelope.kind == "raft" and isinstance(parse_message(envelope.body), AppendEntries):
-            counts[target] += 1
-        return send(source, target, octets)
-
-    monkeypatch.setattr(cluster.network, "send", counted)
-    return counts
+def streaming(new_cluster, changes, size=3):
+    """Return a cluster that has just made *changes* one after the other, its leader and another."""
+    cluster = new_cluster(size)
+    leader = cluster.elect()
+    cluster.run(1)
+    changes_at(cluster, leader, 0, changes)
+    return cluster, leader, next(node for node in cluster.replicas if node != leader)
 
 
 def move_away(cluster, leader, follower, delay_s_max):
     cluster.network.connections[frozenset((leader, follower))].delays[leader, follower] = (
         delay_s_max
     )
-    if line := cluster.express.lines.get((leader, follower)):
-        line.delay_s_max = delay_s_max
 
 
-@pytest.mark.parametrize("size", [3, 4, 5])
-def test_a_change_in_a_stream_needs_only_messages_to_a_majority(new_cluster, monkeypatch, size):
+def changes_at(cluster, node, first, count):
+    return [change(cluster, node, number) for number in range(first, first + count)]
+
+
+@pytest.mark.parametrize("size", [3, 5])
+def test_every_change_reaches_all_nodes_at_once(new_cluster, size):
     cluster, leader, _ = streaming(new_cluster, 30, size)
-    counts = count_messages(cluster, monkeypatch)
-    times_s = changes_at(cluster, leader, 100, 100)
-    assert 100 <= counts.total() / (size // 2) <= 130
-    assert max(times_s) <= SOON_S
+    for number in range(100, 130):
+        assert change(cluster, leader, number) <= SOON_S
+        assert until_equal(cluster) <= SOON_S
 
 
-def test_followers_apply_a_stream_in_groups(new_cluster):
+@pytest.mark.parametrize("which", [0, 1])
+def test_a_follower_that_hangs_holds_up_no_change(new_cluster, which):
     cluster, leader, _ = streaming(new_cluster, 30)
-    counts = Counter()
-    for node, replica in cluster.replicas.items():
-        replica.on_applied = lambda *_, node=node: counts.update([node])
-    changes_at(cluster, leader, 100, 100)
-    assert counts.pop(leader) == 100
-    assert len(counts) == 2 and max(counts.values()) <= 25
+    cluster.pause(sorted(set(cluster.replicas) - {leader})[which], 5)
+    assert max(changes_at(cluster, leader, 100, 100)) <= SOON_S
 
 
-def test_a_follower_that_hangs_holds_up_one_change_of_a_stream(new_cluster, monkeypatch):
-    cluster, leader, _ = streaming(new_cluster, 30)
-    counts = count_messages(cluster, monkeypatch)
-    changes_at(cluster, leader, 100, 10)
-    cluster.pause(counts.most_common(1)[0][0], 5)
-    *others, longest_s = sorted(changes_at(cluster, leader, 200, 100))
-    assert longest_s <= 0.03 and max(others) <= SOON_S
-
-
-def test_a_stream_goes_to_the_follower_that_is_nearest(new_cluster, monkeypatch):
-    cluster, leader, _ = streaming(new_cluster, 30)
-    counts = count_messages(cluster, monkeypatch)
-    changes_at(cluster, leader, 100, 10)
-    far = counts.most_common(1)[0][0]
-    move_away(cluster, leader, far, 0.01)
-    changes_at(cluster, leader, 200, 30)
-    assert max(changes_at(cluster, leader, 300, 100)) <= 4 * TURN_S
-
-
-def test_no_follower_falls_far_behind_a_stream(new_cluster):
-    cluster, leader, _ = streaming(new_cluster, 30)
-    made = []
-    for number in range(100, 300):
-        change(cluster, leader, number)
-        made.append((cluster.now_s, cluster.replicas[leader].applier.applied_index))
-        due = max((index for made_s, index in made if cluster.now_s - made_s > 0.05), default=0)
-        assert all(each.applier.applied_index >= due for each in cluster.replicas.values())
-
-
-@pytest.mark.parametrize(("changes", "within_s"), [(10, SOON_S), (60, 0.05)])
-def test_the_last_change_reaches_all_nodes_soon(new_cluster, changes, within_s):
-    cluster, _, _ = streaming(new_cluster, changes)
-    assert until_equal(cluster) <= within_s
-
-
-@pytest.mark.parametrize("changes", range(60, 66))
-def test_a_stream_does_not_hold_up_a_change_at_a_follower(new_cluster, changes):
-    cluster, _, follower = streaming(new_cluster, changes)
+def test_a_stream_does_not_hold_up_a_change_at_a_follower(new_cluster):
+    cluster, _, follower = streaming(new_cluster, 60)
     assert change(cluster, follower, 1000) <= SOON_S
 
 
-@pytest.mark.parametrize("changes", range(60, 66))
-def test_a_stream_does_not_hold_up_a_wait_for_all_nodes(new_cluster, changes):
-    cluster, leader, _ = streaming(new_cluster, changes)
+def test_a_stream_does_not_hold_up_a_wait_for_all_nodes(new_cluster):
+    cluster, leader, _ = streaming(new_cluster, 60)
     replica, began_s, seen = cluster.replicas[leader], cluster.now_s, []
     replica.wait_visible(replica.applier.revision, "all", 5).addCallback(seen.append)
     while not seen:
@@ -115,9 +73,8 @@ def test_a_stream_does_not_hold_up_a_wait_for_all_nodes(new_cluster, changes):
 
 
 @pytest.mark.parametrize("which", [0, 1])
-@pytest.mark.parametrize("changes", range(60, 63))
-def test_any_voter_can_take_over_in_the_midst_of_a_stream(new_cluster, changes, which):
-    cluster, leader, _ = streaming(new_cluster, changes)
+def test_any_voter_can_take_over_in_the_midst_of_a_stream(new_cluster, which):
+    cluster, leader, _ = streaming(new_cluster, 60)
     heir = sorted(set(cluster.replicas) - {leader})[which]
     move_away(cluster, leader, heir, 0.03)
     assert cluster.replicas[leader].transfer_leadership(heir)
@@ -158,8 +115,8 @@ def test_changes_go_on_when_the_heir_hangs(new_cluster):
     assert not cluster.replicas[leader].transfer_leadership(heir)
 
 
-@pytest.mark.parametrize("changes", range(60, 63))
-def test_a_stream_survives_the_leader_although_one_follower_lacks_its_end(new_cluster, changes):
+def test_the_last_change_of_a_stream_survives_the_leader(new_cluster):
+    changes = 60
     cluster, leader, follower = streaming(new_cluster, changes)
     made = cluster.applied(leader)
     cluster.crash(leader, is_power_lost=True)
