@@ -10,6 +10,8 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from dns_node.diagnostics.printable import say as say_lines
+from dns_node.doors.console.ctl import SENT_CHARACTERS_MAX
+from dns_node.doors.console.script_reader import ScriptReader, split_lines
 
 PROMPT = "cluster> "
 
@@ -40,9 +42,12 @@ class Terminal:
 
     def lines(self) -> Iterator[str]:
         """Yield the lines that are typed, up to the end of the input."""
+        if not sys.stdin.isatty():
+            yield from ScriptReader(sys.stdin.fileno(), SENT_CHARACTERS_MAX)
+            return
         while True:
             try:
-                yield from self._read(PROMPT if self.is_interactive else "").split("\n")
+                yield from split_lines(self._read(PROMPT if self.is_interactive else ""))
             except EOFError:
                 return
 

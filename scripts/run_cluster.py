@@ -1,7 +1,8 @@
 """All nodes of a configuration in one terminal; ``scripts/cluster`` prepares and runs this.
 
-A line typed here goes to the node whose id it begins with, else to the first.  EXIT, ctrl-D or
-ctrl-C stops all nodes together; on a terminal it asks first.
+A line typed here goes to the node whose id it begins with, else to the first.  The lines of a
+transaction go to the node that got its BEGIN.  EXIT, ctrl-D or ctrl-C stops all nodes together; on
+a terminal it asks first.
 """
 
 import argparse
@@ -24,6 +25,10 @@ from dns_node.config.load import load  # noqa: E402
 from dns_node.config.schema import Settings  # noqa: E402
 from dns_node.diagnostics.errors import DnsNodeError  # noqa: E402
 from dns_node.doors.console.ctl import completions  # noqa: E402
+from dns_node.doors.console.transaction_lines import (  # noqa: E402
+    ends_transaction,
+    is_meant_as_begin,
+)
 
 READY_LINE = "Starting DNS server on port"
 STOP_TIMEOUT_S = 20
@@ -66,8 +71,10 @@ class RunningNode:
     def type_line(self, line: str) -> None:
         """Give the node's console one line."""
         assert self.process.stdin is not None
+        # Octets that are not UTF-8 stay as they are, and the node refuses other surrogates.
+        errors = "surrogatepass" if "\ud800" in line else "surrogateescape"
         try:
-            self.process.stdin.write(line.encode() + b"\n")
+            self.process.stdin.write(line.encode(errors=errors) + b"\n")
             self.process.stdin.flush()
         except OSError:
             self._cluster.say(f"[{self.node_id}] is not running")
@@ -84,6 +91,9 @@ class RunningCluster:
         self._lock = threading.Lock()
         self._ready: set[str] = set()
         self.nodes: dict[str, RunningNode] = {}
+        self._default = next(iter(settings.nodes))
+        self._in_transaction: str | None = None
+        """The node that has an open transaction."""
         self.terminal = Terminal(self._complete)
         self.say = self.terminal.say
 
@@ -128,10 +138,21 @@ class RunningCluster:
 
     def type_line(self, line: str) -> None:
         """Hand one line to the node that it names first, else to the first node."""
-        first, _, rest = line.strip().partition(" ")
-        default = next(iter(self.nodes))
-        if first in self.nodes and rest.strip():
-            self.nodes[first].type_line(rest.strip())
+        first, rest = (*line.split(None, 1), "", "")[:2]
+        is_addressed = first in self.nodes and bool(rest)
+        if (node_id := self._in_transaction) is not None:
+            # A line for another node keeps its number, so that it fails the transaction.
+            line = rest if is_addressed and first == node_id else line
+            self._in_transaction = None if ends_transaction(line) else node_id
+            self.nodes[node_id].type_line(line)
+            return
+        node_id, line = (first, rest.strip()) if is_addressed else (self._default, line)
+        if is_meant_as_begin(line):
+            self._in_transaction = node_id
+            if not self.terminal.is_interactive:
+                self._default = node_id  # Only this node knows whether the transaction fails.
+        if is_addressed or self._in_transaction is not None:
+            self.nodes[node_id].type_line(line)
             return
         if first in self.nodes:
             self.say(f"what is node {first} to do? For example: {first} ZONES")
@@ -141,9 +162,9 @@ class RunningCluster:
             return
         if line.strip().upper() in ("HELP", "?"):
             other = list(self.nodes)[-1]
-            self.say(f"Lines go to node {default}, or to the node whose id they begin with: "
+            self.say(f"Lines go to node {node_id}, or to the node whose id they begin with: "
                      f"{other} ZONES. EXIT stops all nodes. The verbs:")  # fmt: skip
-        self.nodes[default].type_line(line)
+        self.nodes[node_id].type_line(line)
 
     def _complete(self, line: str) -> list[str]:
         first, blank, rest = line.partition(" ")
@@ -166,6 +187,10 @@ class RunningCluster:
                 else:
                     reason = "standard input has ended: "
             if not self.terminal.is_interactive:
+                if self._in_transaction is not None:
+                    self.say("REFUSED BEGIN: nothing changed. The input has ended inside a "
+                             "transaction. End it with COMMIT or ABORT.")  # fmt: skip
+                    self.has_failed = True
                 return reason
             if self.terminal.agrees(f"Stop all {len(self.nodes)} nodes?"):
                 return ""

@@ -113,6 +113,23 @@ def test_a_line_goes_to_the_node_that_it_names_or_to_the_first(terminal):
     assert terminal.until("got") == "[0] got ZONES"
 
 
+@pytest.mark.parametrize("begin", ["BEGIN", "begin;"])
+def test_all_lines_of_a_transaction_go_to_the_node_that_got_its_begin(terminal, begin):
+    terminal.until("ready:")
+    for line in (f"1 {begin}", "1 DROP a", "DROP b", "2 DROP c", "COMIT", "COMMIT"):
+        terminal.type(line)
+        assert terminal.until("got") == f"[1] got {line.removeprefix('1 ')}"
+    terminal.type("2 ZONES")
+    assert terminal.until("got") == "[2] got ZONES"
+
+
+def test_it_fails_if_the_input_ends_inside_a_transaction(terminal):
+    terminal.until("ready:")
+    terminal.type("\ufeffBEGIN\rDROP a")
+    terminal.process.stdin.close()
+    assert terminal.end() == 1
+
+
 @pytest.mark.parametrize("how", ["quit", "end of input", "ctrl-C", "SIGTERM"])
 def test_it_stops_all_nodes_together(terminal, how):
     terminal.until("ready:")

@@ -12,7 +12,9 @@ import queue
 import signal
 import sys
 import threading
-from collections.abc import Callable, Iterator
+from collections import deque
+from collections.abc import Callable, Coroutine, Iterator
+from functools import partial
 from typing import Any, TextIO
 
 from twisted.internet.defer import ensureDeferred
@@ -21,12 +23,15 @@ from dns_node.diagnostics.printable import printable_lines
 from dns_node.doors.console.completion import complete
 from dns_node.doors.console.progress import SHOWN_EVERY_S, ProgressLine
 from dns_node.doors.console.replies import VerbReply
+from dns_node.doors.console.script_reader import ScriptReader, has_input, split_lines
 from dns_node.doors.console.session import LONG_LINE_OCTETS_MAX, Session
 
 HISTORY_LINES = 1000
 PROMPT = "dns-node> "
 BACKGROUND_POLL_S = 1.0
 COMPLETION_S = 1.0
+
+Answering = Callable[[], Coroutine[Any, Any, VerbReply]]
 
 
 class Console:
@@ -53,6 +58,8 @@ class Console:
         self._out = out or sys.stdout
         self._progress = ProgressLine(self._out)
         self._is_terminal = os.isatty(descriptor)
+        self._script = ScriptReader(descriptor, LONG_LINE_OCTETS_MAX)
+        self._pasted: deque[str] = deque()
         self._terminal_state: Any = None
         self._replies: queue.SimpleQueue[VerbReply | None] = queue.SimpleQueue()
         self._candidates: list[str] = []
@@ -119,17 +126,27 @@ class Console:
         for line in lines:
             if self._is_stopped.is_set():
                 return
-            reply = self._ask(line)
+            reply = self._ask(partial(self._session.handle, line))
+            if self._session.talk.failed_line is not None and self._is_idle():
+                self._session.talk.failed_line = None  # The next line comes after this reply.
             if reply is None or not self._print(reply.lines):
                 return
             if reply.is_quit:
                 self._reactor.callFromThread(self._on_quit)
                 return
+        if not self._is_stopped.is_set() and self._session.talk.transaction is not None:
+            self._print((self._ask(self._session.end) or VerbReply()).lines)
         if self._is_terminal and not self._session.talk.is_silent:
             self._print(("", "The console is closed, the node runs on; ctrl-C stops it."))
 
-    def _ask(self, line: str) -> VerbReply | None:
-        self._reactor.callFromThread(self._begin, line)
+    def _is_idle(self) -> bool:
+        """Return whether the next line has not been sent yet, so that it is no part of a script."""
+        if self._is_terminal:
+            return not self._pasted and not has_input(self._descriptor)
+        return self._script.is_idle()
+
+    def _ask(self, answer: Answering) -> VerbReply | None:
+        self._reactor.callFromThread(self._begin, answer)
         while True:
             try:
                 reply = self._replies.get(timeout=SHOWN_EVERY_S)
@@ -140,8 +157,8 @@ class Console:
             self._progress.clear()
             return reply
 
-    def _begin(self, line: str) -> None:
-        done = ensureDeferred(self._session.handle(line))
+    def _begin(self, answer: Answering) -> None:
+        done = ensureDeferred(answer())
         done.addCallbacks(self._replies.put, lambda failure: self._replies.put(VerbReply()))
 
     def _print(self, lines: tuple[str, ...]) -> bool:
@@ -159,29 +176,9 @@ class Console:
         return True
 
     def _piped_lines(self) -> Iterator[str]:
-        """Yield the lines of a pipe or file; the last one may lack its end.  A line that is too
-        long is yielded cut, one character above what the session takes."""
-        rest = b""
-        is_skipping = False
-        while True:
-            try:
-                octets = os.read(self._descriptor, 65_536)
-            except OSError:
-                octets = b""
-            pieces = (rest + octets).split(b"\n")
-            rest = pieces.pop()
-            for piece in pieces:
-                if not is_skipping:
-                    yield _text(piece)
-                is_skipping = False
-            if len(rest) > LONG_LINE_OCTETS_MAX:
-                if not is_skipping:
-                    yield _text(rest)
-                rest, is_skipping = b"", True
-            if not octets:
-                if rest and not is_skipping:
-                    yield _text(rest)
-                return
+        """Yield the lines of a pipe or file; one that can't be read has ended."""
+        with contextlib.suppress(OSError):
+            yield from self._script
 
     def _typed_lines(self) -> Iterator[str]:
         """Yield the lines that are typed, with editing and history where readline is there."""
@@ -207,7 +204,9 @@ class Console:
                 self._is_prompting = False
             if readline is not None and '"password"' in line:
                 readline.remove_history_item(readline.get_current_history_length() - 1)
-            yield from line.split("\n")  # Several may have been pasted.
+            self._pasted += split_lines(line)
+            while self._pasted:
+                yield self._pasted.popleft()
             if readline is not None and self._history_file:
                 with contextlib.suppress(OSError):
                     readline.write_history_file(self._history_file)
@@ -265,7 +264,3 @@ class _LogStream:
 
     def flush(self) -> None:
         """Do nothing: `write` has done it."""
-
-
-def _text(octets: bytes) -> str:
-    return octets[: LONG_LINE_OCTETS_MAX + 1].decode(errors="surrogateescape").rstrip("\r")

@@ -4,7 +4,7 @@ import os
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from dns_node.control.request import Actor
+from dns_node.control.request import NO_OPTIONS, Actor, Options
 from dns_node.doors.console.progress import Progress
 from dns_node.doors.console.requests import Change
 
@@ -16,8 +16,14 @@ if TYPE_CHECKING:
 
 @dataclass(slots=True)
 class Transaction:
-    """The lines between BEGIN and COMMIT: the changes, and what was wrong, by line number."""
+    """The lines between BEGIN and COMMIT: the changes, and what was wrong, by line number.
 
+    BEGIN was line *first_line* of the conversation, and had the *options* whose names are *given*.
+    """
+
+    first_line: int
+    options: Options = NO_OPTIONS
+    given: tuple[str, ...] = ()
     changes: list[Change] = field(default_factory=list)
     problems: list[str] = field(default_factory=list)
     lines: int = 0
@@ -33,6 +39,9 @@ class Conversation:
     actor: Actor
     is_silent: bool = False
     transaction: Transaction | None = None
+    failed_line: int | None = None
+    """The first line of a transaction that has failed.  Later changes may rely on it, so they are
+    refused outside of transactions, until a door knows that the user has seen the failure."""
     working_dir: str = ""
     lines: int = 0
     """How many lines there have been, blank ones too."""

@@ -3,21 +3,25 @@
 Lines of JSON: ``{"line": …, "cwd": …, "output": "text"|"json"}`` there (or ``{"complete": …}``, an
 unfinished line, or ``{"account": …}`` with a password), and ``{"text": …}`` per line of the reply
 back, then ``{"exit": 0|1|2}``.  With ``"progress": true``, ``{"progress": …}`` comes every few
-seconds until then.  Imports nothing heavy, so that it starts at once.
+seconds until then.  ``"transaction": true`` beside the exit status says that one is open; if the
+script ends there, a request with ``"end": true`` fetches the refusal.  ``"typed": true`` says that
+the user wrote the line after seeing the replies so far.
+
+Imports nothing heavy, so that it starts at once.
 """
 
 import contextlib
-import io
 import json
 import os
 import re
 import socket
 import sys
 from collections.abc import Iterator, Sequence
-from typing import Any, TextIO
+from typing import Any, NamedTuple, TextIO
 
 from dns_node.diagnostics.printable import printable, say
 from dns_node.doors.console.progress import ProgressLine
+from dns_node.doors.console.script_reader import ScriptReader
 from dns_node.processes.supervisor.unix_socket import path_to_connect
 
 DONE, REFUSED, UNKNOWN, NO_NODE = 0, 1, 2, 3
@@ -26,6 +30,14 @@ REPLY_TIMEOUT_S = 120.0
 COMPLETION_TIMEOUT_S = 2.0
 SENT_CHARACTERS_MAX = (2 << 20) + 1
 """More than a line may have.  The rest of a longer one is not sent: the node refuses it anyway."""
+
+
+class _Outcome(NamedTuple):
+    """How a request has ended; *is_answered* is false if the connection is of no more use."""
+
+    exit_status: int
+    is_in_transaction: bool = False
+    is_answered: bool = True
 
 
 def run_ctl(
@@ -49,27 +61,58 @@ def run_ctl(
     except OSError as error:
         say(_describe_silence(data_dir, error), err)
         return NO_NODE
-    if [word.upper().rstrip(":") for word in words] == ["BEGIN"]:
-        say("A transaction can't span several calls of ctl. Put its lines, BEGIN to COMMIT, into a "
-            "file, and run them with: dns-node ctl … - <FILE", err)  # fmt: skip
-        return REFUSED
-    wanted = iter([join_words(words)])
-    if list(words) == ["-"]:
-        wanted = lines or _read_standard_input()
-    worst = DONE
     with link, link.makefile("rb") as replies:
-        for line in wanted:
-            line = line.rstrip("\r\n")[:SENT_CHARACTERS_MAX]
-            request = {"line": line, "cwd": os.getcwd(), "output": output, "progress": True}
-            worst = max(worst, _ask(link, replies, request, out, err))
+        if list(words) == ["-"]:
+            script = _read_standard_input() if lines is None else ((line, False) for line in lines)
+        elif re.match(r"\s*begin\b(?![\s:]+\?\s*$)", " ".join(words), re.IGNORECASE):
+            say("A transaction can't span several calls of ctl. Put its lines, BEGIN to COMMIT, "
+                "into a file, and run them with: dns-node ctl … - <FILE", err)  # fmt: skip
+            return REFUSED
+        else:
+            script = iter([(join_words(words), False)])
+        try:
+            return _run_script(link, replies, script, output, out, err)
+        except _UnreadableError as error:
+            say(error, err)
+            return REFUSED
+
+
+def _run_script(
+    link: socket.socket,
+    replies: Any,
+    script: Iterator[tuple[str, bool]],
+    output: str,
+    out: TextIO,
+    err: TextIO,
+) -> int:
+    """Run the lines of *script*, each with whether it was typed; return the worst exit status."""
+    worst, outcome = DONE, _Outcome(DONE)
+    common = {"cwd": os.getcwd(), "output": output, "progress": True}
+    for line, is_typed in script:
+        request = {"line": line.rstrip("\r\n")[:SENT_CHARACTERS_MAX], "typed": is_typed, **common}
+        outcome = _ask(link, replies, request, out, err)
+        worst = max(worst, outcome.exit_status)
+        if not outcome.is_answered:
+            break
+    if outcome.is_in_transaction:
+        _ask(link, replies, {"line": "", "end": True, **common}, out, err)
+        worst = max(worst, REFUSED)
     return worst
 
 
-def _read_standard_input() -> Iterator[str]:
-    """Return the lines of standard input; the node refuses those that are not UTF-8."""
-    if isinstance(sys.stdin, io.TextIOWrapper):
-        sys.stdin.reconfigure(errors="surrogateescape")
-    return iter(sys.stdin)
+class _UnreadableError(Exception):
+    """Standard input can't be read."""
+
+
+def _read_standard_input() -> Iterator[tuple[str, bool]]:
+    """Yield the lines of standard input, and whether each was typed after the last reply."""
+    reader, is_terminal, is_typed = ScriptReader(0, SENT_CHARACTERS_MAX), os.isatty(0), False
+    try:
+        for line in reader:
+            yield line, is_typed
+            is_typed = is_terminal and reader.is_idle()
+    except OSError as error:
+        raise _UnreadableError(f"cannot read standard input: {error.strerror}.") from None
 
 
 def ask_node(data_dir: str, request: dict[str, Any], out: TextIO) -> int:
@@ -81,7 +124,7 @@ def ask_node(data_dir: str, request: dict[str, Any], out: TextIO) -> int:
         say(_describe_silence(data_dir, error), out)
         return NO_NODE
     with link, link.makefile("rb") as replies:
-        return _ask(link, replies, request, out, out)
+        return _ask(link, replies, request, out, out).exit_status
 
 
 def _describe_silence(data_dir: str, error: OSError) -> str:
@@ -137,7 +180,7 @@ class _NoOutcomeError(Exception):
 
 def _ask(
     link: socket.socket, replies: Any, request: dict[str, Any], out: TextIO, err: TextIO
-) -> int:
+) -> _Outcome:
     progress = ProgressLine(sys.stderr)
     try:
         for reply in _replies(link, replies, request):
@@ -146,12 +189,12 @@ def _ask(
                 continue
             progress.clear()
             if "exit" in reply:
-                return int(reply["exit"])
+                return _Outcome(int(reply["exit"]), bool(reply.get("transaction")))
             say(reply.get("text", ""), out)
     except _NoOutcomeError as error:
         progress.clear()
         say(error, err)
-    return UNKNOWN
+    return _Outcome(UNKNOWN, is_answered=False)
 
 
 def _replies(

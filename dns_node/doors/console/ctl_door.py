@@ -114,8 +114,10 @@ class ControlProtocol(LineOnlyReceiver):
         self._answer(VerbReply(last, reply.exit_status))
 
     def _answer(self, reply: VerbReply) -> None:
-        end = f'{{"exit": {reply.exit_status}}}\n'.encode()
-        write_now(self.transport, _compose_lines(reply.lines) + end)
+        end: dict[str, Any] = {"exit": reply.exit_status}
+        if self._session is not None and self._session.talk.transaction is not None:
+            end["transaction"] = True
+        write_now(self.transport, _compose_lines(reply.lines) + f"{json.dumps(end)}\n".encode())
 
 
 def _compose_lines(lines: Iterable[str]) -> bytes:
@@ -134,9 +136,15 @@ async def _reply(session: Session, raw: bytes, telling_progress: TellingProgress
             return await keep_account(session.talk, name, password, tuple(request["rules"]))
         line, working_dir = str(request["line"]), str(request.get("cwd", ""))
     except (ValueError, KeyError, TypeError, AttributeError):
+        if session.talk.transaction is not None:
+            session.talk.transaction.problems.append("a request could not be read")
         return VerbReply(('a request is one line: {"line": "…", "cwd": "…"}',), REFUSED)
     if request.get("output") == "json":
         session = JsonSession(session.talk)
+    if request.get("end"):
+        return await session.end()
+    if request.get("typed"):
+        session.talk.failed_line = None
     if not request.get("progress"):  # Earlier releases of `ctl` would print it.
         return await session.handle(line, working_dir)
     with telling_progress(session):

@@ -27,6 +27,11 @@ _LIKE_VIEW = re.compile(
 """What may be meant as an option, as the last word of a line or the one before it."""
 VIEW, ZONE = "view", "zone"
 NAMES = ("wait", "if-revision", "dry-run", "reason", "operation")
+_FIELDS = {
+    "wait": "wait", "if-revision": "if_revision", "dry-run": "is_dry_run", "reason": "reason",
+    "operation": "operation", FORCE: "is_forced", NAME_ONLY: "is_name_only",
+}  # fmt: skip
+"""The field of `Options` that each option sets."""
 REASON_OCTETS_MAX = 1000
 REVISION_MAX = 2**63 - 1
 
@@ -48,7 +53,7 @@ def split_options(
 
     Inside quotes nothing is an option: a record with the data ``dry-run`` is written with quotes.
     """
-    found: dict[str, dict[str, Any]] = {}
+    found: dict[str, Any] = {}
     data = {word for word, is_option in ((FORCE, may_force), (NAME_ONLY, may_add)) if not is_option}
     data |= {VIEW, ZONE}.difference(scope)
     kept: list[str] = []
@@ -71,10 +76,24 @@ def split_options(
     # One scan from the end per option; a line holds nine at most, since each may be given once.
     while (match := _find_tail(text)) is not None and take(match[1]):
         text = text[: match.start()]
-    options = NO_OPTIONS
-    for fields in found.values():
-        options = structs.replace(options, **fields)
+    options = structs.replace(NO_OPTIONS, **{_FIELDS[name]: found[name] for name in found})
     return " ".join((*kept, text.strip())).strip(), options, tuple(found)
+
+
+def join_options(
+    at_begin: Options,
+    begin_names: Collection[str],
+    at_commit: Options,
+    commit_names: Collection[str],
+) -> Options:
+    """Return the options of a transaction: the named ones of its BEGIN and of its COMMIT.  Raises
+    InputError if an option has different values."""
+    fields = {_FIELDS[name]: getattr(at_begin, _FIELDS[name]) for name in begin_names}
+    for name in commit_names:
+        value = getattr(at_commit, _FIELDS[name])
+        if fields.setdefault(_FIELDS[name], value) != value:
+            raise bad_line(f"BEGIN and COMMIT have different values for {name}.", "Give it once.")
+    return structs.replace(NO_OPTIONS, **fields)
 
 
 def split_scope(text: str, *names: str) -> tuple[dict[str, str], str]:
@@ -123,7 +142,7 @@ def _is_quoted(text: str, at: int) -> bool:
     return len(re.findall(r'(?<!\\)"', text[:at])) % 2 == 1
 
 
-def _add(found: dict[str, dict[str, Any]], text: str) -> None:
+def _add(found: dict[str, Any], text: str) -> None:
     name, _, value = text.partition("=")
     name = name.lower()
     if name in found:
@@ -131,27 +150,23 @@ def _add(found: dict[str, dict[str, Any]], text: str) -> None:
     found[name] = _read(name, value)
 
 
-def _read(name: str, value: str) -> dict[str, Any]:
-    """Return the field of `Options` that the option sets."""
+def _read(name: str, value: str) -> str | int | bytes:
+    """Return the value of an option, for its field of `Options`."""
     match name:
         case "wait":
             if value.lower() not in WAITS:
                 cure = "Use wait=node, wait=quorum or wait=all."
                 raise bad_line(f'wait="{value}" is unknown.', cure)
-            return {"wait": value.lower()}
+            return value.lower()
         case "if-revision":
             if not value.isascii() or not value.isdigit() or len(value) > 19:
                 raise bad_line(f'if-revision="{value[:40]}" is not a revision number.')
-            return {"if_revision": min(int(value), REVISION_MAX)}
+            return min(int(value), REVISION_MAX)
         case "operation":
-            return {"operation": _operation_id(value)}
+            return _operation_id(value)
         case "reason":
-            return {"reason": _reason(value)}
-        case "force":
-            return {"is_forced": True}
-        case "name-only":
-            return {"is_name_only": True}
-    return {"is_dry_run": True}
+            return _reason(value)
+    return True
 
 
 def _operation_id(value: str) -> bytes:

@@ -432,7 +432,9 @@ def read_help(text: str, default_ttl_s: int) -> Help:
 def read_nothing(text: str, default_ttl_s: int) -> Bare:
     """Read nothing; more is an error."""
     if text.strip():
-        raise bad_line(f'"{text.strip()[:40]}" is unexpected: the verb takes no arguments.')
+        rest = text.strip()[:40]
+        hint = "A comment needs a line of its own." if rest.startswith("#") else ""
+        raise bad_line(f'"{rest}" is unexpected: the verb takes no arguments.', hint)
     return Bare()
 
 

@@ -145,12 +145,30 @@ def find_verb(name: str) -> Verb:
     cure = f"Did you mean {near[0]}? HELP lists the verbs." if near else "HELP lists the verbs."
     if word in ("CTL", "DNS-NODE", "./DNS-NODE"):
         cure = "This is the console already: type the verb alone, for example STATUS."
+    elif word.startswith((";", "//", "--", "/*")):
+        cure = "A comment begins with #."
     elif "." in word:
         cure = "To add a record, write: ADD: www.example.com A 192.0.2.1"
     raise bad_line(f'"{name[:40]}" is not a verb.', cure)
 
 
-_LINE = re.compile(r"\s*([^\s:]+)[ \t]*:?(.*)", re.DOTALL)
+_LINE = re.compile(r"[\s\ufeff\u200b\u2060]*+([^\s:]+)[ \t]*:?(.*)", re.DOTALL)
+"""The verb and the rest.  Joined files and pasted text bring invisible characters before a verb."""
+_BLANK = re.compile(r"[\s\ufeff\u200b\u2060]*")
+
+
+def verb_of(line: str) -> Verb | None:
+    """Return the verb of *line*; None for a blank line or a ``#`` comment.  Raises InputError."""
+    return _split_verb(line)[0]
+
+
+def _split_verb(line: str) -> tuple[Verb | None, str]:
+    match = _LINE.match(line)
+    if match is None and not _BLANK.fullmatch(line):
+        raise bad_line(f'"{line.strip()[:40]}" is not a verb.', "HELP lists the verbs.")
+    if match is None or match[1].startswith("#"):
+        return None, ""
+    return find_verb(match[1]), match[2]
 
 
 def parse_line(line: str, default_ttl_s: int = 3600) -> Request | None:
@@ -159,15 +177,9 @@ def parse_line(line: str, default_ttl_s: int = 3600) -> Request | None:
     *default_ttl_s* is what a new RRset gets that is added without a TTL.  Raises InputError, one
     problem, for everything else.
     """
-    match = _LINE.match(line)
-    if match is None:
-        if line.strip():
-            raise bad_line(f'"{line.strip()[:40]}" is not a verb.', "HELP lists the verbs.")
+    verb, rest = _split_verb(line)
+    if verb is None:
         return None
-    word, rest = match[1], match[2]
-    if word.startswith("#"):
-        return None
-    verb = find_verb(word)
     if not verb.has_data and (why := describe_octet(line)):
         raise bad_line(f"{why}.", "Only TXT data may hold such octets.")
     if rest.strip() == "?":
@@ -214,8 +226,9 @@ _ALL = (
          scope=(VIEW, ZONE)),
     Verb("BEGIN", "BEGIN", "begin a transaction",
          "The ADD, REMOVE, REPLACE, HIDE, COMMENT, DROP, KV SET, KV DEL and SETTINGS lines are\n"
-         "collected, over any zones; COMMIT makes them one atomic change, ABORT forgets them.",
-         requests.read_nothing, write_verbs.begin, True, (), TALKING),
+         "collected, over any zones; COMMIT makes them one atomic change, ABORT forgets them.\n"
+         "Options stand at BEGIN or at COMMIT, and count for the whole transaction.",
+         requests.read_nothing, write_verbs.begin, True, _ADDING, TALKING),
     Verb("COMMIT", "COMMIT", "apply the collected lines as one change",
          "If one line was bad, or any change is refused, nothing changes.",
          requests.read_nothing, write_verbs.commit, True, _ADDING, TALKING),

@@ -16,7 +16,6 @@ from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrtypes import NS
 from dns_node.doors.console.conversation import Conversation, Transaction
-from dns_node.doors.console.options import bad_line
 from dns_node.doors.console.replies import (
     VerbReply,
     legacy_after,
@@ -82,9 +81,7 @@ def _legacy_after(edit: Operation) -> str:
 
 async def begin(talk: Conversation, request: Request) -> VerbReply:
     """Begin a transaction."""
-    if talk.transaction is not None:
-        raise bad_line("a transaction has begun already.", "COMMIT or ABORT ends it.")
-    talk.transaction = Transaction()
+    talk.transaction = Transaction(talk.lines, request.options, request.given)
     return VerbReply() if talk.is_silent else VerbReply(
         ("Transaction begun: COMMIT makes the lines that follow one change, ABORT forgets them.",)
     )  # fmt: skip

@@ -1,0 +1,111 @@
+"""Reads the lines of a script from a file, a pipe or a terminal, however an editor has saved it.
+
+``dns-node ctl`` uses it, so it imports nothing heavy.
+"""
+
+import codecs
+import os
+import re
+import select
+from collections import deque
+from typing import Final
+
+READ_OCTETS: Final = 65_536
+_MARKS: Final = (
+    (codecs.BOM_UTF32_LE, "utf-32"),  # It begins with the mark of UTF-16.
+    (codecs.BOM_UTF32_BE, "utf-32"),
+    (codecs.BOM_UTF16_LE, "utf-16"),
+    (codecs.BOM_UTF16_BE, "utf-16"),
+)
+_MARK_OCTETS_MAX: Final = 4
+_LINE_END: Final = re.compile(r"\r\n?|\n")
+_UNREADABLE: Final = "\ud800"
+"""Stands for damaged UTF-16 or UTF-32.  The node refuses a line with it, unlike one with U+FFFD."""
+
+
+def split_lines(text: str) -> list[str]:
+    """Return the lines of *text*, which may end in LF, CR LF or CR."""
+    return _LINE_END.split(text)
+
+
+def has_input(descriptor: int) -> bool:
+    """Return whether reading *descriptor* would not wait."""
+    poll = select.poll()
+    poll.register(descriptor, select.POLLIN)
+    return bool(poll.poll(0))
+
+
+class ScriptDecoder:
+    """Turns octets into lines, piece by piece.
+
+    Octets that are not UTF-8 become lone surrogates (PEP 383).  A line of more than
+    *characters_max* is cut to one character more, so that it is still seen to be too long.
+    """
+
+    def __init__(self, characters_max: int):
+        self._characters_kept = characters_max + 1
+        self._head = b""
+        self._decoder: codecs.IncrementalDecoder | None = None
+        self._unfinished = ""
+        self._is_after_cr = False
+
+    def feed(self, octets: bytes) -> list[str]:
+        """Return the lines that *octets* complete; no octets mean the end of the script."""
+        text = self._decode(octets)
+        if text:
+            is_same_end = self._is_after_cr and text.startswith("\n")
+            text, self._is_after_cr = text[is_same_end:], text.endswith("\r")
+        first, *others = split_lines(text)
+        lines = [line[: self._characters_kept] for line in (self._unfinished + first, *others)]
+        self._unfinished = lines.pop() if octets or not lines[-1] else ""
+        return lines
+
+    def _decode(self, octets: bytes) -> str:
+        is_end = not octets
+        if self._decoder is None:
+            octets = self._head = self._head + octets
+            if not is_end and len(octets) < _MARK_OCTETS_MAX and b"\n" not in octets:
+                return ""
+            self._decoder = _choose_decoder(octets)
+        text = self._decoder.decode(octets, is_end)
+        return text.replace("\ufffd", _UNREADABLE) if self._decoder.errors == "replace" else text
+
+
+def _choose_decoder(head: bytes) -> codecs.IncrementalDecoder:
+    encoding = next((name for mark, name in _MARKS if head.startswith(mark)), None)
+    if encoding is None and re.match(rb"[^\0]\0[^\0]\0|\0[^\0]\0[^\0]", head):
+        encoding = "utf-16-le" if head[0] else "utf-16-be"
+    if encoding is None:
+        return codecs.getincrementaldecoder("utf-8-sig")("surrogateescape")
+    return codecs.getincrementaldecoder(encoding)("replace")
+
+
+class ScriptReader:
+    """An iterator over the lines that arrive on *descriptor*; see `ScriptDecoder`."""
+
+    def __init__(self, descriptor: int, characters_max: int):
+        self._descriptor = descriptor
+        self._decoder = ScriptDecoder(characters_max)
+        self._lines: deque[str] = deque()
+        self._has_ended = False
+
+    def __iter__(self) -> "ScriptReader":
+        return self
+
+    def __next__(self) -> str:
+        """Return the next line; raises OSError, and then leaves out an unfinished line."""
+        while not self._lines:
+            if self._has_ended:
+                raise StopIteration
+            try:
+                octets = os.read(self._descriptor, READ_OCTETS)
+            except BlockingIOError:  # Another process has made the descriptor non-blocking.
+                select.select([self._descriptor], [], [])
+                continue
+            self._has_ended = not octets
+            self._lines += self._decoder.feed(octets)
+        return self._lines.popleft()
+
+    def is_idle(self) -> bool:
+        """Return whether the next line has not been sent yet."""
+        return not self._lines and not has_input(self._descriptor)
