@@ -1,4 +1,9 @@
-"""Sending to a TCP connection of Twisted in this turn of the reactor."""
+"""Sends the replies of a worker to a TCP connection in the current iteration of the reactor.
+
+This is only for the query path.  It relies on members of Twisted's `tcp.Connection` that
+`ITransport` does not promise: `dataBuffer`, `producerPaused`, `disconnecting`, `connected`,
+`writeSomeData` and `doWrite`.
+"""
 
 from typing import Any
 
@@ -27,14 +32,5 @@ def write_now(transport: Any, octets: bytes) -> None:
         octets = octets[sent:] if isinstance(sent, int) else octets
     if octets:
         transport.write(octets)
-        send_now(transport)
-
-
-def send_now(transport: Any) -> None:
-    """Send what *transport* has to send without waiting for the next turn of the reactor; that gets
-    what the kernel has no room for."""
-    if not (isinstance(transport, Connection) and transport.connected):
-        return
-    if not transport.disconnecting and not transport.producerPaused:
-        # If it fails, the reactor tries again, and closes the connection.
-        transport.doWrite()
+        if not (transport.disconnecting or transport.producerPaused):
+            transport.doWrite()  # This moves the octets into `dataBuffer`.

@@ -3,7 +3,6 @@
 import errno
 from typing import Any, Protocol
 
-from OpenSSL.SSL import WantReadError
 from twisted.internet.defer import Deferred, fail, succeed
 from twisted.internet.endpoints import (
     HostnameEndpoint,
@@ -17,11 +16,9 @@ from twisted.python.failure import Failure
 
 from dns_node.cluster.members.location import split_location
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.transports.sending import write_now
 
 CONNECT_TIMEOUT_S = 3.0
 BACKLOG = 128
-RECORDS_OCTETS = 1 << 15
 HANDSHAKE_RECORD = 22
 """The first octet of a TLS handshake (RFC 8446 section 5.1); two octets of version and two of
 length follow."""
@@ -43,22 +40,7 @@ class LinkCredentials(Protocol):
         """Return the fingerprint of the key that the other end of *transport* has proved."""
 
 
-class _Immediate(TLSMemoryBIOProtocol):
-    """Writes to the socket now, or as soon as it has room.
-
-    Twisted's default collects what is written, encrypts it in the next turn of the reactor, and
-    sends it in the one after that.  A change waits for several frames, one after the other.
-    """
-
-    def _flushSendBIO(self) -> None:  # noqa: N802
-        try:
-            records = self.getHandle().bio_read(RECORDS_OCTETS)
-        except WantReadError:
-            return
-        write_now(self.transport, records)
-
-
-class _Listening(_Immediate):
+class _Listening(TLSMemoryBIOProtocol):
     """Asks the protocol, when the first TLS record is complete, whether to begin the handshake: a
     client that sends single octets uses up no handshakes."""
 
@@ -121,7 +103,8 @@ def connect(reactor: Any, location: str, factory: Factory, key: LinkCredentials)
         kind = TCP6ClientEndpoint if ":" in host else TCP4ClientEndpoint
     endpoint = kind(reactor, host, port, timeout=CONNECT_TIMEOUT_S)
     dialing: Any = TLSMemoryBIOFactory(key, True, factory)  # type: ignore[arg-type]
-    dialing.protocol = _Immediate
+    # The default protocol would hold each frame back until the reactor's next iteration.
+    dialing.protocol = TLSMemoryBIOProtocol
     return endpoint.connect(dialing).addCallback(lambda tls: tls.wrappedProtocol)
 
 

@@ -27,7 +27,6 @@ from dns_node.doors.console.session import LINES_AT_ONCE, Session
 from dns_node.doors.http.json_session import JsonSession
 from dns_node.doors.zone_files.managed_files import ManagedFiles
 from dns_node.processes.supervisor.unix_socket import NAME, path_to_bind
-from dns_node.transports.sending import write_now
 
 QUEUE_MAX = 1024
 """Lines that a client may send ahead of the replies; the reading pauses there."""
@@ -95,7 +94,7 @@ class ControlProtocol(LineOnlyReceiver):
 
         def tell() -> None:
             progress = {"progress": session.talk.progress.describe()}
-            write_now(self.transport, f"{json.dumps(progress)}\n".encode())
+            self.transport.write(f"{json.dumps(progress)}\n".encode())
 
         telling = LoopingCall(tell)
         telling.start(self._door.progress_every_s, now=False)
@@ -110,14 +109,14 @@ class ControlProtocol(LineOnlyReceiver):
         for start in range(0, len(reply.lines) - len(last), LINES_AT_ONCE):
             await slices.rest()
             end = min(start + LINES_AT_ONCE, len(reply.lines) - len(last))
-            write_now(self.transport, _compose_lines(reply.lines[start:end]))
+            self.transport.write(_compose_lines(reply.lines[start:end]))
         self._answer(VerbReply(last, reply.exit_status))
 
     def _answer(self, reply: VerbReply) -> None:
         end: dict[str, Any] = {"exit": reply.exit_status}
         if self._session is not None and self._session.talk.transaction is not None:
             end["transaction"] = True
-        write_now(self.transport, _compose_lines(reply.lines) + f"{json.dumps(end)}\n".encode())
+        self.transport.write(_compose_lines(reply.lines) + f"{json.dumps(end)}\n".encode())
 
 
 def _compose_lines(lines: Iterable[str]) -> bytes:

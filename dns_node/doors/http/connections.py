@@ -18,7 +18,6 @@ from dns_node.doors.http.client_request import ClientRequest, Service, read_head
 from dns_node.doors.http.shares import KNOWN_WEIGHT, STRANGER_WEIGHT, greediest_first
 from dns_node.transports.http.messages import HttpResponse
 from dns_node.transports.http.server import Server, begin_server
-from dns_node.transports.sending import send_now, write_now
 
 reactor: Any = _reactor
 
@@ -76,8 +75,6 @@ class Connection(Protocol):
         self._beginning = b""
         self._http: Server[ClientRequest] | None = None
         self._is_full = self._is_closing = self._is_reading = self._is_held_up = False
-        self._has_buffered = False
-        """Whether output was ever left to the reactor; `write_now` could overtake it."""
         self._waiting: dict[ClientRequest, Deferred[None]] = {}
         """Replies that wait until the client takes more."""
         self._active_s = 0.0
@@ -188,21 +185,12 @@ class Connection(Protocol):
         assert self._http is not None, "there was a request"
         return self._http
 
-    def flush(self, *, is_urgent: bool = True) -> None:
-        """Send what there is to send; if it *is_urgent* and there is no TLS, in this turn of the
-        reactor."""
+    def flush(self) -> None:
+        """Pass all pending output to the transport."""
         if self._is_closing or self._http is None:
             return
-        if not (output := self._http.take_output()):
-            return
-        if not is_urgent:
-            self._has_buffered = True
-        if not (self.is_secure or self._has_buffered):
-            write_now(self.transport, b"".join(output))
-            return
-        self._carrier.write(b"".join(output))
-        if is_urgent and not self.is_secure:
-            send_now(self.transport)
+        if output := self._http.take_output():
+            self._carrier.write(b"".join(output))
 
     def finish(self) -> None:
         """Go on after a reply that has been flushed."""

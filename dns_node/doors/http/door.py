@@ -135,7 +135,7 @@ async def _send_parts(
                 if not await connection.has_room(request, STUCK_S if is_patient else LATE_S):
                     break
                 http.send(stream, part)
-                connection.flush(is_urgent=False)
+                connection.flush()
             else:
                 is_whole = True
     except DnsNodeError:

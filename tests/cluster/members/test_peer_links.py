@@ -1,7 +1,6 @@
 """The links between nodes, on real loopback sockets."""
 
 import random
-import select
 import socket
 
 import msgspec
@@ -57,17 +56,6 @@ class TestTransport(LinkCase):
         await until(lambda: raw.transport is not None)
         self.addCleanup(lambda: raw.is_lost or raw.transport.abortConnection())
         return raw
-
-    @coroutine
-    async def test_a_frame_is_on_its_way_when_send_returns(self):
-        low, high = await self.connected_pair()
-        low.transport.send("1", b"first")
-        await until(lambda: high.frames)
-        (connection,) = high.transport._live.values()
-        end = [connection.transport.transport.fileno()]
-        assert not select.select(end, [], [], 0)[0]
-        low.transport.send("1", b"second")
-        assert select.select(end, [], [], 10)[0], "it waits for a turn of the reactor"
 
     @coroutine
     async def test_three_nodes_connect_each_to_each_once(self):
