@@ -13,7 +13,7 @@ MODULES = sorted(PACKAGE.rglob("*.py"))
 
 ORDER = (
     "diagnostics", "_native", "native_module", "dns/wire", "config", "dns", "store",
-    "processes/supervisor", "transports/sending", "cluster", "resolver", "transports", "transfers",
+    "processes/supervisor", "cluster", "resolver", "transports", "transfers",
     "resolver/service", "control", "transfers/service", "backup", "doors", "integrations",
     "processes", "tools", "__main__",
 )  # fmt: skip
@@ -151,3 +151,61 @@ def test_some_libraries_are_not_imported(libraries, modules, cure):
         if imported.split(".")[0] in libraries
     ]
     assert not broken, "\n".join([*broken, cure])
+
+
+def is_reactor(node: ast.expr) -> bool:
+    """Whether *node* is a name like ``reactor`` or ``self._reactor``."""
+    name = node.attr if isinstance(node, ast.Attribute) else getattr(node, "id", "")
+    return name.lower().endswith("reactor")
+
+
+def reactor_intrusions(source: str) -> list[int]:
+    """Return the lines of *source* that change an attribute of the reactor or use a private one."""
+    lines = []
+    for node in ast.walk(ast.parse(source)):
+        match node:
+            case ast.Attribute(owner, name, context) if is_reactor(owner):
+                if name.startswith("_") or not isinstance(context, ast.Load):
+                    lines.append(node.lineno)
+            case ast.Call(ast.Name("setattr" | "delattr" | "vars"), [owner, *_]):
+                if is_reactor(owner):
+                    lines.append(node.lineno)
+            case ast.Call(ast.Name("getattr"), [owner, ast.Constant(str(name)), *_]):
+                if is_reactor(owner) and name.startswith("_"):
+                    lines.append(node.lineno)
+    return lines
+
+
+def test_the_reactor_is_used_only_through_its_public_interface():
+    broken = [
+        f"{path.relative_to(ROOT)}:{line} changes the reactor, or uses a private name of it"
+        for path in MODULES
+        for line in reactor_intrusions(path.read_text(encoding="utf-8"))
+    ]
+    assert not broken, "\n".join([*broken, "Use the methods of twisted.internet.interfaces."])
+
+
+@pytest.mark.parametrize(
+    ("source", "is_allowed"),
+    [
+        ("self._reactor.callLater(0, step)", True),
+        ("self._reactor = reactor", True),
+        ("reactor.seconds = time.monotonic", False),
+        ("reactor.timeout, reactor.doIteration = timeout, poll", False),
+        ("self._reactor._poller.poll(0)", False),
+        ("setattr(reactor, name, value)", False),
+        ("getattr(reactor, '_selectables')", False),
+    ],
+)
+def test_the_rule_about_the_reactor_tells_use_from_intrusion(source, is_allowed):
+    assert (not reactor_intrusions(source)) == is_allowed
+
+
+def test_only_the_query_path_writes_past_the_reactor():
+    importers = {
+        name_of(path)
+        for path in MODULES
+        if any(imported == "dns_node.transports.sending" for _, imported in imports_of(path))
+    }
+    outside = sorted(name for name in importers if not name.startswith("transports/"))
+    assert not outside, f"{', '.join(outside)}: call transport.write instead."

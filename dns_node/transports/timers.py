@@ -1,16 +1,7 @@
-"""Timers that run on whatever happens to the system's clock."""
+"""Unix time together with the timers of a reactor that runs on the monotonic clock."""
 
 import time
 from typing import Any
-
-
-def make_steady(reactor: Any) -> None:
-    """Have *reactor* time its calls by the monotonic clock; call it before the first one.
-
-    Twisted goes by the system's clock: when that is set back by a day, every timer stands still for
-    a day, and with them the heartbeats of the cluster.
-    """
-    reactor.seconds = time.monotonic
 
 
 class UnixClock:

@@ -7,6 +7,7 @@ import contextlib
 import logging
 import mmap
 import os
+import random
 import signal
 import sys
 from collections.abc import Callable, Sequence
@@ -14,10 +15,14 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any, Final
 
-from twisted.internet import reactor as _reactor
 from twisted.internet.defer import Deferred, ensureDeferred
 
+# First, because other modules may import Twisted's default reactor.
+from dns_node.transports.monotonic_reactor import reactor
+
+# isort: split
 from dns_node import __version__
+from dns_node.cluster.members.any_address import AnyAddress
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.replication.executor import ThreadExecutor
 from dns_node.cluster.replication.housekeeping import ReplicaSettings
@@ -53,7 +58,6 @@ from dns_node.processes.node.edge_return import EdgeReturn
 from dns_node.processes.node.first_administrator import make_first_administrator
 from dns_node.processes.node.geo_watch import GeoWatch
 from dns_node.processes.node.interfaces import Interfaces, route_metrics
-from dns_node.processes.node.own_reactor import prepare
 from dns_node.processes.node.protection import Protection
 from dns_node.processes.node.reactor_delays import Pauses
 from dns_node.processes.node.removal import Removal
@@ -70,10 +74,12 @@ from dns_node.processes.supervisor.sockets import without_missing
 from dns_node.resolver.service.policy_process import PolicyProcess
 from dns_node.transports.control_channel import Channel
 
-reactor: Any = _reactor
-
 STOP_S: Final = 8.0
 """The supervisor kills after ten seconds; what is left to write is written by then."""
+
+SWITCH_S: Final = 0.001
+"""How long another thread may hold the interpreter's lock while the reactor waits for it.  With the
+default of five milliseconds, each busy thread would delay the reactor too often and too long."""
 
 LOAD_AGAIN_S: Final = 10.0
 LOADED_SHOWN_MAX: Final = 20
@@ -140,7 +146,7 @@ class NodeProcess:
             self._reload_settings,
         )
         self._member.snapshot_rate_octets_s = self._snapshot_rate_octets_s
-        self._pauses = Pauses()
+        self._pauses = Pauses(reactor)
         self._api.pauses = self._pauses.status
         self._door = ControlDoor(reactor, self._api, self._files, node.data_dir)
         self._doors: list[KvDoor | HttpDoor] = []
@@ -197,7 +203,7 @@ class NodeProcess:
         reactor.callLater(WAITING_S, self._say_waiting)
         self._open_doors()
         self._upkeep.start()
-        self._pauses.watch(reactor)
+        self._pauses.start()
         if self._launch.join is not None:
             await self._member.join(self._launch.join.member, self._launch.join.token)
 
@@ -434,7 +440,8 @@ def main() -> int:
         )
         logs.lead_twisted()
         _log.debug("dns-node %s, node %s", __version__, launch.node.id)
-        prepare(reactor)
+        sys.setswitchinterval(SWITCH_S)
+        reactor.installNameResolver(AnyAddress(reactor.nameResolver, random.Random()))
         return NodeProcess(start, launch).run()
     except DnsNodeError as error:
         say(error, sys.stderr)

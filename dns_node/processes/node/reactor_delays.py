@@ -1,10 +1,11 @@
-"""Measures delays of the reactor: how long something blocked the node process."""
+"""Measures pauses of the node process: how late its reactor runs a timer."""
 
 import time
 from collections import deque
 from collections.abc import Callable
-from functools import partial
 from typing import Any, Final
+
+from dns_node.cluster.replication.pulse import until_next
 
 GRAIN_S: Final = 0.01
 """A shorter pause does not count."""
@@ -14,58 +15,50 @@ LATE_S: Final = 0.05
 
 RECENT_S: Final = 10.0
 
-
-class _Poller:
-    """*poller* with *poll(poller, timeout, events)* in place of its own."""
-
-    def __init__(self, poller: Any, poll: Callable[..., Any]):
-        self.poll = partial(poll, poller)
-        self.register, self.modify = poller.register, poller.modify
-        self.unregister = poller.unregister
+BUSY_INTERVAL_S: Final = 0.02
+IDLE_INTERVAL_S: Final = 1.0
+"""An idle process wakes at each full second anyway, so this timer adds no wake-up."""
 
 
 class Pauses:
-    """Remembers for how long a reactor did not look at its sockets and timers.  It needs no timer
-    of its own, which would keep an idle process awake.
+    """Samples the lateness of a timer of *clock*.  A pause is measured from the moment at which the
+    timer was due, so it can seem shorter by up to one interval.
 
-    *cpu_seconds()* is what the process has used, all threads: of a pause only so much can be its
-    own doing, the rest is a machine that had no time for it.
+    The process counts as busy for `RECENT_S` after each second in which it used more than `LATE_S`
+    of processor time.  *cpu_seconds()* is the processor time of all its threads: only that much of
+    a pause can be its own doing, and for the rest the machine did not run it.
     """
 
-    def __init__(
-        self,
-        seconds: Callable[[], float] = time.monotonic,
-        cpu_seconds: Callable[[], float] = time.process_time,
-    ):
-        self._seconds, self._cpu_seconds = seconds, cpu_seconds
+    def __init__(self, clock: Any, cpu_seconds: Callable[[], float] = time.process_time):
+        self._clock, self._cpu_seconds = clock, cpu_seconds
         self._longest_s = self._longest_own_s = 0.0
         self._late = self._own_late = 0
         self._recent: deque[tuple[int, float, float]] = deque(maxlen=int(RECENT_S))
-        self._woke_s = self._looked_s = self._cpu_s = 0.0
+        self._busy_until_s = float("-inf")
+        self._second = (0, 0.0)
+        """The current second of the clock, and the processor time at its first sample."""
 
-    def watch(self, reactor: Any) -> None:
-        """Measure the turns of *reactor*, which uses epoll, from now on."""
-        self._woke_s, self._cpu_s = self._seconds(), self._cpu_seconds()
-        reactor._poller = _Poller(reactor._poller, self._poll)
+    def start(self) -> None:
+        """Measure from now on."""
+        now_s, cpu_s = self._clock.seconds(), self._cpu_seconds()
+        self._second, self._busy_until_s = (int(now_s), cpu_s), now_s + 1
+        self._schedule(now_s, cpu_s)
 
-    def _poll(self, poller: Any, timeout_s: float | None, events_max: int) -> Any:
-        began_s = self._seconds()
-        self._look(began_s, began_s - self._woke_s)
-        try:
-            return poller.poll(timeout_s, events_max)
-        finally:
-            self._woke_s = self._seconds()
-            if timeout_s is not None and timeout_s >= 0:
-                # A sleep that lasts longer than it should is a pause as well.
-                self._woke_s = min(self._woke_s, began_s + timeout_s)
+    def _schedule(self, now_s: float, cpu_s: float) -> None:
+        is_busy = now_s < self._busy_until_s
+        delay_s = BUSY_INTERVAL_S if is_busy else until_next(now_s, IDLE_INTERVAL_S)
+        self._clock.callLater(delay_s, self._sample, now_s + delay_s, cpu_s)
 
-    def _look(self, now_s: float, late_s: float) -> None:
-        if now_s - self._looked_s < GRAIN_S:
-            return
-        cpu_s = self._cpu_seconds()
-        if late_s >= GRAIN_S:
-            self._note(now_s, late_s, min(late_s, cpu_s - self._cpu_s))
-        self._looked_s, self._cpu_s = now_s, cpu_s
+    def _sample(self, due_s: float, previous_cpu_s: float) -> None:
+        now_s, cpu_s = self._clock.seconds(), self._cpu_seconds()
+        if (late_s := now_s - due_s) >= GRAIN_S:
+            self._note(now_s, late_s, min(late_s, cpu_s - previous_cpu_s))
+        second, first_cpu_s = self._second
+        if cpu_s - first_cpu_s > LATE_S:
+            self._busy_until_s = now_s + RECENT_S
+        if int(now_s) != second:
+            self._second = int(now_s), cpu_s
+        self._schedule(now_s, cpu_s)
 
     def _note(self, now_s: float, late_s: float, own_s: float) -> None:
         self._longest_s = max(self._longest_s, late_s)
@@ -82,7 +75,7 @@ class Pauses:
         """Return in milliseconds the longest pause since the start and in the last ten seconds,
         and how many pauses were longer than 50 ms; ``own``: as far as this process used the
         processor meanwhile."""
-        since = int(self._seconds()) - RECENT_S
+        since = int(self._clock.seconds()) - RECENT_S
         recent = [(late_s, own_s) for second, late_s, own_s in self._recent if second > since]
         return {
             "longest pause ms": _ms(self._longest_s),

@@ -34,6 +34,10 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 from twisted.internet.threads import deferToThread
 
+# First, because other modules may import Twisted's default reactor.
+from dns_node.transports.monotonic_reactor import reactor
+
+# isort: split
 from dns_node.cluster.replication.pulse import until_next
 from dns_node.config.typed_values import for_node
 from dns_node.config.worker_settings import Logging, WorkerSettings
@@ -63,9 +67,8 @@ from dns_node.transports.native_core import (
     load_core,
     make_core,
 )
-from dns_node.transports.plain_reactor import reactor
 from dns_node.transports.stream_ports import StreamPorts
-from dns_node.transports.timers import UnixClock, make_steady
+from dns_node.transports.timers import UnixClock
 from dns_node.transports.udp import UdpReader
 
 if TYPE_CHECKING:
@@ -453,5 +456,4 @@ def run_worker(
     """Run a worker as the supervisor describes it; see `Worker` and `Worker.run`."""
     allow_descriptors(DESCRIPTORS)
     logs.lead_twisted()
-    make_steady(reactor)
     Worker(start, core).run(datagrams, streams)

@@ -1,37 +1,41 @@
-"""What the node says about turns of its reactor that took long."""
+"""What the node reports about pauses of its reactor."""
 
-from types import SimpleNamespace
+from twisted.internet.task import Clock
 
-from dns_node.processes.node.reactor_delays import RECENT_S, Pauses
+from dns_node.processes.node.reactor_delays import BUSY_INTERVAL_S, RECENT_S, Pauses
 
 
 class Machine:
     """A reactor whose clock and processor time are moved by hand."""
 
     def __init__(self):
-        self.now_s = self.cpu_s = self.late_s = 0.0
-        self._poller = SimpleNamespace(poll=self.sleep, register=0, modify=0, unregister=0)
-        self.pauses = Pauses(lambda: self.now_s, lambda: self.cpu_s)
-        self.pauses.watch(self)
+        self.clock, self.cpu_s = Clock(), 0.0
+        self.pauses = Pauses(self.clock, lambda: self.cpu_s)
+        self.pauses.start()
 
-    def sleep(self, seconds, _):
-        self.now_s += seconds + self.late_s
+    def _until_due_s(self):
+        (call,) = self.clock.getDelayedCalls()
+        return call.getTime() - self.clock.seconds()
 
-    def idle(self, seconds):
-        """Let the reactor wait for its next timer."""
-        self._poller.poll(seconds, 1)
+    def run(self, seconds, cpu_share=0.0):
+        """Run all timers on time for at least *seconds*; return how many there were."""
+        end_s, count = self.clock.seconds() + seconds, 0
+        while self.clock.seconds() < end_s:
+            self.cpu_s += self._until_due_s() * cpu_share
+            self.clock.advance(self._until_due_s())
+            count += 1
+        return count
 
     def block(self, seconds, cpu_s):
-        """Let one turn take long."""
-        self.now_s += seconds
+        """Block the reactor for *seconds* from the moment at which the next timer is due."""
         self.cpu_s += cpu_s
-        self.idle(0)
+        self.clock.advance(self._until_due_s() + seconds)
 
 
-def test_a_reactor_that_is_in_time_has_no_pauses():
+def test_a_reactor_that_is_on_time_has_no_pauses():
     machine = Machine()
-    machine.idle(1)
-    machine.idle(1)
+    machine.run(3, cpu_share=0.9)
+    machine.run(20)
     assert set(machine.pauses.status().values()) == {0}
 
 
@@ -48,15 +52,29 @@ def test_a_pause_that_the_process_made_itself_is_told_from_one_that_the_machine_
 def test_after_ten_seconds_a_pause_is_no_longer_recent():
     machine = Machine()
     machine.block(0.3, cpu_s=0.3)
-    machine.idle(RECENT_S + 1)
+    machine.run(RECENT_S + 1)
     status = machine.pauses.status()
     assert status["longest pause ms"] == 300 and status["recent pause ms"] == 0
 
 
-def test_a_sleep_that_lasts_too_long_is_a_pause():
+def test_an_idle_process_that_is_stopped_has_a_pause():
     machine = Machine()
-    machine.late_s = 2
-    machine.idle(1)
-    machine.idle(1)
+    machine.run(5)
+    machine.block(2, cpu_s=0)
     status = machine.pauses.status()
     assert (status["longest pause ms"], status["own ms"]) == (2000, 0)
+
+
+def test_a_busy_process_notices_a_short_pause_at_any_moment():
+    machine = Machine()
+    machine.run(5)
+    machine.run(2.3, cpu_share=0.1)
+    machine.clock.advance(0.1)
+    assert 100 - BUSY_INTERVAL_S * 1000 <= machine.pauses.status()["recent pause ms"] <= 100
+
+
+def test_a_process_that_has_become_idle_is_woken_once_a_second():
+    machine = Machine()
+    machine.run(3, cpu_share=0.9)
+    machine.run(RECENT_S + 2, cpu_share=0.02)
+    assert machine.run(29.5, cpu_share=0.02) == 30
