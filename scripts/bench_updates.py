@@ -1,7 +1,8 @@
 """Dynamic updates per second of dns-node, BIND and Knot DNS; ``scripts/bench-updates``.
 
 dnsperf sends the updates, each of which adds a record with a name of its own.  One server runs at a
-time.  The processor time is that of all processes of a server, and of all three nodes.
+time.  The processor time is that of all processes of a server, and of all three nodes.  Three
+nodes are measured twice: with the updates sent to the leader, and to a follower.
 
 With ``--signed``, dns-node and Knot DNS sign the zone: one ECDSA P-256 key, and NSEC.
 """
@@ -91,7 +92,7 @@ def _measure(
         with path.open("w") as file:
             for number in range(RATE_MAX * options.seconds):
                 address = f"10.{number >> 16 & 255}.{number >> 8 & 255}.{number & 255}"
-                file.write(f"{ZONE}\nadd c{clients}-{number} 300 A {address}\nsend\n")
+                file.write(f"{ZONE}\nadd p{port}-c{clients}-{number} 300 A {address}\nsend\n")
         before_s = _spent_s(processes)
         words = ["dnsperf", "-u", "-s", "127.0.0.1", "-p", str(port), "-d", str(path), "-n", "1",
                  "-c", str(clients), "-q", str(clients), "-l", str(options.seconds)]  # fmt: skip
@@ -103,7 +104,7 @@ def _measure(
         codes = re.search(r"Response codes:\s+(.*)", text)
         spent_ms = (_spent_s(processes) - before_s) * 1000 / max(done, 1)
         say(
-            f"{name:9} {clients:3} clients {rate:7,.0f}/s  mean {mean_s * 1000:6.1f} ms  "
+            f"{name:17} {clients:3} clients {rate:7,.0f}/s  mean {mean_s * 1000:6.1f} ms  "
             f"processor time {spent_ms:.2f} ms each  {codes[1] if codes else ''}"
         )
 
@@ -114,7 +115,7 @@ def _spent_s(processes: list[int]) -> float:
 
 
 def measure_own(folder: Path, nodes: int, options: argparse.Namespace) -> None:
-    """Start *nodes* nodes, and print the figures of one of them."""
+    """Start *nodes* nodes, and print the figures of the leader and of a follower."""
     rules = [f"allow update on {ZONE} from 127.0.0.1"]
     cluster = Cluster(folder, nodes, settings={"transfers": {"rules": rules}})
     try:
@@ -122,9 +123,17 @@ def measure_own(folder: Path, nodes: int, options: argparse.Namespace) -> None:
         eventually(lambda: cluster.ctl(0, f"ADD: ns.{ZONE} A 192.0.2.1").status == 0, 60, "a zone")
         if options.signed:
             eventually(lambda: cluster.ctl(0, f"DNSSEC {ZONE} on").status == 0, 60, "signatures")
-        eventually(lambda: _has_zone(cluster.ports[0]), 60, "the zone")
+        eventually(lambda: all(map(_has_zone, cluster.ports.values())), 60, "the zone")
         processes = [process.pid for process in cluster.processes.values()]
-        _measure(f"{nodes} node{'s'[: nodes - 1]}", cluster.ports[0], processes, folder, options)
+        leader = int(cluster.status(0)["leader"])
+        targets = {"1 node": leader}
+        if nodes > 1:
+            targets = {
+                f"{nodes} nodes, leader": leader,
+                f"{nodes} nodes, follower": (leader + 1) % nodes,
+            }
+        for name, node in targets.items():
+            _measure(name, cluster.ports[node], processes, folder, options)
     finally:
         cluster.stop()
 
