@@ -43,6 +43,7 @@ from dns_node.dns.wire.rrtypes import (
     A,
     RRType,
 )
+from dns_node.dns.wire.signature_text import SIGNER_TEXTS
 from dns_node.dns.wire.spelling import SPELLED_TYPES, fold_rdata
 
 SOA_TIMERS = (1, 3600, 600, 604_800, 300)
@@ -203,11 +204,17 @@ def rdata_text(rrtype: int, rdata: bytes) -> str:
     try:
         if rrtype in ADDRESSES:
             return str(ADDRESSES[rrtype].inet_ntoa(rdata))
+        if rrtype in SIGNER_TEXTS:
+            return SIGNER_TEXTS[rrtype](rdata) or _generic_text(rdata)
         text = _from_wire(rrtype, rdata).to_text(relativize=False)
         if rrtype in _PLAIN_TEXT or spell_master_rdata(rrtype, text, signatures=True) == rdata:
             return text
     except (BadText, dns.exception.DNSException, ValueError):
         pass
+    return _generic_text(rdata)
+
+
+def _generic_text(rdata: bytes) -> str:
     return f"\\# {len(rdata)} {rdata.hex()}".rstrip()
 
 

@@ -1,0 +1,52 @@
+"""The text of RRSIG, NSEC and NSEC3 records, compared with that of dnspython."""
+
+import dns.exception
+import dns.rdata
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from dns_node.dns.dnssec.signing import compose_types
+from dns_node.dns.wire.names import BadText
+from dns_node.dns.wire.rdata import rdata_text, spell_master_rdata
+from dns_node.dns.wire.rrtypes import NSEC, NSEC3, RRSIG
+
+
+def counted(octets):
+    return bytes([len(octets)]) + octets
+
+
+def joined(*parts):
+    return st.tuples(*parts).map(b"".join)
+
+
+def exactly(size):
+    return st.binary(min_size=size, max_size=size)
+
+
+LABELS = st.sampled_from([b"example", b"Www", b"*"]) | st.binary(min_size=1, max_size=5)
+NAMES = st.lists(LABELS.map(counted), max_size=3).map(lambda labels: b"".join(labels) + b"\0")
+TYPES = st.sets(st.integers(0, 300) | st.integers(0, 65_535), max_size=6).map(compose_types)
+STRINGS = st.binary(max_size=24).map(counted)
+RECORDS = st.one_of(
+    st.tuples(st.just(RRSIG), joined(exactly(18), NAMES, st.binary(max_size=70))),
+    st.tuples(st.just(NSEC), joined(NAMES, TYPES)),
+    st.tuples(st.just(NSEC3), joined(exactly(4), STRINGS, STRINGS, TYPES)),
+)
+
+
+def text_of_dnspython(rrtype, rdata):
+    """Return None unless its text gives the same octets back."""
+    try:
+        text = dns.rdata.from_wire("IN", rrtype, rdata, 0, len(rdata)).to_text()
+        return text if spell_master_rdata(rrtype, text, signatures=True) == rdata else None
+    except (BadText, dns.exception.DNSException, ValueError):
+        return None
+
+
+@settings(max_examples=500)
+@given(RECORDS, st.just(0) | st.integers(0, 30), st.just(b"") | st.binary(max_size=4))
+def test_the_text_is_that_of_dnspython_or_generic_if_octets_would_be_lost(record, cut, tail):
+    rrtype, whole = record
+    rdata = whole[: max(len(whole) - cut, 0)] + tail
+    generic = f"\\# {len(rdata)} {rdata.hex()}".rstrip()
+    assert rdata_text(rrtype, rdata) == (text_of_dnspython(rrtype, rdata) or generic)
