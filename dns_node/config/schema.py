@@ -107,7 +107,9 @@ class Kv:
     )  # fmt: skip
     size_max_mib: int = setting(
         whole(1, 1_048_576, "MiB"),
-        "How much all keys and values may take together, whoever sets them.", 64, is_live=True,
+        "How much all keys, values and comments may take together. Accounts that may not set every "
+        "key can fill half of it. Small guaranteed shares remain when it is full.", 64,
+        is_live=True,
     )  # fmt: skip
 
 

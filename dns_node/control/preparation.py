@@ -134,7 +134,7 @@ def prepare(
         edits = seal_settings(view, edits, given.keys)
         edits = find_large(view, edits, given.keys, now_s, is_forced=options.is_forced)
     check_views(view, edits.operations, given.settings)
-    check_room(view, actor, edits.operations, given.settings)
+    check_room(view, actor, edits.operations, given.settings, given.now_ms)
     if edits.large:
         problem = find_mass_removal(edits.loss or find_exchanged(view, edits.large), percent)
         if problem and not options.is_forced:
@@ -195,7 +195,7 @@ def prepare_ordinary(
     )  # fmt: skip
     if rights.problems:
         return Refused(rights.problems, is_forbidden=True)
-    check_room(view, actor, operations, settings)
+    check_room(view, actor, operations, settings, now_ms)
     return compose(actor, edits, options, now_ms, operation_id, assumed + rights.conditions)
 
 

@@ -81,11 +81,8 @@ class PutComments(LogOperation, frozen=True, tag="comments"):
         if key is None:
             return "the name is too long" if lines else ""
         value = draft.keys[key][1] if key in draft.keys else draft.view.value(key)
-        if lines != lines_of(text_of(value)):
-            known = {each.content: each for each in _comments_in(value)}
-            now_s = draft.proposed_at_ms // 1000
-            comments = [known.get(line) or Comment(draft.actor, line, now_s) for line in lines]
-            set_key(draft, key, _with_comments(value, comments))
+        if (new := with_lines(value, lines, draft.actor, draft.proposed_at_ms // 1000)) != value:
+            set_key(draft, key, new)
         return ""
 
     def count_items(self) -> int:
@@ -127,6 +124,15 @@ def _with_comments(value: str | None, comments: list[Comment]) -> str | None:
     others = {name: raw for name, raw in _parse(value).items() if name != "comments"}
     note = {"comments": comments, **others} if comments else others
     return msgspec.json.encode(note).decode() if note else None
+
+
+def with_lines(value: str | None, lines: list[str], account: str, now_s: int) -> str | None:
+    """Return the note *value* with *lines* as its comment; None if nothing is left of it.  Lines
+    that it has already keep their author and time."""
+    if lines == lines_of(text_of(value)):
+        return value
+    known = {each.content: each for each in _comments_in(value)}
+    return _with_comments(value, [known.get(t) or Comment(account, t, now_s) for t in lines])
 
 
 def text_of(value: str | None) -> str:

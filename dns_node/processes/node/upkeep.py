@@ -33,6 +33,7 @@ from dns_node.processes.node.copying_duty import CopyingDuty
 from dns_node.processes.node.disk_reserve import DiskReserve, space_at
 from dns_node.processes.node.edge_duty import EdgeDuty
 from dns_node.processes.node.exchange_duty import ExchangeDuty
+from dns_node.processes.node.key_space_watch import KeySpaceWatch
 from dns_node.processes.node.leader_duty import LeaderDuty
 from dns_node.processes.node.lost_changes import LostChanges
 from dns_node.processes.node.name_server_watch import NameServerWatch
@@ -79,6 +80,7 @@ WEBHOOK_S: Final = 1.0
 RESOLVER_S: Final = 2.0
 ALARMS_S: Final = 1.0
 PROTECTION_S: Final = 1.0
+KEY_SPACE_S: Final = 2.0
 
 
 def _never() -> bool:
@@ -127,6 +129,7 @@ class Upkeep:
         )
         self._signatures = SignatureWatch(api.alarms)
         self._add("watching the disk", self.disk.check, DISK_S)
+        self._add("watching the key space", KeySpaceWatch(api).look, KEY_SPACE_S, _never)
         self._add(
             "watching signatures",
             self.check_signatures,
