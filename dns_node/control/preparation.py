@@ -126,7 +126,7 @@ def prepare(
         if not options.is_forced and (claim := find_claim(view, edits.operations)):
             return Refused((claim,), needs_force=True)
         check_settings(edits.operations, given.settings)
-        check_pools(view, edits.operations, given.settings)
+        check_pools(view, edits.operations, given.settings, actor, given.now_ms)
         if not options.is_forced:
             if exposure := tuple(find_exposure(view, edits.operations)):
                 return Refused(exposure, needs_force=True)

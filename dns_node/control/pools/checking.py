@@ -72,9 +72,10 @@ class Checking:
         self._pools = pools
         members, now_s = {}, self._reactor.seconds()
         for stored in pools:
-            pool, name = stored.pool, stored.name
+            pool = stored.pool
             for address in (each.address for each in pool.checked):
                 assert pool.check is not None
+                name = stored.name
                 key = key_of(name, pool, address)
                 fresh = _Member(name, address, target_of(pool, address), pool.check, now_s)
                 members[key] = self._members.get(key, fresh)

@@ -1,20 +1,24 @@
 """The pools that a store has, and where one can't stand.  Pure."""
 
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass
-from itertools import islice
+from itertools import chain, islice
 from typing import Final
 
+import msgspec
+
 from dns_node.control.pools.addresses import addresses_at
-from dns_node.dns.wire.names import ROOT, name_text, parent
+from dns_node.dns.wire.names import ROOT, ancestors, is_subdomain, name_text, parent
 from dns_node.dns.wire.rrset import Node, RRset, WireName
 from dns_node.dns.wire.rrtypes import ALIAS, CNAME, DNAME, NS
 from dns_node.dns.zone.copied import is_copied
+from dns_node.dns.zone.node_row import parse_node
 from dns_node.dns.zone.pool import Pool, parse_pool
 from dns_node.dns.zone.pool_choices import POOL, POOLS
 from dns_node.dns.zone.view import View, ZoneHeader
 from dns_node.store import layout
-from dns_node.store.history import parse_outline
+from dns_node.store.history import ZoneDiff, ZoneOutline, parse_history, parse_outline
 from dns_node.store.lmdb_view import LmdbView
 from dns_node.store.rows import compose_u64
 
@@ -22,6 +26,9 @@ QUICK_ZONES: Final = 500
 """Searching so many zones for pools takes less than a millisecond."""
 REVISIONS_MAX: Final = 5000
 """After more changes than this, all zones are searched again."""
+ROWS_AT_ONCE: Final = 16
+_WITHOUT_CHECK: Final = b'"check":null'
+"""Stands in the JSON of a pool that has no check, and can't stand within one of its strings."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,10 +81,14 @@ def find_obstacle(view: View, apex: WireName, header: ZoneHeader, owner: WireNam
 
 
 def _read(
-    view: View, apex: WireName, header: ZoneHeader, owner: WireName, row: Node | None
-) -> StoredPool | None:
-    pool = parse_pool(row.get(POOL)) if row else None
-    if not row or pool is None:
+    view: View, apex: WireName, header: ZoneHeader, owner: WireName, row: Node | None,
+    before: StoredPool | None = None,
+) -> StoredPool | None:  # fmt: skip
+    """Return the pool in *row*.  It is not parsed again if it is stored as it was *before*."""
+    if not row or POOL not in row:
+        return None
+    pool = before.pool if before and before.rrset == row[POOL] else parse_pool(row[POOL])
+    if pool is None:
         return None
     node = dict(view.node(header.zone_id, owner) or {})
     return StoredPool(apex, owner, pool, row[POOL], node, find_obstacle(view, apex, header, owner))
@@ -117,13 +128,31 @@ def all_pools(view: LmdbView) -> list[StoredPool]:
     return [each for apex in apexes for each in pools_of_zone(view, apex)]
 
 
+def checked_pools(view: LmdbView) -> Iterator[tuple[WireName, Pool]]:
+    """Yield each pool that has a check, with the apex of its zone.
+
+    The store has no index of these pools, so this passes the row of each zone and each pool, but
+    it parses only those that matter.
+    """
+    for apex in list(_with_pools(view.rows_of("zones"))):
+        header = view.zone(apex)
+        layer = header and header.layer(POOLS)
+        for rows in view.stored_rows(layer.zone_id, ROWS_AT_ONCE) if layer else ():
+            for row in [row for _, row in rows if row.rfind(_WITHOUT_CHECK) < 0]:
+                with suppress(msgspec.MsgspecError, UnicodeError):
+                    pool = msgspec.json.decode(parse_node(row)[POOL].rdatas[0], type=Pool)
+                    yield from [(apex, pool)] if pool.check else ()
+
+
 class PoolIndex:
-    """The *pools* of a store, as of the last call of `follow`; the tuple is replaced whenever
-    something about them changes."""
+    """The *pools* of a store, as of the last call of `follow`.  The tuple is replaced whenever
+    something about them changes; a pool that has not changed remains the same object."""
 
     def __init__(self) -> None:
         self.pools: tuple[StoredPool, ...] = ()
-        self._zones: dict[WireName, tuple[ZoneHeader | None, list[StoredPool]]] = {}
+        self._zones: dict[WireName, dict[WireName, StoredPool]] = {}
+        """The pools by apex and owner."""
+        self._origins: dict[WireName, str] = {}
         self._revision = -1
 
     def follow_quickly(self, view: LmdbView) -> bool:
@@ -141,32 +170,74 @@ class PoolIndex:
     def follow(self, view: LmdbView) -> None:
         """Take in the changes since the last call."""
         changed = self._find_changed(view)
-        apexes = set(_with_pools(view.rows_of("zones")) if changed is None else changed)
-        # A zone that comes or goes may hide pools of the zone above, which itself stays the same.
-        is_reshaped = changed is None or any(changed.values())
-        zones = {}
-        for apex in sorted({*apexes, *self._zones}):
-            header, known = view.zone(apex), self._zones.get(apex)
-            if known and known[0] == header and not is_reshaped:
-                zones[apex] = known
-            elif pools := pools_of_zone(view, apex):
-                zones[apex] = header, pools
-        pools_now = tuple(each for _, found in zones.values() for each in found)
-        if pools_now != self.pools:
-            self.pools = pools_now
-        self._zones, self._revision = zones, view.revision()
+        if changed is None:
+            changed = dict.fromkeys([*_with_pools(view.rows_of("zones")), *self._zones])
+        has_changed = [self._read_again(view, apex, owners) for apex, owners in changed.items()]
+        if any(has_changed):
+            zones = (self._zones[apex].values() for apex in sorted(self._zones))
+            self.pools = tuple(chain.from_iterable(zones))
+        self._revision = view.revision()
 
-    def _find_changed(self, view: LmdbView) -> dict[WireName, bool] | None:
-        """Return the zones that have changed, and whether each has come or gone; None if the
-        history can't tell."""
+    def _read_again(self, view: LmdbView, apex: WireName, owners: set[WireName] | None) -> bool:
+        """Read the pools at *owners* (None: at all names) in the zone at *apex*; return whether
+        any of them has changed."""
+        header, known = view.zone(apex), self._zones.get(apex, {})
+        layer = header and header.layer(POOLS)
+        if header is None or layer is None:
+            self._origins.pop(apex, None)
+            return bool(self._zones.pop(apex, None))
+        if owners is None or header.origin != self._origins.get(apex):
+            owners = {*known, *(owner for owner, _ in view.walk(layer.zone_id))}
+        self._zones[apex], self._origins[apex], has_changed = known, header.origin, False
+        for owner in sorted(owners):
+            before = known.get(owner)
+            stored = _read(view, apex, header, owner, view.node(layer.zone_id, owner), before)
+            if stored != before:
+                has_changed = True
+                if stored is None:
+                    del known[owner]
+                else:
+                    known[owner] = stored
+        return has_changed
+
+    def _find_changed(self, view: LmdbView) -> dict[WireName, set[WireName] | None] | None:
+        """Return the names whose pools may have changed, by apex (None: any name of the zone);
+        None if the history can't tell."""
         missed = view.revision() - self._revision
         if self._revision < 0 or not 0 <= missed <= REVISIONS_MAX:
             return None
         if view.meta().history_horizon > self._revision + 1:
             return None
-        found: dict[WireName, bool] = {}
+        found: dict[WireName, set[WireName] | None] = {}
         for _, value in view.rows_of("history", compose_u64(self._revision + 1)):
-            for zone in parse_outline(value).zones:
-                is_new = min(zone.serial_before, zone.serial_after) < 0
-                found[zone.apex] = found.get(zone.apex, False) or is_new
+            if not any(self._may_matter(view, zone) for zone in parse_outline(value).zones):
+                continue
+            for zone in parse_history(value).zones:
+                for apex, owners in self._find_affected(zone):
+                    so_far = found.setdefault(apex, set())
+                    if owners is None:
+                        found[apex] = None
+                    elif so_far is not None:
+                        so_far.update(owners)
         return found
+
+    def _may_matter(self, view: LmdbView, zone: ZoneOutline) -> bool:
+        if zone.apex in self._zones or min(zone.serial_before, zone.serial_after) < 0:
+            return True
+        header = view.zone(zone.apex)
+        return header is not None and header.layer(POOLS) is not None
+
+    def _find_affected(self, zone: ZoneDiff) -> Iterator[tuple[WireName, list[WireName] | None]]:
+        """Yield the apexes and the names (None: all) whose pools *zone* may have changed."""
+        if zone.zone_id_before != zone.zone_id_after:
+            yield zone.apex, None
+            # A zone that comes or goes may hide pools of a zone above, which itself stays the same.
+            for apex in self._zones.keys() & set(ancestors(zone.apex)):
+                yield apex, [name for name in self._zones[apex] if is_subdomain(name, zone.apex)]
+            return
+        edited = (each for layer in zone.layers if layer.name == POOLS for each in layer.edited)
+        yield zone.apex, [each.owner for each in (*zone.diff, *edited)]
+        cuts = {each.owner for each in zone.diff if each.rrtype in (NS, DNAME)}
+        if cuts:
+            known = self._zones.get(zone.apex, ())
+            yield zone.apex, [owner for owner in known if not cuts.isdisjoint(ancestors(owner))]

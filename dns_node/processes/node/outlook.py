@@ -184,6 +184,8 @@ def describe_end(subject: str, sight: Sight) -> str:
             return "names are resolved again: servers that all questions need have answered"
         case ["node", node, *_]:
             return f"node {node.rstrip(',')} says so no more, or this node knows it by itself"
+        case ["pool", "limits"]:
+            return "pools can have more checks again"
         case ["pool", name, kind]:
             return f"pool {name}: {ENDS[kind]}"
         case ["disk"]:

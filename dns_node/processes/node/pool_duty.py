@@ -11,9 +11,10 @@ from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.operations.conditions import LayerHas
 from dns_node.control.answer import Done, Refused
 from dns_node.control.api import NodeApi
-from dns_node.control.pools.addresses import address_operations
+from dns_node.control.pools.addresses import NOT_JUDGED, Health, address_operations
 from dns_node.control.pools.asking import PoolQuestions
 from dns_node.control.pools.checking import Checking
+from dns_node.control.pools.limits import describe_full_load
 from dns_node.control.pools.own_ports import find_known_owners, find_own, settle_owners
 from dns_node.control.pools.pool_alarms import find_alarms
 from dns_node.control.pools.state import Reports
@@ -26,6 +27,7 @@ from dns_node.control.pools.votes import (
     Verdict,
     explain,
     find_wanted,
+    health_of,
     judge_all,
     key_of,
     parse_question,
@@ -33,6 +35,7 @@ from dns_node.control.pools.votes import (
     verdicts_on,
 )
 from dns_node.control.request import Actor, Edits
+from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.zone.pool import PoolCheck
 from dns_node.dns.zone.pool_choices import POOL, POOL_DOOR, POOLS
 
@@ -62,8 +65,10 @@ class PoolDuty:
         self._reports: dict[str, tuple[float, Report]] = {}
         self._heard_s = self._owners_s = float("-inf")
         """When a majority or the leader was last heard, and when all were asked for ports."""
-        self._settled: object = None
-        """The pools and the health for which nothing was left to publish."""
+        self._settled: dict[tuple[WireName, WireName], tuple[StoredPool, Health]] = {}
+        """Each pool and its health when it last had nothing to publish, by apex and owner."""
+        self._all_settled: object = None
+        """The pools and the health for which none had anything to publish."""
         self._failures: dict[str, tuple[float, str]] = {}
         """When the addresses of a pool were last refused, and why; by its name."""
         self._is_busy = self._is_stopped = self._was_leading = False
@@ -126,7 +131,7 @@ class PoolDuty:
             self._was_leading, self._heard_s = is_leading, self._reactor.seconds()
         self._board.is_judged = self._reactor.seconds() - self._heard_s <= UNHEARD_S
         if not is_leading or not pools:
-            self._failures, self._settled = {}, None
+            self._failures, self._settled, self._all_settled = {}, {}, None
         if not any(each.pool.checked for each in pools):
             self._board.verdicts, self._checking.owners = {}, {}
         elif is_leading:
@@ -206,22 +211,29 @@ class PoolDuty:
             self._take_verdicts(judge_all(keys, self._board.verdicts, fresh, len(voters), now_ms))
 
     async def _publish_all(self, pools: Sequence[StoredPool]) -> None:
-        state = pools, {key: verdict.is_up for key, verdict in self._board.verdicts.items()}
-        if state == self._settled:
+        health = {key: verdict.is_up for key, verdict in self._board.verdicts.items()}
+        if (pools, health) == self._all_settled:
             return
-        began_s, is_settled = self._reactor.seconds(), True
+        began_s = self._reactor.seconds()
         failures, self._failures = self._failures, {}
+        settled, self._settled = self._settled, {}
         for stored in pools:
-            edits = self._find_edits(stored)
+            place, state = (stored.apex, stored.owner), (stored, self._health_of(stored))
+            edits = None if settled.get(place) == state else self._find_edits(stored)
             if edits is None:
+                self._settled[place] = state
                 continue
-            is_settled = False
             if failure := failures.get(stored.name):
                 self._failures[stored.name] = failure
             now_s = self._reactor.seconds()
             if now_s - began_s < PUBLISHING_S and not (failure and now_s - failure[0] < AGAIN_S):
                 await self._publish(stored, edits)
-        self._settled = state if is_settled else None
+        self._all_settled = (pools, health) if len(self._settled) == len(pools) else None
+
+    def _health_of(self, stored: StoredPool) -> Health:
+        if not stored.pool.checked:
+            return NOT_JUDGED
+        return health_of(verdicts_on(stored.name, stored.pool, self._board.verdicts))
 
     def _find_edits(self, stored: StoredPool) -> Edits | None:
         """Return the change that gives a pool the addresses that it should have, if any."""
@@ -251,8 +263,10 @@ class PoolDuty:
         """Return what is wrong with pools, by the subject of the alarm."""
         found: dict[str, str] = {}
         opinions = self._checking.opinions() if self._board.pools else {}
+        if text := describe_full_load(each.pool for each in self._board.pools):
+            found["pool limits"] = text
         for stored in self._board.pools:
-            _, failure = self._failures.get(stored.name, (0.0, ""))
+            _, failure = self._failures.get(stored.name, (0.0, "")) if self._failures else (0.0, "")
             if stored.pool.checked or stored.obstacle or failure:
                 found.update(find_alarms(stored, self._board.verdicts, opinions, failure))
         if self._board.pools and self._was_leading and not self._board.is_judged:
