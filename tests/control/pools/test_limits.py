@@ -117,8 +117,8 @@ def test_the_index_has_what_the_store_has_after_every_change(node):
 
     do(node, f"POOL {name} 192.0.2.1 192.0.2.2")
     follow()
-    child = {"name": "sub.a.example.", "nameservers": ["ns.example.net."]}
-    assert Program(node, "allow all").ask("POST", ZONES, child)[0] == 201
+    child = {"name": "sub.a.example.", "kind": "Native", "nameservers": ["ns.example.net."]}
+    assert Program(node, "allow all").ask("POST", f"{ZONES}?force=true", child)[0] == 201
     for step in (
         "DROP sub.a.example", "POOL www.b.example 192.0.2.3", f"POOL {name} ttl=5",
         f"REMOVE {name} A 192.0.2.1", "ADD sub.a.example NS ns.example.net", "UNDO {}",
