@@ -14,6 +14,7 @@ from dns_node.control.status import find_members
 from dns_node.processes.node.beginning import Beginning
 from dns_node.processes.node.outlook import LAG_S
 from dns_node.processes.node.watch import LOOK_S, Watch
+from tests.cluster.replication.manual_executor import ManualExecutor
 from tests.simulation.transfers import Transfers
 
 
@@ -100,15 +101,16 @@ def test_a_lag_that_lasts_is_an_alarm_until_the_node_has_caught_up(new_cluster, 
 
 
 def test_a_follower_that_always_lacks_the_newest_changes_raises_no_alarm(new_cluster):
-    cluster = new_cluster(3)
+    cluster = new_cluster(3, new_executor=lambda name: ManualExecutor())
+    cluster.on_turn = cluster.run_disks  # Each write takes one turn.
     cluster.form()
     leader = cluster.elect()
     follower = min(cluster.voters - {leader})
     alarms, watching = watch(cluster, follower)
     looks_s = []
-    for number in range(round((LAG_S + 3) / 0.01)):
+    for number in range(round((LAG_S + 3) / 0.02)):
         cluster.propose(leader, number)
-        cluster.run(0.009)
+        cluster.turn(0.02)
         is_due = not looks_s or cluster.now_s >= looks_s[-1] + LOOK_S
         if is_due and cluster.replicas[follower].status().lag:
             looks_s.append(cluster.now_s)

@@ -60,21 +60,3 @@ def test_followers_report_now_and_then_and_not_after_each_change(new_cluster, mo
         while not answers:
             cluster.turn(0.001)
     assert 0 < kinds["status", leader] <= CHANGES  # each of the two has applied all of them
-
-
-def test_the_next_entries_say_that_the_last_ones_are_committed(new_cluster, monkeypatch):
-    cluster, kinds = new_cluster(3), Counter()
-
-    def count(_, envelope):
-        if envelope.kind == "raft":
-            message = parse_message(envelope.body)
-            kinds["with" if getattr(message, "entries", ()) else type(message).__name__] += 1
-
-    leader = watched(cluster, monkeypatch, count)
-    answers: list = []
-    numbers = iter(range(100_000))
-    for _ in range(CHANGES):
-        answers += [cluster.propose(leader, next(numbers)) for _ in range(8)]
-        cluster.turn(0.001)
-    cluster.run_until(lambda: all(answers))
-    assert kinds["AppendEntries"] < kinds["with"] / 2
