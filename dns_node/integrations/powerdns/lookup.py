@@ -45,6 +45,11 @@ class Variant(NamedTuple):
         seen = Overlay(view, self.view_name)
         return seen.walk((seen.zone(self.apex) or self.header).zone_id)
 
+    def node(self, view: LmdbReader, owner: WireName) -> Node:
+        """Return its RRsets at *owner*."""
+        seen = Overlay(view, self.view_name)
+        return seen.node((seen.zone(self.apex) or self.header).zone_id, owner) or {}
+
 
 def parse_variant(text: str) -> tuple[WireName, str]:
     """Return the apex and the view ('': none) in the name of a zone; HttpError if it is none."""
@@ -117,20 +122,32 @@ def edited_records(node: Node, *, is_signed_here: bool) -> Mapping[int, RRset]:
     return {rrtype: rrset for rrtype, rrset in found.items() if rrtype not in (A, AAAA)}
 
 
+def _parse_exactly(text: str) -> WireName | None:
+    """Return the name that this interface writes as *text*, None if there is none."""
+    try:
+        name = parse_name(text)
+    except BadText:
+        return None
+    return name if name_text(name) == text else None
+
+
 def search_rrsets(
-    call: Call, view: LmdbReader, variant: Variant
+    call: Call, view: LmdbReader, variant: Variant, name: str = ""
 ) -> Iterator[tuple[WireName, int, RRset | None, RecordNote]]:
     """Yield the records that the account may see, with their notes, and the notes about records
-    that are not there."""
+    that are not there.  With *name*, yield only those whose owner is written exactly so."""
     apex, header, view_name = variant
-    zone, notes = plain(apex), dict(search_record_notes(view, apex, view_name))
+    only = _parse_exactly(name) if name else None
+    if name and only is None:
+        return
+    zone, notes = plain(apex), dict(search_record_notes(view, apex, view_name, only))
     may_read = call.may(Need("read", zone))
 
     def may_see(owner: WireName, rrtype: int) -> bool:
         return may_read or call.may(Need("update", zone, plain(owner), rrtype))
 
     signed = is_ours(view, apex, header, call.api.store.keys())
-    for owner, node in variant.walk(view):
+    for owner, node in variant.walk(view) if only is None else [(only, variant.node(view, only))]:
         for rrtype, rrset in sorted(edited_records(node, is_signed_here=signed).items()):
             note = notes.pop((owner, rrtype), None) or RecordNote()
             if may_see(owner, rrtype):

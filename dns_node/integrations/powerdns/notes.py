@@ -6,7 +6,7 @@ not served, and the text as it was given.  Programs compare all of this with wha
 """
 
 from collections.abc import Iterator, Mapping
-from typing import Literal, TypeVar
+from typing import Final, Literal, TypeVar
 
 import msgspec
 from msgspec.structs import replace
@@ -14,10 +14,10 @@ from msgspec.structs import replace
 from dns_node.cluster.operations.comments import Comment
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.note_keys import is_view, parse_key, record_key, zone_key
-from dns_node.dns.wire.names import BadText
+from dns_node.dns.wire.names import BadText, name_text
 from dns_node.dns.wire.rrset import WireName
 from dns_node.store.reader import LmdbReader
-from dns_node.store.rows import VALUE_OCTETS_MAX
+from dns_node.store.rows import KEY_OCTETS_MAX, VALUE_OCTETS_MAX
 
 T = TypeVar("T")
 
@@ -51,9 +51,12 @@ class ZoneNote(msgspec.Struct, frozen=True, omit_defaults=True):
     in_view: Literal["", "variant", "base"] = ""
 
 
+_NO_NOTE: Final = ZoneNote()
+
+
 def read_zone_note(view: LmdbReader, apex: WireName, view_name: str = "") -> ZoneNote:
     """Return the note about the zone at *apex*, or its variant; the defaults if there is none."""
-    return _read(view.value(zone_key(apex, view_name)), ZoneNote) or ZoneNote()
+    return _read(view.value(zone_key(apex, view_name)), ZoneNote) or _NO_NOTE
 
 
 def search_noted_variants(view: LmdbReader, apex: WireName) -> Iterator[str]:
@@ -74,10 +77,12 @@ def read_record_note(
 
 
 def search_record_notes(
-    view: LmdbReader, apex: WireName, view_name: str = ""
+    view: LmdbReader, apex: WireName, view_name: str = "", owner: WireName | None = None
 ) -> Iterator[tuple[tuple[WireName, int], RecordNote]]:
-    """Yield (name, type) and the note for all records of a zone that have one."""
-    for key, value in view.values(f"{zone_key(apex, view_name)} "):
+    """Yield (name, type) and the note for all records of a zone that have one, or for those at
+    *owner*."""
+    prefix = f"{zone_key(apex, view_name)} " + ("" if owner is None else f"{name_text(owner)} ")
+    for key, value in view.values(prefix) if len(prefix) <= KEY_OCTETS_MAX else ():
         subject, note = parse_key(key), _read(value, RecordNote)
         if subject and note and subject[1] is not None and subject[2] is not None:
             yield (subject[1], subject[2]), note

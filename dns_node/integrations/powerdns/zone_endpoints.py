@@ -1,7 +1,7 @@
 """Requests of the PowerDNS-compatible interface about zones and their records."""
 
 import dataclasses
-from collections.abc import Iterator
+from collections.abc import Iterable
 from itertools import islice
 from tempfile import SpooledTemporaryFile
 from typing import IO, Any, Final
@@ -28,7 +28,7 @@ from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import serial_from, soa_serial, with_serial
 from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.dns.zone.signed import is_signed
-from dns_node.dns.zone.view import SourceKey
+from dns_node.dns.zone.view import SourceKey, ZoneHeader
 from dns_node.dns.zone.zone_text import portable_text
 from dns_node.doors.http.endpoint import Call, Endpoint
 from dns_node.doors.http.problems import HttpError, items_of
@@ -51,7 +51,6 @@ from dns_node.integrations.powerdns.lookup import (
     may_see,
     refuse_signing,
     search_rrsets,
-    search_variants,
 )
 from dns_node.integrations.powerdns.new_zones import ZoneBody, compose_contents, note_of
 from dns_node.integrations.powerdns.notes import RecordNote, read_zone_note, search_keys, write
@@ -83,32 +82,44 @@ class ZoneQuery(msgspec.Struct):
 
 async def list_zones(call: Call) -> HttpReply:
     """List the zones and their variants without their records."""
+    if call.query.zone:
+        return replies.reply(_list_one(call))
     slices, file = Slices(), _open()
     with call.api.store.view() as view:
-        wanted: Iterator[Variant] = search_variants(view)
-        if call.query.zone:
-            try:
-                wanted = iter([find_variant(call, view, call.query.zone)])
-            except HttpError as error:
-                if error.status != 404:
-                    raise
-                wanted = iter(())
         separator, sees_all = "[", call.may(Need("read"))
-        for variant in wanted:
+        for apex, header in view.zones():
             await slices.rest()
-            if sees_all or may_see(call, variant.apex):
-                found = replies.compose(_describe(view, variant))
-                file.write(f"{separator}{found}".encode("utf-8", "replace"))
+            if sees_all or may_see(call, apex):
+                names = ("", *find_variant_names(view, apex, header))
+                items = replies.compose(_describe(view, apex, header, names))[1:-1]
+                file.write(f"{separator}{items}".encode("utf-8", "replace"))
                 separator = ", "
     file.write(b"[]" if separator == "[" else b"]")
     return _finish(file, JSON)
 
 
-def _describe(view: LmdbReader, variant: Variant) -> dict[str, Any]:
-    apex, header, view_name = variant
-    name, note = variant_text(apex, view_name), read_zone_note(view, apex, view_name)
+def _list_one(call: Call) -> list[dict[str, Any]]:
+    with call.api.store.view() as view:
+        try:
+            apex, header, view_name = find_variant(call, view, call.query.zone)
+        except HttpError as error:
+            if error.status != 404:
+                raise
+            return []
+        return _describe(view, apex, header, [view_name])
+
+
+def _describe(
+    view: LmdbReader, apex: WireName, header: ZoneHeader, view_names: Iterable[str]
+) -> list[dict[str, Any]]:
+    """Return the variants of one zone for these views ('': the base zone), as lists have them."""
     signed = is_signed(view.node(header.zone_id, apex))
-    return replies.describe_zone(name, header, note, is_signed=signed)
+    return [
+        replies.describe_zone(
+            variant_text(apex, name), header, read_zone_note(view, apex, name), is_signed=signed
+        )
+        for name in view_names
+    ]
 
 
 def _open() -> IO[bytes]:
@@ -135,17 +146,16 @@ async def show_zone(call: Call) -> HttpReply:
 async def _show(call: Call, view: LmdbReader, variant: Variant) -> HttpReply:
     query: ZoneQuery = call.query if isinstance(call.query, ZoneQuery) else ZoneQuery()
     zone_note = read_zone_note(view, variant.apex, variant.view_name)
-    shown = _describe(view, variant) | replies.describe_details(zone_note)
+    (shown,) = _describe(view, variant.apex, variant.header, [variant.view_name])
+    shown |= replies.describe_details(zone_note)
     if not query.rrsets:
         return replies.reply(shown)
     # The members are sorted, so that others stand before and after the records.
     before, mark, after = replies.compose(shown | {"rrsets": []}).partition('"rrsets": [')
     file, slices, separator = _open(), Slices(), ""
     file.write(f"{before}{mark}".encode("utf-8", "replace"))
-    for owner, rrtype, rrset, note in search_rrsets(call, view, variant):
+    for owner, rrtype, rrset, note in search_rrsets(call, view, variant, query.rrset_name.lower()):
         await slices.rest()
-        if query.rrset_name and query.rrset_name.lower() != name_text(owner):
-            continue
         if query.rrset_type and query.rrset_type.upper() != type_text(rrtype):
             continue
         found = replies.compose(replies.describe_rrset(owner, rrtype, rrset, note))

@@ -232,3 +232,16 @@ def test_the_addresses_of_an_alias_are_not_shown_and_go_with_it(program):
     program.patch(A, rrset("x.a.example.", "ALIAS", "y.example."))
     program.patch(A, gone, rrset("x.a.example.", "A", "192.0.2.1"))
     assert program.records(A) == {("x.a.example.", "A"): ["192.0.2.1"]}
+
+
+def test_one_name_can_be_asked_for_with_its_disabled_records(program):
+    name, disabled = "www.a.example.", [{"content": '"off"', "disabled": True}]
+    others = (rrset(each, "A", "192.0.2.1") for each in (name, f"a.{name}", "ww.a.example."))
+    program.patch(A, *others, rrset(name, "TXT", records=disabled))
+
+    def found(text):
+        return program.ask("GET", f"{ZONES}/{A}?rrset_name={text}")[1]["rrsets"]
+
+    assert found(name.upper()) == [each for each in found("") if each["name"] == name]
+    assert [each["type"] for each in found(name)] == ["A", "TXT"]
+    assert found("no.a.example.") == found("a..b") == found("other.") == []
