@@ -1,6 +1,6 @@
 """History rows: the changes of each revision, who made them, through which door and why."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 
 import msgspec
 
@@ -126,6 +126,13 @@ def compose_history(row: HistoryRow) -> bytes:
 def parse_history(value: bytes) -> HistoryRow:
     """Return the row that `compose_history` wrote."""
     return _decoder.decode(value)
+
+
+def zone_filter(apex: WireName) -> Callable[[bytes], bool]:
+    """Return a quick test of a stored row, which is false only if the row says nothing about the
+    zone at *apex*, its files or its comments."""
+    text = f" {name_text(apex)}".encode()
+    return lambda value: apex in value or text in value
 
 
 def parse_outline(value: bytes) -> HistoryOutline:

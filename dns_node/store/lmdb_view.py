@@ -6,7 +6,7 @@ environment.
 
 from collections.abc import Iterator
 from functools import lru_cache
-from itertools import islice
+from itertools import islice, takewhile
 from pathlib import Path
 from typing import Any
 
@@ -330,13 +330,16 @@ class LmdbView:
 
     def histories(self, before: int | None = None) -> Iterator[HistoryRow]:
         """Yield the history rows, newest first; only those *before* a revision, if one is given."""
+        return map(parse_history, self.stored_histories(before))
+
+    def stored_histories(self, before: int | None = None) -> Iterator[bytes]:
+        """Yield the same rows as they are stored, for searches that parse only some of them."""
         horizon = self.meta().history_horizon
-        cursor = self._cursor(self._tables.history)
-        is_earlier = before is not None and cursor.set_range(rows.compose_u64(max(before, 0)))
-        is_there = cursor.prev() if is_earlier else cursor.last()
-        while is_there and rows.parse_u64(cursor.key()) >= horizon:
-            yield parse_history(cursor.value())
-            is_there = cursor.prev()
+        end = b"" if before is None else rows.compose_u64(max(before, 0))
+        for key, value in self._before(self._tables.history, end):
+            if rows.parse_u64(key) < horizon:
+                return
+            yield value
 
     def retired_serial(self, apex: WireName) -> int | None:
         """Return the last serial of the zone that used to be at *apex*."""
@@ -393,9 +396,12 @@ class LmdbView:
         value = self._get(b"s" + name.encode(), self._tables.secrets)
         return None if value is None else value.decode()
 
-    def secrets(self) -> list[tuple[str, str]]:
-        """Return (name, sealed text) of all secrets, ordered by name."""
-        found = self._from(self._tables.secrets, b"s")
+    def secrets(self, prefix: str = "") -> list[tuple[str, str]]:
+        """Return (name, sealed text) of the secrets whose names have *prefix*, ordered by name."""
+        start = b"s" + prefix.encode()
+        found = takewhile(
+            lambda row: row[0].startswith(start), self._from(self._tables.secrets, start)
+        )
         return [(key[1:].decode(), value.decode()) for key, value in found]
 
     def account(self, name: str) -> rows.AccountRow | None:

@@ -15,7 +15,7 @@ from dns_node.control.pools.wording import describe_pool_change
 from dns_node.control.reading import list_members, list_zones
 from dns_node.control.slices import Slices
 from dns_node.control.view_wording import describe_hiding, in_view
-from dns_node.dns.wire.names import name_text
+from dns_node.dns.wire.names import ROOT, name_text
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import with_serial
@@ -34,7 +34,15 @@ from dns_node.doors.console.requests import (
     ShowStatus,
 )
 from dns_node.doors.console.status_lines import describe_member, status_lines
-from dns_node.store.history import HistoryRow, KeyDiff, LayerDiff, RRsetDiff, ZoneDiff
+from dns_node.store.history import (
+    HistoryRow,
+    KeyDiff,
+    LayerDiff,
+    RRsetDiff,
+    ZoneDiff,
+    parse_history,
+    zone_filter,
+)
 
 DIFF_LINES_MAX = 20
 HISTORY_LINES_MAX = 5000
@@ -98,7 +106,7 @@ async def history(talk: Conversation, request: Request) -> VerbReply:
     lines: list[str] = []
     slices = Slices()
     with talk.api.store.view() as view:
-        for line in _find_lines(view.histories(), value):
+        for line in _find_lines(view.stored_histories(), value):
             await slices.rest()
             if line:
                 lines.append(line)
@@ -112,11 +120,14 @@ async def history(talk: Conversation, request: Request) -> VerbReply:
     return VerbReply(tuple(lines or ["no changes yet"]))
 
 
-def _find_lines(rows: Iterator[HistoryRow], wanted: ShowHistory) -> Iterator[str]:
+def _find_lines(rows: Iterator[bytes], wanted: ShowHistory) -> Iterator[str]:
     """Yield the lines of the *wanted* rows, and '' for each other one that was looked at."""
-    found = 0
-    for row in rows:
-        shown = row if wanted.apex is None else _about(row, wanted.apex)
+    found, apex = 0, wanted.apex
+    may_concern = zone_filter(apex or ROOT)
+    for value in rows:
+        shown = parse_history(value) if apex is None or may_concern(value) else None
+        if shown is not None and apex is not None:
+            shown = _about(shown, apex)
         if shown is None:
             yield ""
             continue

@@ -11,7 +11,6 @@ from dns_node.cluster.operations.comments import zones_of
 from dns_node.cluster.operations.conditions import AccountIs
 from dns_node.cluster.operations.join_tokens import read_limits
 from dns_node.cluster.operations.members import DropTokens
-from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.secrets import TSIG_SECRETS
 from dns_node.config.cluster_settings import PRIVATE, shown_value
 from dns_node.control.access import accounts
@@ -25,7 +24,7 @@ from dns_node.control.slices import Slices
 from dns_node.control.tsig_keys import make_tsig_key, new_secret, parse_secret
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.wire.key_names import spell_key
-from dns_node.dns.wire.names import name_text
+from dns_node.dns.wire.names import ROOT, BadText, name_text, parse_name
 from dns_node.doors.console.read_verbs import history_lines
 from dns_node.doors.http import messages
 from dns_node.doors.http.changes import changed
@@ -33,7 +32,7 @@ from dns_node.doors.http.creation import only_new
 from dns_node.doors.http.endpoint import Call, Endpoint
 from dns_node.doors.http.messages import Changed, Limit, Number
 from dns_node.doors.http.problems import HttpError, items_of
-from dns_node.store.history import HistoryRow
+from dns_node.store.history import HistoryRow, parse_history, parse_outline, zone_filter
 
 READ = Need("read")
 HIDDEN = "(hidden)"
@@ -75,21 +74,30 @@ async def list_history(call: Call) -> messages.Revisions:
     """List the changes that the account may see, newest first."""
     query: HistoryQuery = call.query
     found, slices = messages.Revisions([]), Slices()
+    try:
+        apex = parse_name(query.zone) if query.zone else None
+    except BadText:
+        return found
+    may_concern, may_read = (
+        zone_filter(apex or ROOT),
+        call.actor.zone_reader(call.api.store.now_ms()),
+    )
     with call.api.store.view() as view:
-        for row in view.histories(query.before):
+        for value in view.stored_histories(query.before):
             await slices.rest()
-            if not call.may_see(row) or (query.zone and not _concerns(row, query.zone)):
+            # Most rows may be about other zones, and parsing one takes as long as it is large.
+            if apex and not may_concern(value):
+                continue
+            if not all(may_read(zone.apex) for zone in parse_outline(value).zones):
+                continue
+            row = parse_history(value)
+            if (apex and apex not in zones_of(row)) or not call.may_see(row):
                 continue
             if len(found.revisions) == query.limit:
                 found.next = found.revisions[-1].revision
                 break
             found.revisions.append(revision_of(row, query.lines))
     return found
-
-
-def _concerns(row: HistoryRow, zone: str) -> bool:
-    wanted = zone.lower().removesuffix(".")
-    return any(plain(apex) == wanted for apex in zones_of(row))
 
 
 def revision_of(row: HistoryRow, lines_max: int | None = None) -> messages.Revision:

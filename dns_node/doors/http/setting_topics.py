@@ -15,6 +15,7 @@ from dns_node.control.reading import SettingState, list_settings
 from dns_node.control.slices import Slices
 from dns_node.doors.http.cluster import HIDDEN, READ, describe_setting
 from dns_node.doors.http.endpoint import Call, Endpoint
+from dns_node.store.history import parse_history
 
 REVISIONS_MAX: Final = 200_000
 """How far back the authors of settings are looked for."""
@@ -107,10 +108,13 @@ async def list_authors(call: Call) -> SettingAuthors:
     found, slices = SettingAuthors([]), Slices()
     with call.api.store.view() as view:
         wanted = {name for name, _ in view.settings() if name in ALL}
-        for row in islice(view.histories(), REVISIONS_MAX):
+        for value in islice(view.stored_histories(), REVISIONS_MAX):
             if not wanted:
                 break
             await slices.rest()
+            if not any(name.encode() in value for name in wanted):
+                continue
+            row = parse_history(value)
             for name in sorted(wanted & {each.key for each in row.settings}):
                 wanted.remove(name)
                 if call.may_see(row):
