@@ -21,7 +21,9 @@ from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.view import ZoneHeader
 from dns_node.store.history import RRsetDiff
+from dns_node.store.lmdb_view import LmdbView
 from dns_node.store.rows import StateView
+from dns_node.store.zone_totals import count_zones
 
 CURE = "If that is meant, add force."
 
@@ -64,13 +66,13 @@ def _problem(what: str, part: int, whole: int, percent: int) -> Problem:
     return Problem("", f"{what} ({text}).", CURE)
 
 
-def find_loss(view: StateView, outcome: Outcome, effects: Effects) -> Loss:
+def find_loss(view: LmdbView, outcome: Outcome, effects: Effects) -> Loss:
     """Return what a command that was judged on *view* removes, going by its *outcome* and its
     *effects*.  Zone files count for themselves; a command that is refused removes nothing."""
     if isinstance(outcome, Rejected) or effects.history is None:
         return NO_LOSS
     dropped = sum(diff.zone_id_after == 0 for diff in effects.history.zones)
-    zones = sum(1 for _ in view.zones()) if dropped >= ZONES_MIN else 0
+    zones = count_zones(view).zones if dropped >= ZONES_MIN else 0
     return Loss(dropped, zones, tuple(_losses(view, effects)), tuple(_view_losses(view, effects)))
 
 

@@ -120,9 +120,8 @@ async def make_tsig_key(
 
 def tsig_accounts(view: LmdbReader) -> Iterator[tuple[str, str]]:
     """Yield the names of the accounts that were given a key, and their sealed secrets."""
-    for name, sealed in view.secrets():
-        if name.startswith(TSIG_SECRETS):
-            yield name.removeprefix(TSIG_SECRETS), sealed
+    for name, sealed in view.secrets(TSIG_SECRETS):
+        yield name.removeprefix(TSIG_SECRETS), sealed
 
 
 def open_key(view: LmdbReader, name: str, sealed: str, keys: Mapping[str, bytes]) -> TsigKey | None:

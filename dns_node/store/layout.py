@@ -41,6 +41,7 @@ _U16 = struct.Struct("!H")
 _U32 = struct.Struct("!I")
 _ZONE = struct.Struct("!IIHIIQIIIH32s")
 _TALLY = struct.Struct("!IQIII32s")
+_LAYER = struct.Struct("!I" + 2 * "IQIII32s")
 _SOURCE = struct.Struct("!I32sQBBHB")
 _STATE = struct.Struct("!H2xQQQIQQ32s")
 assert _ZONE.size == 72
@@ -102,10 +103,10 @@ def _compose_layer(layer: Layer) -> bytes:
 def _parse_layer(value: bytes, at: int) -> tuple[Layer, int]:
     """Return the layer that stands at *at*, and where it ends."""
     name_end = at + 1 + value[at]
-    (zone_id,), start = _U32.unpack_from(value, name_end), name_end + _U32.size
-    published, edited = (Tally(*_TALLY.unpack_from(value, start + n * _TALLY.size)) for n in (0, 1))
-    layer = Layer(value[at + 1 : name_end].decode(), zone_id, edited, published)
-    return layer, start + 2 * _TALLY.size
+    fields = _LAYER.unpack_from(value, name_end)
+    published, edited = Tally(*fields[1:7]), Tally(*fields[7:])
+    layer = Layer(value[at + 1 : name_end].decode(), fields[0], edited, published)
+    return layer, name_end + _LAYER.size
 
 
 def parse_zone(value: bytes) -> ZoneHeader:

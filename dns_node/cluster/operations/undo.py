@@ -236,7 +236,7 @@ def _undo_in_sources(
     """Yield what makes the zone files whose import *row* records, and their copies on other nodes,
     differ from *zone* by what is undone.  The next edit of such a file then removes what UNDO put
     back.  After contents that were replaced as a whole, the user has to say how to go on."""
-    if not zone.zone_id_before or not zone.zone_id_after:
+    if not zone.zone_id_before or not zone.zone_id_after or not row.others:
         return
     modes = {source: mode for source, _, mode in (text.rpartition(": ") for text in row.others)}
     sources = [(key, header) for key, header in view.sources() if key.origin == zone.apex]

@@ -63,14 +63,14 @@ async def account(talk: Conversation, request: Request) -> VerbReply:
     asked = request.value
     assert isinstance(asked, AccountRequest)
     with talk.api.store.view() as view:
-        known = dict(view.accounts())
+        row = view.account(asked.name) if asked.name else None
+        listed = view.accounts() if not asked.name else [(asked.name, row)] if row else []
     if not asked.is_change:
         return VerbReply(tuple(
-            f"{name}  {'; '.join(row.rules)}  (made by {' '.join(row.made_by.split())})"
-            for name, row in known.items() if asked.name in ("", name)
+            f"{name}  {'; '.join(each.rules)}  (made by {' '.join(each.made_by.split())})"
+            for name, each in listed
         ) or ("there is no such account" if asked.name else "no accounts yet",))  # fmt: skip
     subject = f"ACCOUNT {asked.name}"
-    row = known.get(asked.name)
     if asked.tsig is not None:
         return await _share_key(talk, asked)
     if not asked.rules:

@@ -7,12 +7,12 @@ from dns_node.dns.answer.lookup import look_up
 from dns_node.dns.answer.pool_answer import Asker
 from dns_node.dns.answer.sections import Sections
 from dns_node.dns.wire.codes import REFUSED
-from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import NS
 from dns_node.dns.zone.overlay import Overlay
 from dns_node.dns.zone.view import View
 from dns_node.resolver.question import Question
 from dns_node.resolver.service.view_settings import PLAIN_SIGHT, Sight
+from dns_node.store.layout import parse_zone
 from dns_node.transports.answering import Answering
 
 ZONES_MAX: Final = 2000
@@ -25,14 +25,15 @@ class ZoneWatch:
     def __init__(self, answering: Answering):
         self._answering = answering
         self._revision = -1
-        self._apexes: frozenset[WireName] = frozenset()
+        self._rows: dict[bytes, bytes] = {}
+        """The first rows of table `zones` at the last look."""
         self._layers: set[str] = set()
 
     def with_records(self) -> set[str]:
         """Return the views that have had records of their own at any look; all, if there are too
         many zones to tell."""
         names = {each.name for each in self._answering.settings.views.sections}
-        return names if len(self._apexes) >= ZONES_MAX else names & self._layers
+        return names if len(self._rows) >= ZONES_MAX else names & self._layers
 
     def have_changed(self) -> bool:
         """Say whether a zone was added or removed since the last call, among the first `ZONES_MAX`:
@@ -46,12 +47,13 @@ class ZoneWatch:
             if revision == self._revision:
                 return False
             is_first, self._revision = self._revision < 0, revision
-            zones = dict(islice(reader.zones(), ZONES_MAX))
+            rows = dict(islice(reader.rows_of("zones"), ZONES_MAX))
         finally:
             reader.reset()
-        self._layers.update(layer.name for zone in zones.values() for layer in zone.layers)
-        before, self._apexes = self._apexes, frozenset(zones)
-        return self._apexes != before and not is_first
+        before, self._rows = self._rows, rows
+        changed = (parse_zone(row) for key, row in rows.items() if row != before.get(key))
+        self._layers.update(layer.name for zone in changed for layer in zone.layers)
+        return rows.keys() != before.keys() and not is_first
 
 
 class LocalZones:

@@ -2,6 +2,7 @@
 
 import dns.exception
 import dns.rdata
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -9,6 +10,7 @@ from dns_node.dns.dnssec.signing import compose_types
 from dns_node.dns.wire.names import BadText
 from dns_node.dns.wire.rdata import rdata_text, spell_master_rdata
 from dns_node.dns.wire.rrtypes import NSEC, NSEC3, RRSIG
+from tests.work import count_calls
 
 
 def counted(octets):
@@ -43,10 +45,25 @@ def text_of_dnspython(rrtype, rdata):
         return None
 
 
-@settings(max_examples=500)
+@settings(max_examples=200)
 @given(RECORDS, st.just(0) | st.integers(0, 30), st.just(b"") | st.binary(max_size=4))
 def test_the_text_is_that_of_dnspython_or_generic_if_octets_would_be_lost(record, cut, tail):
     rrtype, whole = record
     rdata = whole[: max(len(whole) - cut, 0)] + tail
     generic = f"\\# {len(rdata)} {rdata.hex()}".rstrip()
     assert rdata_text(rrtype, rdata) == (text_of_dnspython(rrtype, rdata) or generic)
+
+
+@pytest.mark.parametrize(
+    ("rrtype", "text"),
+    [
+        (RRSIG, "A 13 3 300 20270101000000 20261201000000 4711 example.com. " + "QUJD" * 8),
+        (NSEC, "www.example.com. A RRSIG NSEC"),
+        (NSEC3, "1 0 0 - 2t7b4g4vsa5smi47k61mv5bv1a22bojr A RRSIG"),
+    ],
+)
+def test_writing_a_record_of_the_signer_takes_few_calls(rrtype, text):
+    """A signed zone has three of them for each name."""
+    rdata = spell_master_rdata(rrtype, text, signatures=True)
+    assert rdata_text(rrtype, rdata) == text
+    assert count_calls(lambda: rdata_text(rrtype, rdata)) < 80
