@@ -65,6 +65,13 @@ SECOND: tuple[Kind, ...] = tuple(
 )  # fmt: skip
 """What may come on top of a fault of the network."""
 
+FOR_LINEARIZABILITY: tuple[Kind, ...] = (
+    *(kind for kind in OF_PROCESSES if kind.name.startswith(("kill", "pause", "stop"))),
+    *OF_NETWORK,
+    Kind(network_faults.cut_off_leader, LONGER_THAN_AN_ELECTION_S),
+)
+"""The kinds that kill, pause and cut off nodes.  They work with any release."""
+
 
 def halves() -> tuple[tuple[Kind, ...], tuple[Kind, ...]]:
     """Return all kinds in two parts of like mixture, for two short runs."""

@@ -1,5 +1,6 @@
 """Namespaces with a cable each to one bridge, and the cables that fail: nft rules inside them."""
 
+import fcntl
 import os
 import subprocess
 import sys
@@ -10,6 +11,7 @@ from tests.chaos.cleanup import Cleanup
 from tests.needs import how_to_get, missing
 
 RAFT_PORT = 4321
+SUBNET_LOCK = Path("/run/dns-node-chaos.lock")
 NEEDS = ("root", "netns", "mounts", "nft", "mkfs.ext4", "loop")
 """What a run needs; see `tests/needs.py`."""
 
@@ -49,11 +51,14 @@ class Network:
         check_tools()
         self._cleanup = cleanup
         self.tag = f"{os.getpid():x}"
-        self._subnet = free_subnet()
         self.nodes = range(nodes)
         self._lost: dict[tuple[int, int], int] = {}
         self._relay: subprocess.Popen[str] | None = None
-        self._make()
+        with SUBNET_LOCK.open("w") as lock:
+            # Another run could choose the same subnet until this one has a route to it.
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            self._subnet = free_subnet()
+            self._make()
 
     def namespace(self, n: int) -> str:
         """Return the name of node *n*'s namespace."""
@@ -73,11 +78,17 @@ class Network:
         """The address that the clients come from."""
         return f"{self._subnet}.254"
 
+    @property
+    def second_client_address(self) -> str:
+        """An address for clients that bind to it, such as those of a view."""
+        return f"{self._subnet}.253"
+
     def _make(self) -> None:
         bridge = f"ch{self.tag}"
         run("ip", "link", "add", bridge, "type", "bridge")
         self._cleanup.later(run, "ip", "link", "del", bridge)
-        run("ip", "addr", "add", f"{self.client_address}/24", "dev", bridge)
+        for address in (self.client_address, self.second_client_address):
+            run("ip", "addr", "add", f"{address}/24", "dev", bridge)
         run("ip", "link", "set", bridge, "up")
         for n in self.nodes:
             space, cable = self.namespace(n), f"ch{self.tag}v{n}"

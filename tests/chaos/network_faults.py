@@ -28,6 +28,16 @@ def partition(cluster: ChaosCluster, chance: random.Random) -> Iterator[str]:
 
 
 @contextmanager
+def cut_off_leader(cluster: ChaosCluster, chance: random.Random) -> Iterator[str]:
+    """The leader alone: for a while it believes that it leads, while the others elect another."""
+    n = cluster.leader()
+    assert n is not None, "no node leads"
+    with healed(cluster):
+        _separate(cluster, [n], [other for other in cluster.network.nodes if other != n])
+        yield f"partition: the leader, node {n}, alone"
+
+
+@contextmanager
 def partition_of_all(cluster: ChaosCluster, chance: random.Random) -> Iterator[str]:
     """Every node alone."""
     with healed(cluster):

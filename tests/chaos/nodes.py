@@ -7,7 +7,7 @@ import sys
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import dns.message
@@ -18,11 +18,11 @@ from tests.chaos.disks import make_disks
 from tests.chaos.failpoints import SEAM, Failpoint
 from tests.chaos.network import RAFT_PORT, Network
 from tests.end_to_end import clocks
-from tests.end_to_end.cluster import Cluster, environment
+from tests.end_to_end.cluster import ROOT, Cluster, environment
 from tests.end_to_end.processes import NodeProcess
 from tests.end_to_end.waiting import eventually
 
-DNS_PORT, KV_PORT = 53, 8300
+DNS_PORT, KV_PORT, HTTP_PORT = 53, 8300, 8443
 LOG_SIZE_MAX_MIB = 1
 """So little of the log is kept for who is away that some come back to a snapshot."""
 RECOVERY_S = 30.0
@@ -32,9 +32,17 @@ before."""
 
 class ChaosCluster(Cluster):
     """A `Cluster` whose nodes live in the namespaces of *network*; *broken* is a promise that the
-    nodes break on purpose ("journal-sync"), to see that it is found."""
+    nodes break on purpose ("journal-sync"), to see that it is found.
 
-    def __init__(self, folder: Path, network: Network, cleanup: Cleanup, broken: str = ""):
+    The nodes in *edges* have that role.  Failpoints and wrong clocks need *has_seam*.  A node runs
+    from the checkout in `releases`, with the environment that was prepared there.
+    """
+
+    def __init__(
+        self, folder: Path, network: Network, cleanup: Cleanup, broken: str = "", *,
+        edges: Sequence[int] = (), has_seam: bool = True,
+    ):  # fmt: skip
+        self.edges, self.has_seam = edges, has_seam
         self.network, self._folder, self._broken = network, folder, broken
         nodes = len(network.nodes)
         folder.mkdir(parents=True, exist_ok=True)
@@ -57,12 +65,15 @@ class ChaosCluster(Cluster):
                 "auto_zones": {"name_servers": ["ns.chaos.example"]},
                 "cluster": {"log_size_max_mib": LOG_SIZE_MAX_MIB},
                 "access": {"kv": [f"{network.client_address}/32"]},
+                "rate_limit": {"exempt": [network.client_address, network.second_client_address]},
             },
             node_settings={
                 n: {
                     "raft_loc": f"{network.address(n)}:{RAFT_PORT}",
                     "query_loc": f"{network.address(n)}:{DNS_PORT}",
                     "kv_loc": f"{network.address(n)}:{KV_PORT}",
+                    "http_loc": f"{network.address(n)}:{HTTP_PORT}",
+                    **({"role": "edge"} if n in edges else {}),
                 }
                 for n in network.nodes
             },
@@ -71,11 +82,13 @@ class ChaosCluster(Cluster):
 
     def _spawn(self, n: int) -> NodeProcess:
         assert n not in self.processes, f"node {n} runs already"
+        checkout = self.releases.get(n, ROOT)
+        python = sys.executable if checkout == ROOT else str(checkout / ".venv/bin/python")
         command = [
-            *self.network.inside(n), sys.executable, "-m", "dns_node",
+            *self.network.inside(n), python, "-m", "dns_node",
             "-n", str(n), "-c", str(self.config_file), "--workers", "1",
         ]  # fmt: skip
-        plain = environment()
+        plain = environment(PYTHONPATH=str(checkout))
         seam = {
             "PYTHONPATH": f"{SEAM}:{plain['PYTHONPATH']}",
             "CHAOS_SEAM": str(self._folder / "seam" / str(n)),
@@ -83,7 +96,8 @@ class ChaosCluster(Cluster):
             "CHAOS_BREAK": self._broken,
             clocks.VARIABLE: str(self.clock(n)),
         }
-        self.processes[n] = NodeProcess(command, self.folder, {**plain, **seam})
+        variables = {**plain, **seam} if self.has_seam else plain
+        self.processes[n] = NodeProcess(command, self.folder, variables)
         return self.processes[n]
 
     def clock(self, n: int) -> Path:

@@ -3,12 +3,11 @@
 import contextlib
 import os
 import random
-import subprocess
 import tempfile
 import threading
 import time
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -16,10 +15,11 @@ from tests.chaos.askers import Asker
 from tests.chaos.checker import Verdict, ask_for_acknowledged, check, read_holding
 from tests.chaos.cleanup import FOLDER_PREFIX, Cleanup, sweep
 from tests.chaos.clients import DOORS, ZONE, Client
-from tests.chaos.faults import ALL, OF_NETWORK, SECOND, Kind
+from tests.chaos.faults import ALL, Kind
 from tests.chaos.network import Network
 from tests.chaos.nodes import ChaosCluster
 from tests.chaos.record import DONE, REFUSED, UNKNOWN, Record
+from tests.chaos.schedule import FaultSchedule
 
 START_S = 60.0
 SETTLE_S = 120.0
@@ -28,8 +28,6 @@ QUIET_S = 3.0
 """Before the first fault: a power loss may take a node's last transaction for a moment, and that
 should not be the one that made the zone."""
 CALM_S = (0.5, 3.0, 6.0)
-SECOND_SHARE = 0.35
-"""So many faults of the network get another fault on top."""
 
 
 @dataclass
@@ -119,12 +117,12 @@ class Run:
         self, cluster: ChaosCluster, seed: int, cleanup: Cleanup, kinds: Sequence[Kind],
         calm_s: Sequence[float],
     ):  # fmt: skip
-        self._cluster, self._seed, self._kinds, self._calm_s = cluster, seed, kinds, calm_s
+        self._cluster, self._seed = cluster, seed
         self._chance = random.Random(seed)
         self._record = Record()
-        self._faults: Counter[str] = Counter()
-        self._told: dict[int, str] = {}
-        self._start_s = time.monotonic()
+        self._schedule = FaultSchedule(
+            cluster, self._chance, kinds, calm_s, self._record.ended_alone
+        )
         self._stop_clients, self._stop_askers = threading.Event(), threading.Event()
         cleanup.later(self._stop_clients.set)
         cleanup.later(self._stop_askers.set)
@@ -151,9 +149,9 @@ class Run:
             thread.start()
         begin_s = time.monotonic()
         self._stop_clients.wait(QUIET_S)
-        self._break(time.monotonic() + seconds)
+        self._schedule.run(seconds)
         end_s = time.monotonic()
-        self._say("no more faults")
+        self._schedule.say("no more faults")
         cluster.network.heal()
         self._stop_clients.wait(5.0)  # writes go on over healed cables for a while
         pause_s = record.longest_pause_s(begin_s, time.monotonic())
@@ -166,74 +164,13 @@ class Run:
         for asker in askers:
             asker.join(10)
         return Report(
-            record, verdict, self._faults, cluster.hits, cluster.snapshots(), pause_s,
+            record, verdict, self._schedule.counts, cluster.hits, cluster.snapshots(), pause_s,
             end_s - begin_s, self._seed,
         )  # fmt: skip
 
-    def _break(self, until_s: float) -> None:
-        """Put in one fault after the other, all kinds in turn in a random order."""
-        queue: list[Kind] = []
-        while time.monotonic() < until_s:
-            self._start_what_ended()
-            self._tell_stopped()
-            if not queue:
-                queue = self._chance.sample(self._kinds, len(self._kinds))
-            kind = queue.pop()
-            with self._fault(kind):
-                wait_s = self._chance.uniform(*kind.hold_s)
-                if kind in OF_NETWORK and self._chance.random() < SECOND_SHARE:
-                    with self._fault(self._chance.choice(SECOND), "on top: "):
-                        self._stop_clients.wait(wait_s / 2)
-                    wait_s /= 2
-                self._stop_clients.wait(wait_s)
-            self._stop_clients.wait(self._chance.choice(self._calm_s))
-
-    @contextlib.contextmanager
-    def _fault(self, kind: Kind, how: str = "") -> Iterator[None]:
-        """Have a fault, or go on without it when it can't be: a process that it wants to hit may
-        be starting just now."""
-        with contextlib.ExitStack() as stack:
-            try:
-                what = stack.enter_context(kind.fault(self._cluster, self._chance))
-            except (AssertionError, ProcessLookupError) as error:
-                self._say(f"{how}no {kind.name}: {str(error).partition(chr(10))[0]}")
-            else:
-                self._faults[kind.name] += 1
-                self._say(f"{how}{what}")
-            yield
-            before = self._cluster.hits.total()
-            try:
-                stack.close()
-            except (AssertionError, subprocess.TimeoutExpired) as error:
-                self._record.ended_alone.append(f"after {kind.name}: {error}")
-                self._say(f"after {kind.name}: {error}")
-            if self._cluster.hits.total() > before:
-                self._say("    (hit)")
-
-    def _tell_stopped(self) -> None:
-        """Say which node does not take part at the moment, and why by its log."""
-        for n, process in self._cluster.processes.items():
-            lines = process.err.since()
-            stops = [line for line in lines[-200:] if "REPLICATION STOPPED" in line]
-            if stops and stops[-1] != self._told.get(n):
-                self._told[n] = stops[-1]
-                self._say(f"node {n}: {stops[-1]}")
-
-    def _start_what_ended(self) -> None:
-        for n in self._cluster.network.nodes:
-            process = self._cluster.processes.get(n)
-            if process is None or process.is_running():
-                self._cluster.launch(n)
-                continue
-            tail = "\n    ".join(process.err.since()[-15:])
-            self._record.ended_alone.append(f"node {n}: status {process.wait()}\n    {tail}")
-            self._say(f"node {n} ended by itself")
-            self._cluster.forget(n)
-            self._cluster.launch(n)
-
     def _judge(self) -> Verdict:
         cluster = self._cluster
-        self._start_what_ended()
+        self._schedule.restart_ended()
         divergent: list[str] = []
         try:
             cluster.wait_equal(SETTLE_S)
@@ -252,6 +189,3 @@ class Run:
         status = self._cluster.say(n, "STATUS", "full")
         logged = self._cluster.processes[n].err.since()[-20:]
         return "\n    ".join([f"node {n}", *status.lines, status.err, "logged:", *logged])
-
-    def _say(self, what: str) -> None:
-        print(f"{time.monotonic() - self._start_s:7.1f} s  {what}", flush=True)
