@@ -146,7 +146,7 @@ CONDITIONS = {
     ),
     "coredns": _program("coredns", "build CoreDNS"),
     "external-dns": _program("external-dns", "go install sigs.k8s.io/external-dns@v0.17.0"),
-    "go": _program("go", "install Go"),
+    "go": _program("go", "install Go 1.19 or later (Debian: golang-go)"),
     "helm": _program("helm", "install Helm"),
     "ipv6": Condition("enable IPv6", _has_ipv6),
     "knot-geoip": Condition(

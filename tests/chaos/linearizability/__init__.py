@@ -1,0 +1,1 @@
+"""Concurrent clients on all nodes and interfaces, whose history has to be linearizable."""

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/anishathalye/porcupine"
+)
+
+// keysMax is the maximum number of keys in one history.
+const keysMax = 8
+
+// A set holds small numbers, one bit each. The empty set means that the key is absent.
+type set uint64
+
+// A state is the value of each key: an RRset, the members of a pool, or a setting.
+type state [keysMax]set
+
+// A clause is a condition on one key, or an edit of one key.
+type clause struct {
+	Verb   string `json:"verb"`
+	Key    int    `json:"key"`
+	Values set    `json:"values"`
+}
+
+// An operation makes all its edits if all its conditions hold. A read has only conditions.
+type operation struct {
+	Conditions []clause `json:"conditions"`
+	Edits      []clause `json:"edits"`
+	Result     string   `json:"result"`
+	Call       int64    `json:"call"`
+	Return     int64    `json:"return"`
+	index      int
+}
+
+func (s state) meets(conditions []clause) bool {
+	for _, condition := range conditions {
+		if !condition.holds(s[condition.Key]) {
+			return false
+		}
+	}
+	return true
+}
+
+func (c clause) holds(value set) bool {
+	switch c.Verb {
+	case "is":
+		return value == c.Values
+	case "exists":
+		return value != 0
+	case "has":
+		return value&c.Values == c.Values
+	case "has, if it exists,":
+		return value == 0 || value&c.Values == c.Values
+	}
+	panic(fmt.Sprintf("unknown condition %q", c.Verb))
+}
+
+func (s state) after(edits []clause) state {
+	for _, edit := range edits {
+		switch edit.Verb {
+		case "add":
+			s[edit.Key] |= edit.Values
+		case "remove":
+			s[edit.Key] &^= edit.Values
+		case "replace":
+			s[edit.Key] = edit.Values
+		default:
+			panic(fmt.Sprintf("unknown edit %q", edit.Verb))
+		}
+	}
+	return s
+}
+
+// step returns the states that op can leave behind; none if its result is impossible in before.
+func step(before state, op operation) []interface{} {
+	isMet, after := before.meets(op.Conditions), before.after(op.Edits)
+	switch op.Result {
+	case "done":
+		return onlyIf(isMet && after != before, after)
+	case "nothing changed":
+		return onlyIf(isMet && after == before, before)
+	case "accepted", "read":
+		return onlyIf(isMet, after)
+	case "refused":
+		return onlyIf(!isMet, before)
+	case "unknown":
+		// It never returns, so if it had no effect, it is ordered after everything else.
+		if isMet {
+			return []interface{}{after}
+		}
+		return []interface{}{before}
+	case "accepted or ignored":
+		return append(onlyIf(isMet, after), before)
+	}
+	panic(fmt.Sprintf("unknown result %q", op.Result))
+}
+
+func onlyIf(isPossible bool, next state) []interface{} {
+	if isPossible {
+		return []interface{}{next}
+	}
+	return nil
+}
+
+// newModel returns the sequential specification. All keys are absent at first.
+func newModel() porcupine.Model {
+	model := porcupine.NondeterministicModel{
+		Init: func() []interface{} { return []interface{}{state{}} },
+		Step: func(before, input, _ interface{}) []interface{} {
+			return step(before.(state), input.(operation))
+		},
+	}
+	return model.ToModel()
+}
