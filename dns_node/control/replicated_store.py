@@ -137,9 +137,6 @@ class ReplicatedStore:
 
     def open_machine(self) -> StoreMachine:
         """Return the store; raises StoreError while it is closed."""
-        if self._replica.failure:
-            why = f"REPLICATION STOPPED: {self._replica.failure} It is tried again soon."
-            raise StoreError(why)
         machine = self._machine()
         if machine is None:
             raise StoreError("the store is closed at the moment; STATUS says why.")
@@ -195,6 +192,9 @@ class ReplicatedStore:
         that can't be carried out.  *note_progress* hears of the names of large zones that are
         signed.
         """
+        if self._replica.failure:  # The store can still be read, but it may be behind.
+            why = self._replica.status().obstacle or f"REPLICATION STOPPED: {self._replica.failure}"
+            return Refused.because(why, is_temporary=True)
         answer, options = await self._collisions.change(actor, request, options)
         if isinstance(answer, Edits):
             answer = await self.large_signing.change(actor, answer, options, note_progress)

@@ -4,7 +4,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 import lmdb
 from msgspec.structs import replace
@@ -61,6 +61,25 @@ class StoreWriter:
         # on, and the log is shortened accordingly.
         generation.sync_current(self._data_directory, current)
         self.sync()
+
+    def resume(self) -> bool:
+        """Prepare to write again after a failure, from what LMDB has; readers are not disturbed.
+        Return False if the store has to be closed and opened again.  Raises StoreError."""
+        assert not self._is_writing
+        current = generation.current_generation(self._data_directory)
+        if (
+            current is None
+            or generation.generation_path(self._data_directory, current) != self.path
+        ):
+            return False  # `install` has failed half way.
+        try:
+            # LMDB refuses all transactions after it has failed to write a meta page.
+            self._tables.environment.begin().abort()
+        except lmdb.Error:
+            return False
+        self._buffer = WriteBuffer(self._tables)
+        self.sync()
+        return True
 
     def _create(self) -> int:
         path = generation.generation_path(self._data_directory, 1)
@@ -132,19 +151,28 @@ class StoreWriter:
 
     def readers(self) -> tuple[int, set[tuple[int, int]]]:
         """Return the newest LMDB transaction id, and (process id, transaction id) of every active
-        reader."""
+        reader.  Raises StoreError."""
+        with self._reading() as environment:
+            table, newest = environment.readers(), int(environment.info()["last_txnid"])
         found = set()
-        for line in self._tables.environment.readers().splitlines():
+        for line in table.splitlines():
             words = line.split()
             if len(words) == 3 and words[0].isdigit() and words[2].isdigit():
                 found.add((int(words[0]), int(words[2])))
-        return int(self._tables.environment.info()["last_txnid"]), found
+        return newest, found
 
     def free_dead_readers(self) -> int:
         """Free the slots of readers whose process has died, which would keep old pages in use.
-        Return how many there were."""
-        freed: int = self._tables.environment.reader_check()
-        return freed
+        Return how many there were.  Raises StoreError."""
+        with self._reading() as environment:
+            return int(environment.reader_check())
+
+    @contextmanager
+    def _reading(self) -> Iterator[Any]:
+        try:
+            yield self._tables.environment
+        except lmdb.Error as error:
+            raise StoreError(f"cannot read the store {self.path}: {error}.") from error
 
     def reusable_octets(self) -> int:
         """Return how much of the store's file holds deleted pages.  Raises StoreError."""

@@ -38,6 +38,7 @@ from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.store.reader import LmdbReader, describe_copy
 from dns_node.store.rows import Member
+from dns_node.store.writer import StoreWriter
 
 OLD_GENERATION_S = 30.0
 """How long a store stays after a snapshot has replaced it; every reader has moved on by then."""
@@ -84,6 +85,8 @@ class LocalMember:
         roles = roles or {}
         self._founders = {n: at for n, at in configured.items() if roles.get(n, "voter") == "voter"}
         self.machine: StoreMachine | None = None
+        self._writer: StoreWriter | None = None
+        """It outlives the machine, so that reads go on while replication has stopped."""
         self._forgetting: Any = None
         self.on_removed: Callable[[str], None] = lambda text: None
         self.set_aside: Callable[[int, int], Awaitable[None]] = lambda first, last: succeed(None)
@@ -143,7 +146,11 @@ class LocalMember:
 
     def open(self) -> None:
         """Open journal and store without sending anything yet.  Raises StoreError."""
-        self.replica.start()
+        try:
+            self.replica.start()
+        except BaseException:
+            self._close_store()
+            raise
 
     def start(self) -> "Deferred[None]":
         """Take part, and listen if other nodes may connect.  The Deferred fails with InputError
@@ -179,6 +186,7 @@ class LocalMember:
             self._forgetting.cancel()
         await self.links.stop()
         self.replica.stop()
+        self._close_store()
 
     @property
     def founding_file(self) -> Path | None:
@@ -330,10 +338,20 @@ class LocalMember:
             self.members.frame_received(node, body)
 
     def _open_machine(self, directory: Path) -> StoreMachine:
-        self.machine = StoreMachine(directory, lambda work: self._reactor.callLater(0, work))
+        if self._writer is None or not self._writer.resume():
+            self._close_store()
+            self._writer = StoreWriter(directory)
         # A node that was killed soon after it installed a snapshot left the previous store behind.
-        self.machine.writer.remove_old_generations()
+        self._writer.remove_old_generations()
+        self.machine = StoreMachine(
+            directory, lambda work: self._reactor.callLater(0, work), self._writer
+        )
         return self.machine
+
+    def _close_store(self) -> None:
+        writer, self._writer = self._writer, None
+        if writer is not None:
+            writer.close()
 
     def _store(self) -> StoreMachine:
         assert self.machine is not None

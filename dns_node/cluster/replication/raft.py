@@ -201,10 +201,11 @@ class RaftCore:
         self._manifest = directory / "raft.manifest"
         self._load_error: BaseException | None = None
         # The core reads its manifest in the first tick and then starts at the journal's base; a log
-        # that still has its first entry is replayed from there instead.
+        # that still has its first entry is replayed from there instead.  The file is empty, so that
+        # it fits on a full disk.
         self._manifest.unlink(missing_ok=True)
         if journal.first_index > 1:
-            write_file(self._manifest, b"{}")
+            write_file(self._manifest, b"")
         others = [Node(voter) for voter in sorted(journal.voters()) if voter != node]
         with self._entered:
             self._core = _RaftCore(
@@ -233,7 +234,7 @@ class RaftCore:
             self._core._SyncObj__raftElectionDeadline = 0.0
         if self._load_error is not None or journal.violation:
             raise RuntimeError(f"the raft core did not start: {_CoreLog.last} {journal.violation}")
-        write_file(self._manifest, b"{}")
+        write_file(self._manifest, b"")
 
     def _conf(self) -> SyncObjConf:
         return SyncObjConf(

@@ -126,6 +126,7 @@ class Replica:
         self._is_kicked = self._is_stopped = False
         self._installing: Deferred[None] | None = None
         self._retry_s = 1.0
+        self._is_disk_full = False
         self._pulse = Pulse(reactor, self._tick, self._find_rest_s, TICK_S, AWAKE_S)
         self._kept_house_s = self._seconds()
 
@@ -133,7 +134,12 @@ class Replica:
 
     def start(self) -> None:
         """Open journal and store, and take part; raises StoreError with advice."""
-        self._open()
+        try:
+            self._open()
+        except OSError as error:  # With a full disk, the store can be read all the same.
+            if not self.is_open:
+                raise
+            self._fail(error)
         self._pulse.start()
 
     def stop(self) -> None:
@@ -286,8 +292,14 @@ class Replica:
         self._reactor.callLater(self._retry_s, self._restart)
         self._retry_s = min(RETRY_S_MAX, self._retry_s * 2)
 
+    def set_disk_full(self, is_full: bool) -> None:
+        """After a failure, don't try again while the disk *is_full*, and at once when it is not."""
+        was_full, self._is_disk_full = self._is_disk_full, is_full
+        if was_full and self.failure:
+            self._restart()
+
     def _restart(self) -> None:
-        if self._is_stopped:
+        if self._is_stopped or self._is_disk_full or self.is_open:
             return
         self.failure = self.proposer.stopped = ""
         self.proposer.on_leader(None, 0)
@@ -616,7 +628,7 @@ class Replica:
     def status(self) -> ReplicaStatus:
         """Return the status for STATUS and the metrics."""
         if not self.is_open:
-            return ReplicaStatus(self.node, "stopped", self.failure)
+            return ReplicaStatus(self.node, "stopped", self.failure, obstacle=self.proposer.stopped)
         return describe(
             self._parts,
             self.failure,

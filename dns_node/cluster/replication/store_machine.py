@@ -21,12 +21,17 @@ GARBAGE_SLICES = 10
 class StoreMachine:
     """Implements `applier.StateMachine` on the store of *data_directory*; raises StoreError.
 
-    *call_soon* calls a function in the next turn of the reactor; without it, nothing is shared."""
+    *call_soon* calls a function in the next turn of the reactor; without it, nothing is shared.
+    A *writer* that is passed in belongs to the caller, and can still be read after `close`."""
 
     def __init__(
-        self, data_directory: Path, call_soon: Callable[[Callable[[], None]], object] | None = None
+        self,
+        data_directory: Path,
+        call_soon: Callable[[Callable[[], None]], object] | None = None,
+        writer: StoreWriter | None = None,
     ):
-        self.writer = StoreWriter(data_directory)
+        self.writer = writer or StoreWriter(data_directory)
+        self._owns_writer = writer is None
         self._reader = self.writer.reader()
         self._index, self._term = self._reader.applied()
         self._revision = self._reader.revision()
@@ -165,4 +170,5 @@ class StoreMachine:
         """Close the store."""
         self._shared = None
         self._reader.close()
-        self.writer.close()
+        if self._owns_writer:
+            self.writer.close()
