@@ -1,12 +1,13 @@
 """Alarms: faults on this node that an operator must see, logged when they begin and end."""
 
+import errno
 import logging
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final
 
-from dns_node.diagnostics.errors import DnsNodeError
+from dns_node.diagnostics.errors import DnsNodeError, StoreError
 
 REMOVAL: Final = "removal"
 HANGING: Final = "hanging workers"
@@ -59,6 +60,8 @@ class Alarms:
             if subject in self._alarms:
                 self.note(subject, "", f"{duty} works again")
             return
+        if subject not in self._alarms and self.is_on("disk") and _may_lack_space(error):
+            return  # The alarm about the disk names the cause.
         if subject not in self._alarms and not isinstance(error, DnsNodeError):
             _log.error("a fault in the program", exc_info=error)
         why = str(error) or repr(error)
@@ -86,6 +89,10 @@ class Alarms:
         if REMOVAL in self._alarms:
             return [self._alarms[REMOVAL]]
         return sorted(self._alarms.values(), key=_rank)
+
+
+def _may_lack_space(error: BaseException) -> bool:
+    return isinstance(error, StoreError) or getattr(error, "errno", None) == errno.ENOSPC
 
 
 def _rank(alarm: Alarm) -> tuple[int, str]:

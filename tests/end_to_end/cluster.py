@@ -92,6 +92,8 @@ class Cluster:
         """Where the package of a node lies that runs another release than this one."""
         self.variables: dict[int, dict[str, str]] = {}
         """What the environment of a node has beside that of the others."""
+        self.wrapper: list[str] = []
+        """A command that executes each node, such as `nsenter`."""
 
     def write_config(self) -> None:
         """Write `config` to the configuration file."""
@@ -120,6 +122,7 @@ class Cluster:
     def _spawn(self, n: int) -> NodeProcess:
         assert n not in self.processes, f"node {n} runs already"
         command = [
+            *self.wrapper,
             sys.executable,
             "-m",
             "dns_node",

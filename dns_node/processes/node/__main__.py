@@ -53,6 +53,7 @@ from dns_node.doors.zone_files.managed_files import ManagedFiles
 from dns_node.doors.zone_files.report import LoadReport
 from dns_node.integrations.directadmin.router import PanelRouter
 from dns_node.processes.node.beginning import Beginning
+from dns_node.processes.node.disk_reserve import DiskReserve
 from dns_node.processes.node.dns_certificate import DnsCertificate
 from dns_node.processes.node.edge_return import EdgeReturn
 from dns_node.processes.node.first_administrator import make_first_administrator
@@ -157,8 +158,19 @@ class NodeProcess:
         self._protection = Protection(reactor, self._api, self._member, block)
         self._certificate = DnsCertificate(launch, lambda: self._api.settings)
         self._geo = GeoWatch(Path(node.data_dir), lambda: self._api.settings)
+        disk = DiskReserve(
+            self._member.replica,
+            node.data_dir,
+            lambda: self._api.settings.limits.disk_reserve_mib,
+            reusable_octets=lambda: self._api.store.open_machine().writer.reusable_octets(),
+        )
         watch = Watch(
-            reactor, self._member, self._api.alarms, self._find_problems, self._may_find_problems
+            reactor,
+            self._member,
+            self._api.alarms,
+            self._find_problems,
+            self._may_find_problems,
+            disk,
         )
         self._upkeep = Upkeep(
             reactor,
@@ -166,6 +178,7 @@ class NodeProcess:
             self._member,
             self._workers,
             watch,
+            disk,
             self._protection,
             self._keeper.replace,
         )

@@ -1,4 +1,5 @@
-"""The low-disk watermark: below it a node takes no changes and lets another lead."""
+"""The low-disk watermark: below it a node takes no changes and lets another lead.  On a disk
+that is full, replication waits for space."""
 
 import logging
 import os
@@ -14,6 +15,9 @@ SHARE_MAX: Final = 10
 
 CLEARED_AT: Final = 1.125
 """The alarm ends when this much of the reserve is free: it does not come and go."""
+
+FULL_OCTETS: Final = 1 << 20
+"""With less free space, a write that has failed is not tried again."""
 
 _log = logging.getLogger("dns_node.disk")
 
@@ -49,6 +53,15 @@ def find_alarm(space: Space, path: str, reserve_mib: int, is_alarmed: bool) -> s
     )
 
 
+def describe_full(space: Space, path: str) -> str:
+    """Return the alarm of a node whose replication has stopped on a full disk."""
+    return (
+        f"DISK LOW: the disk is full ({space.free >> 10} KiB are free at {path}), so replication "
+        "has stopped. Free some space: until then this node takes no changes, and answers from "
+        "the data that it has."
+    )
+
+
 class DiskReserve:
     """Watches the data directory of *replica*: call `check` every second or so."""
 
@@ -64,6 +77,8 @@ class DiskReserve:
         self._reserve_mib, self._space = reserve_mib, space
         self._reusable_octets = reusable_octets
         self.alarm = ""
+        self.has_stopped_replication = False
+        """Whether replication has failed, and waits for space."""
 
     def check(self) -> None:
         """Look, and refuse changes or take them again; while this node leads, let another lead
@@ -78,6 +93,14 @@ class DiskReserve:
         if space.free < (reserve_mib << 20) * CLEARED_AT:  # Otherwise the store does not matter.
             space = replace(space, reusable=self._reusable_octets())
         self.alarm = find_alarm(space, self._path, reserve_mib, bool(self.alarm))
+        is_full = space.free < FULL_OCTETS
+        replica.set_disk_full(is_full)
+        had_stopped = self.has_stopped_replication
+        self.has_stopped_replication = is_full and bool(replica.failure)
+        if self.has_stopped_replication:
+            self.alarm = replica.proposer.stopped = describe_full(space, self._path)
+            if not had_stopped:
+                _log.warning("replication waits for space on the disk: %s", replica.failure)
         replica.progress.disk_alarm = replica.proposer.reserve = self.alarm
         if self.alarm and replica.status().role == "leader":
             successors = replica.progress.find_successors()

@@ -97,6 +97,7 @@ class Upkeep:
         member: LocalMember,
         workers: Workers,
         watch: Watch,
+        disk: DiskReserve,
         protection: Protection,
         replace: Callable[[int, str], None],
     ):
@@ -121,12 +122,7 @@ class Upkeep:
         self._add("pinging the workers", self.ping_workers, PING_S)
         self._add("watching the clocks", self.check_clocks, CLOCKS_S, self._has_company)
         self._add("looking for old history", self.trim, TRIM_S)
-        self.disk = DiskReserve(
-            member.replica,
-            api.launch.node.data_dir,
-            lambda: api.settings.limits.disk_reserve_mib,
-            reusable_octets=self._reusable_octets,
-        )
+        self.disk = disk
         self._signatures = SignatureWatch(api.alarms)
         self._add("watching the disk", self.disk.check, DISK_S)
         self._add("watching the key space", KeySpaceWatch(api).look, KEY_SPACE_S, _never)
@@ -382,12 +378,6 @@ class Upkeep:
         # An unknown outcome is one of the cluster's, which has alarms of its own.
         self._api.alarms.note_duty(TRIMMING, error)
 
-    def _reusable_octets(self) -> int:
-        machine = self._member.machine
-        if machine is None or self._member.replica.failure:
-            return 0  # The store is closed.
-        return machine.writer.reusable_octets()
-
     def _history_octets_max(self) -> int:
         space = space_at(self._api.launch.node.data_dir)
         size_octets = self._api.settings.history.size_max_mib << 20
@@ -410,7 +400,7 @@ class Upkeep:
         try:
             step()
         except Exception as error:
-            # A store that is closed because replication has stopped has an alarm.
+            # Replication that has stopped has an alarm of its own.
             is_known = isinstance(error, StoreError) and self._member.replica.failure
             why = None if is_known else error
         self._api.alarms.note_duty(duty, why)

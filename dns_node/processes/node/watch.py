@@ -2,11 +2,14 @@
 
 import logging
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Any, Final
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.control.alarms import Alarms
 from dns_node.control.status import describe_lag
+from dns_node.diagnostics.errors import StoreError
+from dns_node.processes.node.disk_reserve import DiskReserve
 from dns_node.processes.node.outlook import (
     Outlook,
     Sight,
@@ -26,7 +29,8 @@ class Watch:
     """Call `look` every LOOK_S seconds; `dns_node.processes.node.outlook` decides.
 
     *find_others()* returns what else is wrong on this node, by subject; *may_find_others()*
-    whether that can be anything while the cluster does not change.
+    whether that can be anything while the cluster does not change.  *disk* says whether a full
+    disk is the reason why replication has stopped.
     """
 
     def __init__(
@@ -36,10 +40,11 @@ class Watch:
         alarms: Alarms,
         find_others: Callable[[], Mapping[str, str]],
         may_find_others: Callable[[], object],
+        disk: DiskReserve | None = None,
     ):
         self._reactor, self._member = reactor, member
         self._alarms, self._find_others = alarms, find_others
-        self._may_find_others = may_find_others
+        self._may_find_others, self._disk = may_find_others, disk
         self._outlook = Outlook()
         self._is_voter = False
         self._due_index = 0
@@ -62,6 +67,7 @@ class Watch:
         if self._member.members.is_removed:
             return
         now_s, replica = self._reactor.seconds(), self._member.replica
+        is_waiting_for_space = self._is_waiting_for_space()
         status = replica.status()
         self._is_voter = status.role in ("leader", "follower")
         sight = Sight(
@@ -74,7 +80,8 @@ class Watch:
         )
         found, before = dict(status.alarms), self._outlook.conditions
         if status.role in ("stopped", "waiting"):
-            found |= {subject: each.text for subject, each in before.items() if is_remote(subject)}
+            told = {subject: each.text for subject, each in before.items() if each.is_told}
+            found |= {subject: text for subject, text in told.items() if is_remote(subject)}
         else:
             found |= find_conditions(sight)
             self._outlook, news = follow_leader(self._outlook, sight, now_s)
@@ -84,7 +91,9 @@ class Watch:
         if status.lag and status.applied_index < self._due_index:
             found["lag"] = describe_lag(status.lag)
         self._due_index = status.cluster_index
-        if status.why:
+        if replica.progress.disk_alarm:  # A replica that has stopped reports no alarms.
+            found["disk"] = replica.progress.disk_alarm
+        if status.why and not is_waiting_for_space:
             found["replication"] = (
                 f"REPLICATION STOPPED: {status.why} This node takes no changes and answers DNS "
                 "from its store. It tries again by itself; correct the cause if it lasts."
@@ -96,3 +105,11 @@ class Watch:
             condition = after.get(subject)
             text = condition.text if condition is not None and condition.is_told else ""
             self._alarms.note(subject, text, describe_end(subject, sight))
+
+    def _is_waiting_for_space(self) -> bool:
+        """Return whether replication has stopped because the disk is full, as of now."""
+        if self._disk is None or not self._member.replica.failure:
+            return False
+        with suppress(StoreError):  # The task that watches the disk reports it.
+            self._disk.check()
+        return self._disk.has_stopped_replication

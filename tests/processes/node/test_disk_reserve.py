@@ -31,6 +31,10 @@ class FakeReplica:
         self.proposer = SimpleNamespace(reserve="")
         self.role = role
         self.asked = []
+        self.failure = ""
+
+    def set_disk_full(self, is_full):
+        pass
 
     def status(self):
         return SimpleNamespace(role=self.role)
