@@ -104,6 +104,10 @@ class NoZones:
         """Yield nothing."""
         return iter(())
 
+    def rows_of(self, table: str, start: bytes = b"") -> Iterator[tuple[bytes, bytes]]:
+        """Yield nothing."""
+        return iter(())
+
     def setting(self, name: str) -> str | None:
         """Return nothing."""
         return None

@@ -2,7 +2,7 @@
 
 import contextlib
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final, Protocol
 
 import msgspec
@@ -58,6 +58,10 @@ class StoreReader(View, Protocol):
 
     def setting(self, name: str) -> str | None:
         """Return the value of a cluster setting as JSON, None when it has its default."""
+        ...
+
+    def rows_of(self, table: str, start: bytes = b"") -> Iterator[tuple[bytes, bytes]]:
+        """Yield (key, value) of a table from *start* on."""
         ...
 
 
