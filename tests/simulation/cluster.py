@@ -35,6 +35,8 @@ class NodeReactor(Clock):
 
 @dataclass(frozen=True)
 class FakePeer:
+    takes_calls = True
+
     node: str
     fingerprint: str
 

@@ -30,7 +30,8 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     in the member table yet proves that it may join: *founding* proves the founding secret, or
     *claim* the join token with the id *token_id* and the nonce *token_nonce* (`join_tokens`).
     *calm* means that it has no alarms that the other members have to show, *mute* that it has
-    found that none of its workers answers DNS.
+    found that none of its workers answers DNS.  *calls* means that its release answers calls to the
+    leader (`replication.leader_calls`).
     """
 
     format: int = FORMAT
@@ -50,6 +51,7 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     claim: _Proof = b""
     calm: bool = False
     mute: bool = False
+    calls: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,6 +80,7 @@ class Peer:
     claim: bytes = b""
     is_calm: bool = False
     is_mute: bool = False
+    takes_calls: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -196,6 +199,7 @@ def peer_of(
         claim=hello.claim,
         is_calm=hello.calm,
         is_mute=hello.mute,
+        takes_calls=hello.calls,
     )
 
 

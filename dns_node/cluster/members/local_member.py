@@ -284,6 +284,7 @@ class LocalMember:
             "term": self.replica.status().term if formed else 0,
             "calm": self._is_calm,
             "mute": self._is_mute,
+            "calls": True,
             **self.members.hello_fields(),
         }
 

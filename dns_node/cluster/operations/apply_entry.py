@@ -7,15 +7,12 @@ import msgspec
 
 from dns_node.cluster.operations.command import (
     OPERATION_ID_OCTETS,
-    Collided,
     Command,
     Outcome,
-    Rejected,
     compose_outcome,
     parse_entry,
     parse_outcome,
 )
-from dns_node.cluster.operations.conditions import find_collisions
 from dns_node.cluster.operations.effects import Effects, ZoneChange
 from dns_node.cluster.operations.judge import judge
 from dns_node.cluster.operations.operation import UnknownSchemaError
@@ -59,14 +56,14 @@ def apply_entry(
             recorded += map(_ID, usual)
             commands = commands[len(usual) :]
         if commands:
-            answers += _apply_once(transaction, index, commands[0], recorded)
+            answers += apply_once(transaction, index, commands[0], recorded)
             commands = commands[1:]
     record(transaction, index, recorded)
     transaction.put_applied(index, term)
     return answers
 
 
-def _apply_once(
+def apply_once(
     transaction: WriteTransaction, index: int, command: Command, recorded: list[bytes]
 ) -> list[OperationOutcome]:
     """Apply *command* unless that was done before; add the ids of new outcomes to *recorded*."""
@@ -79,9 +76,6 @@ def _apply_once(
         for operation_id, outcome in found:
             transaction.put_operation(operation_id, OperationRow(index, compose_outcome(outcome)))
             recorded.append(operation_id)
-    first_id, outcome = found[0]
-    if isinstance(outcome, Rejected) and (zones := find_collisions(outcome.reasons)):
-        found[0] = first_id, Collided(outcome.reasons, command.node, zones)
     return found
 
 

@@ -120,14 +120,6 @@ class NotTaken(Rejected, frozen=True, array_like=True, tag="refused"):
     the same command may be taken later.  No store ever holds it."""
 
 
-class Collided(Rejected, frozen=True, array_like=True, tag="refused"):
-    """Refused because another change came first in the *zones* that *node* had signed it for.
-    Apply tells this to its own node; the store holds a plain `Rejected`."""
-
-    node: str
-    zones: tuple[WireName, ...]
-
-
 class Unknown(msgspec.Struct, frozen=True, array_like=True, tag="unknown"):
     """The deadline passed after the command had been handed on: it may still be applied.  Proposing
     it again with the same *operation_id* is safe and returns its outcome."""

@@ -8,8 +8,9 @@ Its only state is the applied index in the store: applied entries are never read
 import threading
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, Protocol
+from typing import Any, Protocol, TypeVar
 
+from dns_node.store.transaction import WriteTransaction
 from dns_node.cluster.operations.codec import parse_payload
 from dns_node.cluster.operations.command import Outcome
 from dns_node.cluster.replication.executor import Executor
@@ -24,6 +25,7 @@ HANDED_OCTETS_MAX = 16 * 1024
 """So many entries may wait in memory, each time with so many octets at most."""
 
 Outcomes = list[tuple[bytes, Outcome]]
+_Result = TypeVar("_Result")
 
 
 class StateMachine(Protocol):
@@ -44,6 +46,10 @@ class StateMachine(Protocol):
     def apply(self, entries: list[tuple[int, int, bytes | None]]) -> Outcomes:
         """Apply (index, term, payload) entries in one transaction and return the outcome of each
         command.  A payload of None only advances the applied index."""
+        ...
+
+    def try_out(self, work: Callable[[WriteTransaction], _Result]) -> _Result:
+        """Return the result of *work* on a transaction that is rolled back afterwards."""
         ...
 
     def digests(self) -> list[tuple[int, bytes]]:
@@ -188,6 +194,13 @@ class Applier:
                 self._fail(error)
 
         self._executor.submit(guarded)
+
+    def try_out(
+        self, work: Callable[[WriteTransaction], _Result], on_end: Callable[[_Result], None]
+    ) -> None:
+        """Run `StateMachine.try_out` as `run` does, then *on_end* with the result in the
+        reactor."""
+        self.run(lambda: self._call_from_thread(on_end, self._machine.try_out(work)))
 
     def close(self) -> None:
         """Finish the submitted jobs, stop the executor and close the store."""

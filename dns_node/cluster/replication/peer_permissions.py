@@ -51,6 +51,11 @@ class IdentifiedPeer(Protocol):
         """Return the fingerprint of its key."""
         ...
 
+    @property
+    def takes_calls(self) -> bool:
+        """Return whether its release answers the frames of `leader_calls` and `read_index`."""
+        ...
+
 
 class PeerPermissions:
     """Compares the connected peers with the member table of the node *own*.

@@ -1,4 +1,4 @@
-"""From a command to its answer: batching on the leader, forwarding from the others, deadlines.
+"""From a finished command to its answer: batching on the leader, forwarding from the others, deadlines.
 
 This node's own store thread answers a command, by its operation id.  The leader appends it to the
 log.  When the leader changes, the command is handed to the next one, which is safe because an
@@ -253,6 +253,24 @@ class Proposer:
             self._route(pending, now_s)
 
     @property
+    def route(self) -> tuple[str, int] | None:
+        """The leader and its term, if there is one."""
+        return None if self._leader is None else (self._leader, self._term)
+
+    def is_hopeless(self) -> bool:
+        """Return whether this node has been without a leader or a majority for so long that a
+        client should not wait for one."""
+        return self._find_leaderless_s() >= LEADERLESS_S or self._cut_off_ticks >= CUT_OFF_TICKS
+
+    def explain(self, refusal: str) -> tuple[str, str]:
+        """Return why no leader answers, and what to do.  The leader may have given a *refusal*."""
+        why, cure = self._reach().explain(self._leader, self._find_leaderless_s(), refusal)
+        return f"NOT LEADER YET: {why}", cure
+
+    def _find_leaderless_s(self) -> float:
+        return self._seconds() - self._leaderless_s if self._leader is None else 0.0
+
+    @property
     def has_pending(self) -> bool:
         """Whether a command waits for its answer or for the log."""
         return bool(self._pending or self.waiting)
@@ -287,7 +305,8 @@ class Proposer:
 
     def next_entry(self) -> bytes | None:
         """Return the payload of the next log entry: waiting commands, up to an entry's size.  They
-        stand in the order in which they came, since one may be signed on top of another."""
+        stand in the order in which they came: an older release may have signed one on top of
+        another."""
         taken: dict[int, msgspec.Raw] = {}
         octets, load_octets = 16, 0
         for _ in range(len(self._queue)):
@@ -377,10 +396,9 @@ class Proposer:
 
     def _route(self, pending: _Pending, now_s: float) -> None:
         """Hand *pending* to the leader, if there is one that does not have it."""
-        if self._leader is None:
+        if (route := self.route) is None:
             pending.route = None
             return
-        route = (self._leader, self._term)
         if pending.route == route:
             return
         self._attempt += 1
@@ -395,18 +413,14 @@ class Proposer:
             self._enqueue(pending.queued)
         else:
             forward = msgspec.msgpack.encode(Forward(self._attempt, pending.octets))
-            if not self._send(self._leader, "forward", forward):
+            if not self._send(route[0], "forward", forward):
                 return
             pending.attempts.add(self._attempt)
         pending.route, pending.routed_s = route, now_s
 
     def _check(self, pending: _Pending, now_s: float) -> None:
-        leaderless_s = now_s - self._leaderless_s if self._leader is None else 0.0
-        is_hopeless = leaderless_s >= LEADERLESS_S or self._cut_off_ticks >= CUT_OFF_TICKS
-        if now_s < pending.deadline_s and (pending.attempts or not is_hopeless):
-            return
-        why, cure = self._reach().explain(self._leader, leaderless_s, pending.refusal)
-        self._give_up(pending, f"NOT LEADER YET: {why}", cure)
+        if now_s >= pending.deadline_s or (not pending.attempts and self.is_hopeless()):
+            self._give_up(pending, *self.explain(pending.refusal))
 
     def _give_up(self, pending: _Pending, why: str, cure: str = "Try again.") -> None:
         outcome = self._find_outcome(pending.command.operation_id)

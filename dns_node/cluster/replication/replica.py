@@ -15,6 +15,7 @@ from msgspec import structs
 from twisted.internet.defer import Deferred
 from twisted.logger import Logger
 
+from dns_node.cluster.replication.leader_access import LeaderAccess
 from dns_node.cluster.operations.command import Command, Outcome, ProposalOutcome
 from dns_node.cluster.replication.applier import (
     AppliedProgress,
@@ -66,7 +67,7 @@ class Replica:
     The link's callbacks are `peer_connected`, `peer_changed`, `peer_disconnected` and
     `frame_received`.  Assign before `start`, all called in the reactor:
 
-    * ``on_leader(leader, term)``, ``on_applied(index, revision)``, ``on_outcomes(outcomes)``.
+    * ``on_leader(leader, term)``, ``on_applied(index, revision)``.
     * ``on_settings()``: the settings or secrets of the cluster may have changed.
     * ``on_need_snapshot(node)`` on a leader whose log can't serve *node*, ``on_behind(leader)`` on
       that node: repeated about every heartbeat until it is cured.
@@ -105,7 +106,6 @@ class Replica:
         self.on_leader: Callable[[str | None, int], None] = lambda leader, term: None
         self.on_applied: Callable[[int, int], None] = lambda index, revision: None
         self.on_settings: Callable[[], None] = lambda: None
-        self.on_outcomes: Callable[[list[tuple[bytes, Outcome]]], None] = lambda outcomes: None
         self.on_need_snapshot: Callable[[str], None] = lambda node: None
         self.on_behind: Callable[[str], None] = lambda leader: None
         self.on_stopped: Callable[[str], None] = lambda why: None
@@ -121,6 +121,16 @@ class Replica:
         self.faults = PeerFaults(reactor)
         self.proposer = Proposer(
             node, self._seconds, self._hand_on, self._find_outcome, self._reach, self._kick
+        )
+        self.access = LeaderAccess(
+            node,
+            reactor,
+            self.proposer,
+            lambda: self._parts if self.is_open and not self.failure else None,
+            lambda: self.is_forked,
+            self.send,
+            self._kick,
+            chance,
         )
         self._opening: object = None
         self._is_kicked = self._is_stopped = False
@@ -147,6 +157,7 @@ class Replica:
         self._is_stopped = True
         self._pulse.stop()
         self.proposer.stop("STOPPING: this node is shutting down.")
+        self.access.on_leader()
         self._close()
 
     @property
@@ -238,6 +249,7 @@ class Replica:
             self._parts,
             self.participants,
             self.proposer,
+            self.access,
             self._seconds,
             lambda leader, term: self.on_leader(leader, term),
         )
@@ -286,6 +298,7 @@ class Replica:
 
     def _halted(self) -> None:
         self.proposer.stop(f"REPLICATION STOPPED: {self.failure}")
+        self.access.on_leader()
         self._close()
         self.permissions.up.clear()
         self.on_stopped(self.failure)
@@ -477,6 +490,7 @@ class Replica:
         """Note that *peer* has disconnected."""
         self.permissions.peers.pop(peer.node, None)
         self._peer_changed(peer.node)
+        self.access.calls.on_disconnected(peer.node)
 
     def _peer_changed(self, node: str) -> None:
         if self.is_open:
@@ -525,6 +539,8 @@ class Replica:
     def _take_other(self, node: str, kind: str, body: bytes) -> None:
         if kind == "behind":
             self.on_behind(node)
+        elif kind in self.access.receivers:
+            self.access.receivers[kind](node, body)
         else:
             self.on_frame(node, kind, body)
 
@@ -555,6 +571,7 @@ class Replica:
             if self.is_open and not self.failure:
                 self._housekeeping.run(now_s, is_resting=is_resting)
             self.proposer.tick()
+            self.access.sequencer.tick()
         if not is_resting:
             for follower in self.followers:
                 follower.stir()
@@ -572,6 +589,8 @@ class Replica:
         if core is None or self.failure or self.leadership.leader is None:
             return 0.0
         if self.proposer.has_pending or progress.has_waits or not self.applier.is_settled:
+            return 0.0
+        if self.access.sequencer.has_work:
             return 0.0
         if core.has_work or self.journal.last_index != self.applier.applied_index:
             return 0.0
@@ -612,7 +631,7 @@ class Replica:
         if applied.concerns_cluster:
             self.participants.read_table()
         self.reports.tell_leader()
-        if self.proposer.waiting:
+        if self.proposer.waiting or self.access.sequencer.is_waiting:
             self._kick()
         self.progress.note_revision(applied.revision, applied.index)
         self._retry_s = 1.0
@@ -620,7 +639,8 @@ class Replica:
             self.on_settings()
         self.on_applied(applied.index, applied.revision)
         self.proposer.on_outcomes(applied.outcomes)
-        self.on_outcomes(applied.outcomes)
+        self.access.sequencer.on_outcomes(applied.outcomes)
+        self.access.calls.on_applied()
         self.reports.tell_table()
 
     # The status

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 
+from dns_node.cluster.replication.leader_access import LeaderAccess
 from dns_node.cluster.replication.consensus import QUORUM_CONTACT_S
 from dns_node.cluster.replication.hand_over import HandOver
 from dns_node.cluster.replication.pace import Pace
@@ -21,12 +22,16 @@ class Steps:
         parts: Parts,
         participants: Participants,
         proposer: Proposer,
+        access: LeaderAccess,
         seconds: Callable[[], float],
         on_leader: Callable[[str | None, int], None],
     ):
         self._parts, self._participants, self._proposer = parts, participants, proposer
         self._seconds, self._on_leader = seconds, on_leader
+        self._access, self._sequencer = access, access.sequencer
         self._pace = Pace()
+        self._batches = 0
+        """The number of batches that had been decided when commands last had the log."""
         self.hand_over = HandOver()
 
     def step(self) -> None:
@@ -39,8 +44,10 @@ class Steps:
         may_stand = parts.memory.may_stand(journal)
         core.allow_to_stand(may_stand)
         is_open = not self.hand_over.go_on(core, self._seconds())
-        if is_open and self._proposer.waiting and consensus.may_propose(QUORUM_CONTACT_S):
-            self._append_proposals(core)
+        has_work = self._proposer.waiting or self._sequencer.has_work
+        may_append = bool(is_open and has_work and consensus.may_propose(QUORUM_CONTACT_S))
+        if may_append:
+            self._append(core)
         consensus.step()
         if consensus.core is not core:
             return
@@ -50,12 +57,34 @@ class Steps:
         if core.has_news:
             core.tell_news()
         self._follow(self._find_leader(core, may_stand), facts.term, facts.is_leader)
+        if may_append and self._is_all_applied(core):
+            self._sequencer.begin(parts.applier)
         parts.reports.tell_leader()
         # A membership change is in effect once it is appended (Raft section 6).
         voters = parts.permissions.raft_voters = journal.voters()
         is_voter = core.node in voters
         if is_voter != core.is_voter:
             core.set_voter(is_voter)
+
+    def _append(self, core: RaftCore) -> None:
+        """Append what waits.  Batches of requests alternate with entries of finished commands, so
+        neither can starve the other."""
+        sequencer = self._sequencer
+        if sequencer.is_deciding:
+            return
+        if (payload := sequencer.take_entry()) is not None:
+            core.submit(payload)
+        if not sequencer.is_waiting:
+            self._append_proposals(core)
+        elif self._batches != sequencer.batches and (payload := self._proposer.next_entry()):
+            core.submit(payload)
+        self._batches = sequencer.batches
+
+    def _is_all_applied(self, core: RaftCore) -> bool:
+        """Return whether the store has the whole log of this leader, with an entry of its term."""
+        applier, last_index = self._parts.applier, self._parts.journal.last_index
+        is_complete = (applier.applied_index, applier.applied_term) == (last_index, core.term)
+        return is_complete and core.is_leader and not core.has_work
 
     def _append_proposals(self, core: RaftCore) -> None:
         now_s = self._seconds()
@@ -89,4 +118,5 @@ class Steps:
         if leader == self._proposer.node and not is_leading:
             leader = None
         self._proposer.on_leader(leader, term)
+        self._access.on_leader()
         self._on_leader(leader, term)

@@ -2,8 +2,9 @@
 
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
+from dns_node.store.transaction import WriteTransaction
 from dns_node.cluster.operations.apply_entry import apply_entry
 from dns_node.cluster.operations.command import Outcome, parse_outcome
 from dns_node.cluster.replication.applier import Outcomes
@@ -16,6 +17,8 @@ GARBAGE_ROWS = 2000
 
 GARBAGE_SLICE_ROWS = 1000
 GARBAGE_SLICES = 10
+
+_Result = TypeVar("_Result")
 
 
 class StoreMachine:
@@ -70,6 +73,14 @@ class StoreMachine:
         self._index, self._term = entries[-1][0], entries[-1][1]
         self._revision, self._digests = meta.revision, digests
         return outcomes
+
+    def try_out(self, work: Callable[[WriteTransaction], _Result]) -> _Result:
+        """Return the result of *work* on a transaction that is rolled back afterwards."""
+        transaction = self.writer.begin()
+        try:
+            return work(transaction)
+        finally:
+            transaction.abort()
 
     def digests(self) -> list[tuple[int, bytes]]:
         """Return (index, digest of the store after it) for the entries applied last."""

@@ -1,0 +1,288 @@
+"""Remote procedure calls from any member to the leader.
+
+A call waits for a leader, and is sent again when the leader or the connection changes.  It returns
+once the caller's own store has applied everything that the leader had applied when it replied.
+
+A call names the term for which it was sent, and no leader of another term takes it.  So a frame
+that was delayed in the network has no effect after a later leader has answered the same call.
+"""
+
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+from itertools import count
+from typing import Any, Final, Literal, Protocol
+
+import msgspec
+from twisted.internet.defer import Deferred, ensureDeferred
+from twisted.logger import Logger
+
+from dns_node.cluster.operations.codec import NOT_MSGPACK, CodecError
+from dns_node.cluster.replication.raft_messages import Number
+from dns_node.diagnostics.errors import StoreError
+
+CALL, REPLY = "call", "reply"
+"""The kinds of the frames."""
+TICK_S: Final = 0.1
+CALLS_MAX: Final = 8192
+"""Maximum number of calls of one member that the leader works on at the same time."""
+REPLY_S: Final = 45.0
+"""Maximum wait for a leader that stays reachable.  Its own deadlines are shorter."""
+
+Handler = Callable[[str, bytes], Awaitable[bytes]]
+"""Returns the result for the id of the caller and the arguments.  May raise NotServedError."""
+Route = tuple[str, int]
+"""A leader and its term."""
+
+_log = Logger(namespace="dns_node.cluster")
+
+
+class NotServedError(StoreError):
+    """No leader has answered, for the reason *why*; *hint* says what to do.  The call had no
+    effect unless it *may_have_effect*."""
+
+    def __init__(self, why: str, hint: str = "Try again.", *, may_have_effect: bool = False):
+        super().__init__(f"{why} {hint}")
+        self.why, self.hint, self.may_have_effect = why, hint, may_have_effect
+
+
+class OlderLeaderError(NotServedError):
+    """The leader runs a release that takes no calls."""
+
+
+class Cluster(Protocol):
+    """The state of the local replica, as far as calls depend on it."""
+
+    node: str
+
+    @property
+    def applied_index(self) -> int:
+        """The last entry in the local store."""
+        ...
+
+    def find_route(self) -> Route | None:
+        """Return the leader if it can be reached."""
+        ...
+
+    def takes_calls(self, node: str) -> bool:
+        """Return whether the release of *node* answers calls."""
+        ...
+
+    def find_outage(self, refusal: str, *, is_overdue: bool) -> NotServedError | None:
+        """Return why no leader answers; None if the call is not overdue and waiting may help.
+        *refusal* is the last reason that a leader gave."""
+        ...
+
+    def send(self, node: str, kind: str, body: bytes) -> bool:
+        """Send a frame; return False if it was dropped."""
+        ...
+
+
+class _Call(msgspec.Struct, frozen=True, array_like=True):
+    number: Number
+    term: Number
+    method: str
+    arguments: bytes
+
+
+class _Reply(msgspec.Struct, frozen=True, array_like=True):
+    """*body* is the result if the call was `served`, and otherwise the reason."""
+
+    number: Number
+    status: Literal["served", "declined", "unknown"]
+    body: bytes
+    applied_index: Number = 0
+
+
+@dataclass(slots=True, eq=False)
+class _Wait:
+    """Fires *done* when *is_over()*, or with the reply to the call that it stands for."""
+
+    is_over: Callable[[], bool]
+    done: "Deferred[_Reply | None]"
+    leader: str = ""
+
+
+_encode: Final = msgspec.msgpack.Encoder().encode
+_calls: Final = msgspec.msgpack.Decoder(_Call)
+_replies: Final = msgspec.msgpack.Decoder(_Reply)
+
+
+class LeaderCalls:
+    """Both sides of the calls of one replica.  *clock* is the reactor; *first_number* differs
+    between runs of the node, so that it takes no reply to a call of an earlier run."""
+
+    def __init__(self, cluster: Cluster, clock: Any, first_number: int):
+        self._cluster, self._clock = cluster, clock
+        self._handlers: dict[str, Handler] = {}
+        self._serving: dict[str, int] = {}
+        self._numbers = count(first_number)
+        self._waits: dict[int, _Wait] = {}
+        self._behind: set[int] = set()
+        """The waits that end when the store advances."""
+        self._timer: Any = None
+
+    # The caller's side
+
+    async def call(
+        self, method: str, arguments: bytes, timeout_s: float, *, has_effect: bool = False
+    ) -> bytes:
+        """Return the leader's result.  A call that *has_effect* must be safe to repeat.
+
+        Raises NotServedError if no leader takes the call within *timeout_s*, or if the local store
+        does not catch up within that time again."""
+        deadline_s = self._clock.seconds() + timeout_s
+        may_have_effect, refusal = False, ""
+        try:
+            while True:
+                reply = await self._send(method, arguments, has_effect=has_effect)
+                if reply is not None and reply.status == "served":
+                    may_have_effect = has_effect
+                    await self._wait_applied(reply.applied_index, timeout_s)
+                    return reply.body
+                if reply is not None:
+                    may_have_effect |= has_effect and reply.status == "unknown"
+                    refusal = reply.body.decode(errors="replace")
+                is_overdue = self._clock.seconds() >= deadline_s
+                outage = self._cluster.find_outage(refusal, is_overdue=is_overdue)
+                if outage is not None and (is_overdue or not may_have_effect):
+                    raise outage
+                await self._wait(lambda: True)
+        except NotServedError as error:
+            error.may_have_effect = may_have_effect
+            raise
+
+    def notify(self, method: str, arguments: bytes) -> None:
+        """Send a call once, if there is a leader that takes it, and ignore the result."""
+        route = self._cluster.find_route()
+        if route is not None and self._cluster.takes_calls(route[0]):
+            self._transmit(route[0], _Call(next(self._numbers), route[1], method, arguments))
+
+    async def _send(self, method: str, arguments: bytes, *, has_effect: bool) -> _Reply | None:
+        """Return the reply to one attempt; None if nothing was sent."""
+        cluster = self._cluster
+        if (route := cluster.find_route()) is None:
+            return None
+        leader, term = route
+        if not cluster.takes_calls(leader):
+            raise OlderLeaderError(f"node {leader} leads, and runs an older release.")
+        number, end_s = next(self._numbers), self._clock.seconds() + REPLY_S
+
+        def is_over() -> bool:
+            if not has_effect and cluster.find_outage("", is_overdue=False):
+                return True
+            return cluster.find_route() != route or self._clock.seconds() >= end_s
+
+        replied = self._wait(is_over, number, leader)
+        if not self._transmit(leader, _Call(number, term, method, arguments)):
+            del self._waits[number]
+            return None
+        return await replied or _Reply(number, "unknown", b"")
+
+    def _transmit(self, leader: str, call: _Call) -> bool:
+        if leader != self._cluster.node:
+            return self._cluster.send(leader, CALL, _encode(call))
+        ensureDeferred(self._serve(leader, call))
+        return True
+
+    async def _wait_applied(self, index: int, timeout_s: float) -> None:
+        if not await self.wait_for_store(lambda: self._cluster.applied_index >= index, timeout_s):
+            lag = index - self._cluster.applied_index
+            why = f"CATCHING UP: this node lacks {lag} entries of the log."
+            raise NotServedError(why, "Try again, or ask another node.")
+
+    async def wait_for_store(self, is_reached: Callable[[], bool], timeout_s: float) -> bool:
+        """Return whether *is_reached()* becomes true in time, as the local store advances."""
+        if not is_reached():
+            number, end_s = next(self._numbers), self._clock.seconds() + timeout_s
+            self._behind.add(number)
+            await self._wait(lambda: is_reached() or self._clock.seconds() >= end_s, number)
+            self._behind.discard(number)
+        return is_reached()
+
+    def _wait(
+        self, is_over: Callable[[], bool], number: int | None = None, leader: str = ""
+    ) -> "Deferred[_Reply | None]":
+        wait = _Wait(is_over, Deferred(), leader)
+        self._waits[next(self._numbers) if number is None else number] = wait
+        if self._timer is None:
+            self._timer = self._clock.callLater(TICK_S, self._tick)
+        return wait.done
+
+    def _tick(self) -> None:
+        self.on_change()
+        self._timer = self._clock.callLater(TICK_S, self._tick) if self._waits else None
+
+    def _end(self, numbers: list[int]) -> None:
+        for number in numbers:
+            if (wait := self._waits.get(number)) is not None and wait.is_over():
+                self._waits.pop(number).done.callback(None)
+
+    def on_change(self) -> None:
+        """Reconsider all calls: the leader or the state of the replica may have changed."""
+        self._end(list(self._waits))
+
+    def on_applied(self) -> None:
+        """End the calls that only waited for the local store."""
+        self._end(sorted(self._behind))
+
+    def on_disconnected(self, node: str) -> None:
+        """Send again what may have been lost with the connection to *node*."""
+        for number in [number for number, wait in self._waits.items() if wait.leader == node]:
+            if (wait := self._waits.pop(number, None)) is not None:
+                wait.done.callback(None)
+
+    def on_reply(self, node: str, body: bytes) -> None:
+        """Take a reply of *node*; raises CodecError if it is malformed."""
+        self._take_reply(node, _parse(_replies, body))
+
+    def _take_reply(self, node: str, reply: _Reply) -> None:
+        wait = self._waits.get(reply.number)
+        if wait is not None and wait.leader == node:
+            self._waits.pop(reply.number).done.callback(reply)
+
+    # The leader's side
+
+    def register(self, method: str, handler: Handler) -> None:
+        """Answer calls of *method* with *handler* while this node leads."""
+        self._handlers[method] = handler
+
+    def on_call(self, node: str, body: bytes) -> None:
+        """Take a call of the member *node*; raises CodecError if it is malformed."""
+        ensureDeferred(self._serve(node, _parse(_calls, body)))
+
+    async def _serve(self, node: str, call: _Call) -> None:
+        self._serving[node] = self._serving.get(node, 0) + 1
+        try:
+            result = await self._find_handler(node, call)(node, call.arguments)
+            reply = _Reply(call.number, "served", result, self._cluster.applied_index)
+        except NotServedError as error:
+            why = error.why.removesuffix(".").encode()
+            reply = _Reply(call.number, "unknown" if error.may_have_effect else "declined", why)
+        except NOT_MSGPACK:
+            reply = _Reply(call.number, "declined", b"the call is malformed")
+        except Exception:
+            _log.failure("a call of node {node} failed", node=node)
+            reply = _Reply(call.number, "unknown", b"a fault in the program; its log has more")
+        self._serving[node] -= 1
+        if not self._serving[node]:
+            del self._serving[node]
+        if node == self._cluster.node:
+            self._take_reply(node, reply)
+        else:
+            self._cluster.send(node, REPLY, _encode(reply))
+
+    def _find_handler(self, node: str, call: _Call) -> Handler:
+        if self._cluster.find_route() != (self._cluster.node, call.term):
+            raise NotServedError("not the leader")
+        if self._serving[node] > CALLS_MAX:
+            raise NotServedError("too many requests wait")
+        if call.method not in self._handlers:
+            raise NotServedError("its release does not know this request")
+        return self._handlers[call.method]
+
+
+def _parse(decoder: "msgspec.msgpack.Decoder[Any]", body: bytes) -> Any:
+    try:
+        return decoder.decode(body)
+    except NOT_MSGPACK as error:
+        raise CodecError(f"a malformed call or reply: {error}") from error

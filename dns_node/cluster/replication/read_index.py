@@ -1,0 +1,193 @@
+"""Linearizable reads without log entries: ReadIndex (Ongaro's dissertation, section 6.4).
+
+The leader notes its commit index, and asks the voters whether they still follow it.  If a majority
+does, no other leader has committed anything, so a store that has applied the noted index contains
+every acknowledged change.  No clock is involved.
+
+Members of an older release answer no such question.  With them, a command that does nothing goes
+through the log instead.
+"""
+
+from collections.abc import Awaitable, Callable, Set
+from typing import Any, Final, Protocol
+
+import msgspec
+from twisted.internet.defer import Deferred, ensureDeferred
+from twisted.python.failure import Failure
+
+from dns_node.cluster.operations.codec import NOT_MSGPACK, CodecError
+from dns_node.cluster.replication.leader_calls import (
+    LeaderCalls,
+    NotServedError,
+    OlderLeaderError,
+    Route,
+)
+from dns_node.cluster.replication.raft_messages import Number
+
+PROBE, CONFIRMATION = "leading?", "leading"
+"""The kinds of the frames; both have a `_Round` as their body."""
+METHOD: Final = "read index"
+REPEAT_S: Final = 0.25
+PROBES_MAX: Final = 12
+"""A round fails after this many probes without a majority."""
+
+
+class Quorum(Protocol):
+    """The state of the local replica, as far as reads depend on it."""
+
+    node: str
+
+    def find_route(self) -> Route | None:
+        """Return the leader if it can be reached."""
+        ...
+
+    def find_voters(self) -> Set[str]:
+        """Return the voters, by the whole log."""
+        ...
+
+    def takes_calls(self, node: str) -> bool:
+        """Return whether the release of *node* answers calls and probes."""
+        ...
+
+    def may_confirm(self, leader: str, term: int) -> bool:
+        """Return whether this node counts as a voter that follows *leader* in *term*."""
+        ...
+
+    def send(self, node: str, kind: str, body: bytes) -> bool:
+        """Send a frame; return False if it was dropped."""
+        ...
+
+    async def wait_committed(self) -> None:
+        """On the leader: return when the store has all entries that are committed now, including
+        those of earlier leaders.  Raises NotServedError."""
+        ...
+
+    async def pass_through_log(self, timeout_s: float) -> None:
+        """Return when the store has applied a new command that does nothing.  Raises
+        NotServedError."""
+        ...
+
+
+class _Round(msgspec.Struct, frozen=True, array_like=True):
+    term: Number
+    number: Number
+
+
+class _Batcher:
+    """Runs *work* for many callers at once.  Each gets a run that began after it called."""
+
+    def __init__(self, work: Callable[..., Awaitable[None]]):
+        self._work = work
+        self._waiting: list[Deferred[None]] = []
+        self._is_running = False
+
+    def run(self, *arguments: Any) -> "Deferred[None]":
+        """Return when such a run has ended; fails if it does, or if the one before it does."""
+        done: Deferred[None] = Deferred()
+        self._waiting.append(done)
+        if not self._is_running:
+            self._is_running = True
+            ensureDeferred(self._run_all(arguments))
+        return done
+
+    async def _run_all(self, arguments: tuple[Any, ...]) -> None:
+        while self._waiting:
+            batch, self._waiting, result = self._waiting, [], None
+            try:
+                await self._work(*arguments)
+            except Exception:
+                batch, self._waiting, result = batch + self._waiting, [], Failure()
+            for done in batch:
+                done.callback(None) if result is None else done.errback(result)
+        self._is_running = False
+
+
+class ReadIndex:
+    """The reads of the replica *quorum*, which reaches the leader through *calls*.  *clock* is the
+    reactor."""
+
+    def __init__(self, quorum: Quorum, calls: LeaderCalls, clock: Any):
+        self._quorum, self._calls, self._clock = quorum, calls, clock
+        self._reads, self._rounds = _Batcher(self._read), _Batcher(self._probe)
+        self._round = _Round(0, 0)
+        self._confirmed: set[str] = set()
+        self._woken: Deferred[None] | None = None
+        calls.register(METHOD, self._serve)
+
+    def catch_up(self, timeout_s: float) -> "Deferred[None]":
+        """Return when the local store has every change that was acknowledged before this call.
+        Fails with NotServedError."""
+        return self._reads.run(timeout_s)
+
+    async def _read(self, timeout_s: float) -> None:
+        try:
+            await self._calls.call(METHOD, b"", timeout_s)
+        except OlderLeaderError:
+            await self._quorum.pass_through_log(timeout_s)
+
+    async def _serve(self, node: str, arguments: bytes) -> bytes:
+        route = self._quorum.find_route()
+        await self.confirm(route)
+        await self._quorum.wait_committed()
+        self._require(route)
+        return b""
+
+    async def confirm(self, route: Route | None) -> None:
+        """Return when a majority has confirmed that this node, which leads on *route*, still did
+        so at the time of this call.  Raises NotServedError."""
+        await self._rounds.run()
+        self._require(route)
+
+    def _require(self, route: Route | None) -> Route:
+        if route is None or route[0] != self._quorum.node or route != self._quorum.find_route():
+            raise NotServedError("the leader has changed")
+        return route
+
+    async def _probe(self) -> None:
+        quorum = self._quorum
+        route = self._require(quorum.find_route())
+        if not all(map(quorum.takes_calls, quorum.find_voters())):
+            await quorum.pass_through_log(REPEAT_S * PROBES_MAX)
+            return
+        self._round, self._confirmed = _Round(route[1], self._round.number + 1), {quorum.node}
+        for _ in range(PROBES_MAX):
+            if self._has_majority():
+                return
+            self._woken = woken = Deferred()
+            timer = self._clock.callLater(REPEAT_S, self.on_change)
+            for node in sorted(quorum.find_voters() - self._confirmed):
+                quorum.send(node, PROBE, msgspec.msgpack.encode(self._round))
+            await woken
+            if timer.active():
+                timer.cancel()
+            self._require(route)
+        raise NotServedError("no majority answers it")
+
+    def _has_majority(self) -> bool:
+        voters = self._quorum.find_voters()
+        return len(voters & self._confirmed) * 2 > len(voters)
+
+    def on_change(self) -> None:
+        """Reconsider the running round: the leader may have changed."""
+        woken, self._woken = self._woken, None
+        if woken is not None:
+            woken.callback(None)
+
+    def on_probe(self, node: str, body: bytes) -> None:
+        """Answer the probe of *node* if this node follows it; raises CodecError."""
+        if self._quorum.may_confirm(node, _parse(body).term):
+            self._quorum.send(node, CONFIRMATION, body)
+
+    def on_confirmation(self, node: str, body: bytes) -> None:
+        """Count the answer of *node*; raises CodecError."""
+        if _parse(body) == self._round:
+            self._confirmed.add(node)
+            if self._has_majority():
+                self.on_change()
+
+
+def _parse(body: bytes) -> _Round:
+    try:
+        return msgspec.msgpack.decode(body, type=_Round)
+    except NOT_MSGPACK as error:
+        raise CodecError(f"a malformed probe: {error}") from error

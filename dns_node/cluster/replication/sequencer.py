@@ -1,0 +1,230 @@
+"""The leader decides requests one after the other, and makes one log entry of each batch.
+
+A batch begins when the store has applied the whole log.  The store thread opens a transaction,
+decides a request, applies its command, and decides the next request on top of that.  Then it rolls
+the transaction back: the commands take effect only through the log, as on every other node.
+
+A decision is reported when the entry of its batch is applied.  If the batch has no entry, it is
+reported when a majority has confirmed the leader.  So a refusal or "nothing to change" never rests
+on an entry that may be lost, or on a store that another leader has overtaken.
+"""
+
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any, Final, TypeVar
+
+import msgspec
+from twisted.internet.defer import Deferred
+from twisted.python.failure import Failure
+
+from dns_node.cluster.operations.apply_entry import apply_once
+from dns_node.cluster.operations.command import (
+    ENTRY_SIZE_OCTETS_MAX,
+    Command,
+    Outcome,
+    compose_command,
+    compose_entry,
+)
+from dns_node.cluster.replication.applier import Applier, Outcomes
+from dns_node.cluster.replication.fair_queue import FairQueue
+from dns_node.cluster.replication.leader_calls import NotServedError, Route
+from dns_node.store.lmdb_view import LmdbView
+from dns_node.store.transaction import WriteTransaction
+
+REQUEST_OCTETS_MIN: Final = 2048
+"""The cost of a small request, in the unit of `FairQueue`."""
+BATCH_OCTETS_MAX: Final = 128 * REQUEST_OCTETS_MIN
+COMMAND_OCTETS_MAX: Final = ENTRY_SIZE_OCTETS_MAX // 2
+"""A batch ends once its commands have this size, and no command may be larger."""
+
+_Other = TypeVar("_Other")
+
+
+class TooLargeError(Exception):
+    """The command for a request does not fit into an entry, and was not appended."""
+
+
+@dataclass(slots=True, eq=False)
+class _Request:
+    node: str
+    actor: str
+    load_octets: int
+    decide: Callable[[LmdbView], object]
+    deadline_s: float
+    done: "Deferred[bool]" = field(default_factory=Deferred)
+    """Fires with whether the batch had an entry."""
+    decision: object = None
+    """What `decide` has returned or raised.  The outcome replaces a command once it is known."""
+
+
+@dataclass(slots=True, eq=False)
+class _Batch:
+    """*payload* is the entry while it waits to be appended."""
+
+    requests: list[_Request]
+    is_decided: bool = False
+    payload: bytes | None = None
+    is_appended: bool = False
+
+
+class Sequencer:
+    """*seconds* is a monotonic clock, *kick()* asks for a step of the replica, and *confirm(route)*
+    is `ReadIndex.confirm`."""
+
+    def __init__(
+        self,
+        seconds: Callable[[], float],
+        kick: Callable[[], None],
+        confirm: Callable[[Route | None], Awaitable[None]],
+    ):
+        self._seconds, self._kick, self._confirm = seconds, kick, confirm
+        self._queue: FairQueue[_Request] = FairQueue()
+        self._pending: dict[_Request, None] = {}
+        self._batch: _Batch | None = None
+        self._route: Route | None = None
+        self.batches = 0
+        """The number of batches that were decided."""
+
+    async def decide(
+        self,
+        node: str,
+        actor: str,
+        size_octets: int,
+        decide: Callable[[LmdbView], Command | _Other],
+        timeout_s: float,
+    ) -> Outcome | _Other:
+        """Return what *decide* makes of the store at its place in the log; for a command, its
+        outcome.  *decide* runs in the store thread, and must be quick.
+
+        Raises what *decide* raises, TooLargeError, and NotServedError."""
+        if (route := self._route) is None:
+            raise NotServedError("not the leader")
+        if self._queue.is_full_for(node, actor):
+            raise NotServedError("too many changes wait")
+        load_octets = max(size_octets, REQUEST_OCTETS_MIN)
+        request = _Request(node, actor, load_octets, decide, self._seconds() + timeout_s)
+        self._pending[request] = None
+        self._queue.put(request)
+        self._kick()
+        if not await request.done:
+            await self._confirm(route)
+        decision: Any = request.decision
+        if isinstance(decision, Exception):
+            raise decision
+        return decision  # type: ignore[no-any-return]
+
+    @property
+    def has_work(self) -> bool:
+        """Whether a request or a batch is not finished."""
+        return bool(self._queue) or self._batch is not None
+
+    @property
+    def is_waiting(self) -> bool:
+        """Whether requests wait for the next batch."""
+        return bool(self._queue)
+
+    @property
+    def is_deciding(self) -> bool:
+        """Whether the store thread is working on a batch; nothing may be appended meanwhile."""
+        return self._batch is not None and not self._batch.is_decided
+
+    def begin(self, applier: Applier) -> None:
+        """Decide the next batch, unless one is under way.  The store must have applied the whole
+        log."""
+        if self._batch is not None:
+            return
+        requests: list[_Request] = []
+        octets = 0
+        while self._queue and octets < BATCH_OCTETS_MAX:
+            if (request := self._queue.take()) in self._pending:
+                requests.append(request)
+                octets += request.load_octets
+        if requests:
+            self._batch = batch = _Batch(requests)
+            applier.try_out(partial(_decide, requests), partial(self._decided, batch))
+
+    def _decided(self, batch: _Batch, result: tuple[int, bytes | None]) -> None:
+        if batch is not self._batch:
+            return
+        count, batch.payload = result
+        for request in batch.requests[count:]:
+            self._queue.put(request)
+        batch.requests, batch.is_decided = batch.requests[:count], True
+        self.batches += 1
+        if batch.payload is None:
+            self._batch = None
+            self._finish(batch.requests, has_entry=False)
+        self._kick()
+
+    def take_entry(self) -> bytes | None:
+        """Return the entry of the decided batch, if there is one; the caller must append it."""
+        batch = self._batch
+        if batch is None or batch.payload is None:
+            return None
+        payload, batch.payload, batch.is_appended = batch.payload, None, True
+        return payload
+
+    def on_outcomes(self, outcomes: Outcomes) -> None:
+        """Report the decisions of the batch if its entry is among those that were just applied."""
+        batch = self._batch
+        if batch is None or not batch.is_appended:
+            return
+        known = dict(outcomes)
+        ids = {e: e.decision.operation_id for e in batch.requests if isinstance(e.decision, Command)}
+        if known.keys() >= set(ids.values()):
+            self._batch = None
+            for request, operation_id in ids.items():
+                request.decision = known[operation_id]
+            self._finish(batch.requests, has_entry=True)
+
+    def _finish(self, requests: Sequence[_Request], *, has_entry: bool) -> None:
+        for request in requests:
+            if request in self._pending:
+                del self._pending[request]
+                request.done.callback(has_entry)
+
+    def on_leader(self, route: Route | None) -> None:
+        """Fail all requests: this node now leads on *route*, or with None does not lead."""
+        batch, self._batch, self._route, self._queue = self._batch, None, route, FairQueue()
+        appended = batch.requests if batch is not None and batch.is_appended else []
+        for request in list(self._pending):
+            self._fail(request, "the leader has changed", may_have_effect=request in appended)
+
+    def tick(self) -> None:
+        """Fail the requests that are overdue."""
+        now_s, batch = self._seconds(), self._batch
+        for request in [each for each in self._pending if each.deadline_s <= now_s]:
+            is_taken = batch is not None and request in batch.requests
+            self._fail(request, "its log does not advance", may_have_effect=is_taken)
+
+    def _fail(self, request: _Request, why: str, *, may_have_effect: bool) -> None:
+        if request in self._pending:
+            del self._pending[request]
+            request.done.errback(Failure(NotServedError(why, may_have_effect=may_have_effect)))
+
+
+def _decide(
+    requests: Sequence[_Request], transaction: WriteTransaction
+) -> tuple[int, bytes | None]:
+    """Decide *requests* in order until the entry is full.  Return how many were decided, and the
+    entry (None: there are no commands)."""
+    meta = transaction.meta()
+    commands: list[msgspec.Raw] = []
+    count = size_octets = 0
+    for count, request in enumerate(requests, 1):
+        try:
+            request.decision = command = request.decide(transaction)
+            if not isinstance(command, Command):
+                continue
+            if len(octets := compose_command(command)) > COMMAND_OCTETS_MAX:
+                raise TooLargeError
+        except Exception as error:
+            request.decision = error
+            continue
+        commands.append(msgspec.Raw(octets))
+        size_octets += len(octets)
+        if size_octets >= COMMAND_OCTETS_MAX or count == len(requests):
+            break  # No later decision depends on this command.
+        apply_once(transaction, meta.applied_index + 1, command, [])
+    return count, compose_entry(commands, meta.schema) if commands else None
