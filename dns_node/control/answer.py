@@ -60,7 +60,8 @@ class Refused:
 
     *needs_force*: the change would take much away, and is made when it is forced; *ways* are the
     options if there are several.  *is_temporary*: the same request may succeed later, for example
-    once there is a leader.  *is_forbidden*: the actor has no right to it.
+    once there is a leader.  *is_forbidden*: the actor has no right to it.  *rcode* is the
+    response code if RFC 2136 prescribes one, and otherwise 0.
     """
 
     problems: tuple[Problem, ...]
@@ -68,6 +69,7 @@ class Refused:
     is_temporary: bool = False
     is_forbidden: bool = False
     ways: tuple[Way, ...] = ()
+    rcode: int = 0
 
     @classmethod
     def because(cls, *reasons: str, is_temporary: bool = False) -> "Refused":

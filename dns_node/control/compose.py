@@ -127,12 +127,11 @@ def compose(
     removals: tuple[Remove, ...] = (),
 ) -> Command:  # fmt: skip
     """Return the command that makes *edits* if all that was *assumed* still holds, proposed at
-    *now_ms* with *operation_id* unless the options have one.  *candidates* and *removals* come from
-    `suggest_zones`."""
+    *now_ms* with *operation_id*.  *candidates* and *removals* come from `suggest_zones`."""
     revision = options.if_revision
     conditions = () if revision is None else (StoreRevisionIs(revision),)
     return Command(
-        operation_id=options.operation or operation_id,
+        operation_id=operation_id,
         proposed_at_ms=now_ms,
         door=actor.door,
         actor=actor.name,

@@ -4,7 +4,7 @@ Pure: it also runs beside the reactor's thread."""
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
-from typing import Any, Final
+from typing import Final
 
 import msgspec
 
@@ -38,13 +38,12 @@ from dns_node.control.sealed_settings import seal_settings
 from dns_node.control.setting_use import check_settings, check_views
 from dns_node.control.signing.large_zones import find_exchanged, find_large
 from dns_node.control.signing.signed_layers import sign_layers
-from dns_node.control.signing.usual_changes import find_usual_zone, sign_usual
-from dns_node.control.signing.zone_signing import holds_as_edited, sign_command
+from dns_node.control.signing.zone_signing import sign_command
 from dns_node.control.view_guard import find_exposure, find_view_effects, views_unchanged
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
-from dns_node.store.reader import LmdbReader
+from dns_node.store.lmdb_view import LmdbView
 from dns_node.store.rewind import revision_at
 
 NO_CLUSTER = (
@@ -53,23 +52,31 @@ NO_CLUSTER = (
 )
 EDITS_MAX: Final = 5000
 """All other changes wait while the nodes apply one: a few tenths of a second for so many."""
-QUICK_OCTETS_MAX: Final = 64 * ITEM_OCTETS
+SMALL_EDITS_MAX: Final = 64
+QUICK_OCTETS_MAX: Final = SMALL_EDITS_MAX * ITEM_OCTETS
 """Preparing a change that costs no more takes about ten milliseconds."""
 
 
 class Circumstances(msgspec.Struct, frozen=True):
     """What a request depends on besides the store: the settings, the time of the cluster, the
-    operation id unless the request has one, the keys of the cluster by their ids, and the machine.
-    """
+    keys of the cluster by their ids, and the machine."""
 
     settings: Settings
     now_ms: int
-    operation_id: bytes
     keys: Mapping[str, bytes]
     host: Host
 
 
-def is_quick(view: LmdbReader, request: Request, options: Options) -> bool:
+def is_small(edits: Edits, options: Options) -> bool:
+    """Return whether *edits* change only a few record sets and keys, so that the leader may decide
+    them between other changes."""
+    operations = edits.operations
+    if options.is_dry_run or edits.large or len(operations) > SMALL_EDITS_MAX:
+        return False
+    return all(each.is_small for each in operations)
+
+
+def is_quick(view: LmdbView, request: Request, options: Options) -> bool:
     """Return whether `prepare` takes so little time that all else can wait for it."""
     if not isinstance(request, Edits):
         return False  # Finding out takes as long.
@@ -87,8 +94,9 @@ def is_quick(view: LmdbReader, request: Request, options: Options) -> bool:
 
 
 def prepare(
-    view: LmdbReader, actor: Actor, request: Request, options: Options, given: Circumstances
-) -> Command | Answer | Edits:
+    view: LmdbView, actor: Actor, request: Edits | Undo | BringBack, options: Options,
+    operation_id: bytes, given: Circumstances,
+) -> Command | Answer | Edits:  # fmt: skip
     """Return the command that carries out *request* for *actor*, or the answer: a refusal, or what
     a dry run comes to.  Edits come back if large zones have to be signed before they can be made.
 
@@ -146,9 +154,9 @@ def prepare(
     new_zones = suggest_zones(
         view, edits.operations, given.settings, given.host, is_name_only=options.is_name_only
     )
-    # This node may be behind: the change is not made if rights, zones or views are others by now.
+    # Outside the leader's order, rights, zones or views may change before the command is applied.
     assumed += rights.conditions
-    command = compose(actor, edits, options, given.now_ms, given.operation_id, assumed, *new_zones)
+    command = compose(actor, edits, options, given.now_ms, operation_id, assumed, *new_zones)
     prepared = sign_command(view, command, given.keys, now_s)
     if isinstance(prepared, Edits):
         prepared = replace(prepared, loss=edits.loss or prepared.loss)
@@ -181,44 +189,7 @@ def prepare(
     return command
 
 
-def prepare_ordinary(
-    view: LmdbReader, actor: Actor, edits: Edits, options: Options, settings: Settings,
-    now_ms: int, operation_id: bytes,
-) -> Command | Refused:  # fmt: skip
-    """Return what `prepare` would for a change that is ordinary (`ordinary.is_ordinary`): none of
-    its other steps applies to one."""
-    actor, assumed = _as_it_is_now(view, actor)
-    operations = edits.operations
-    rights = judge_rights(
-        view, actor, operations, now_ms,
-        is_forced=options.is_forced, is_name_only=options.is_name_only,
-    )  # fmt: skip
-    if rights.problems:
-        return Refused(rights.problems, is_forbidden=True)
-    check_room(view, actor, operations, settings, now_ms)
-    return compose(actor, edits, options, now_ms, operation_id, assumed + rights.conditions)
-
-
-def prepare_usual(
-    native: Any, view: LmdbReader, actor: Actor, edits: Edits, options: Options,
-    given: Circumstances,
-) -> Command | None:  # fmt: skip
-    """Return what `prepare` would for a usual change of a signed zone (`usual_changes`), with the
-    help of the *native* module; None for other changes."""
-    if (zone := find_usual_zone(native, view, edits, options, given.keys)) is None:
-        return None
-    now_ms = given.now_ms
-    plain = prepare_ordinary(
-        view, actor, edits, options, given.settings, now_ms, given.operation_id
-    )
-    if not isinstance(plain, Command) or (signed := sign_usual(view, zone, plain)) is None:
-        return None
-    if edits.preconditions and not holds_as_edited(view, edits.preconditions, zone.apex):
-        return None
-    return signed
-
-
-def _without_zones(view: LmdbReader, operations: Sequence[Operation]) -> Iterator[Operation]:
+def _without_zones(view: LmdbView, operations: Sequence[Operation]) -> Iterator[Operation]:
     """Yield *operations* for a cluster that can't name their zones yet.  One that would go to
     another zone then stays as it is, and is refused as too new."""
     dropped: set[WireName] = set()
@@ -235,7 +206,7 @@ def _unforced(problem: Problem) -> Refused:
     return Refused((problem,), needs_force=True)
 
 
-def _as_it_is_now(view: LmdbReader, actor: Actor) -> tuple[Actor, tuple[Precondition, ...]]:
+def _as_it_is_now(view: LmdbView, actor: Actor) -> tuple[Actor, tuple[Precondition, ...]]:
     """Return *actor* with the rules that its account has by now, and the condition that it still
     has them.  There are none if it was deleted, or has another token or password."""
     if actor.account is None:
@@ -252,7 +223,7 @@ def _as_it_is_now(view: LmdbReader, actor: Actor) -> tuple[Actor, tuple[Precondi
     return actor if rules == actor.rules else replace(actor, rules=rules), (condition,)
 
 
-def _find_edits(view: LmdbReader, request: Request) -> Edits:
+def _find_edits(view: LmdbView, request: Edits | Undo | BringBack) -> Edits:
     """Return what *request* changes; InputError when a revision can't be undone, or for too many
     edits."""
     if isinstance(request, Undo):
@@ -265,7 +236,7 @@ def _find_edits(view: LmdbReader, request: Request) -> Edits:
     return edits
 
 
-def _find_way_back(view: LmdbReader, request: BringBack) -> Edits:
+def _find_way_back(view: LmdbView, request: BringBack) -> Edits:
     revision = request.moment
     if isinstance(revision, datetime):
         revision = revision_at(view, int(revision.timestamp() * 1000))

@@ -1,33 +1,31 @@
-"""The one write path: every change of what the cluster holds goes through `ReplicatedStore.change`.
+"""The one write path: every change of what the cluster holds goes through `ReplicatedStore`.
 
-Doors and duties say what they want as values, and get values back; only doors make text of them.
+The leader puts all requests into one order.  It decides small ones itself (`leader_service`); for
+the others it grants this node a lock (`locked_changes`).  No answer comes from a store that may be
+behind.  Callers pass values and get values back; only interfaces make text of them.
 """
 
 import os
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Awaitable, Callable, Collection, Mapping
 from contextlib import AbstractContextManager, suppress
 from operator import itemgetter
 from typing import Any, Final, Protocol, TypeVar
-from weakref import WeakValueDictionary
 
 from msgspec import structs
 from twisted.internet import reactor as _reactor
-from twisted.internet.defer import DeferredLock
 from twisted.internet.task import deferLater
 from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.operations import command as log
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS, Command, new_operation_id
-from dns_node.cluster.operations.conditions import RIGHTS, find_unmet
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.undo import is_undone
-from dns_node.cluster.operations.zones import PutSigned
+from dns_node.cluster.replication.leader_calls import NotServedError, OlderLeaderError
 from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
-from dns_node.control.answer import Answer, Done, Refused, Visibility, answer_to
-from dns_node.control.collisions import Collisions, Proposed, Tried, Zones
+from dns_node.control.answer import Answer, Done, Refused, Unknown, Visibility, answer_to
 from dns_node.control.consequences import (
     Consequence,
     NamesHidden,
@@ -45,25 +43,19 @@ from dns_node.control.hidden_records import find_hidden_records, may_hide_record
 from dns_node.control.host import Host
 from dns_node.control.jobs import NoteProgress, note_nothing
 from dns_node.control.large_work import LargeWork
-from dns_node.control.ordinary import is_ordinary
-from dns_node.control.preparation import (
-    Circumstances,
-    is_quick,
-    prepare,
-    prepare_ordinary,
-    prepare_usual,
-)
-from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options, Request, Undo
-from dns_node.control.rivals import Rivals
-from dns_node.control.sealed_settings import has_passwords
+from dns_node.control.leader_client import LeaderClient
+from dns_node.control.leader_messages import Delegated, Denied, Submission
+from dns_node.control.leader_service import LeaderService
+from dns_node.control.lock_table import LockTable
+from dns_node.control.locked_changes import LockedChanges, Plan
+from dns_node.control.preparation import NO_CLUSTER, Circumstances, is_small
+from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options, Request, Undo, Update
+from dns_node.control.resources import Resource
 from dns_node.control.signing.large_signing import LargeSigning
-from dns_node.control.signing.under_way import UnderWay
-from dns_node.control.signing.zone_signing import concerns_signed_zone
-from dns_node.control.tries import find_final_outcome
 from dns_node.control.view_guard import find_view_effects
-from dns_node.diagnostics.errors import InputError, StoreError
+from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.dnssec.signing import BadSignatureError
-from dns_node.dns.wire.names import name_text, parse_name
+from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrset import WireName
 from dns_node.store.reader import LmdbReader
 
@@ -92,11 +84,18 @@ async def _know_nothing(apexes: Collection[WireName], *, is_needed: bool) -> Kno
     return {}
 
 
-def _with_hidden(answer: Answer | Edits, hidden: tuple[Consequence, ...]) -> Answer | Edits:
-    """Return *answer*, with what the change has *hidden*."""
-    if not hidden or not isinstance(answer, Done):
-        return answer
-    return structs.replace(answer, consequences=(*answer.consequences, *hidden))
+def _not_made(error: Exception) -> Refused:
+    """Return the refusal of a change that *error* has kept from the log."""
+    if isinstance(error, NotServedError):
+        text = f"{error.why} The change was not made. {error.hint}"
+        return Refused.because(text, is_temporary=True)
+    return Refused.because(str(error), is_temporary=True)
+
+
+def _open(error: NotServedError, operation_id: bytes) -> Unknown:
+    """Return the answer to a request that a leader may have taken before *error*."""
+    rest = "The change was handed on and may still be made; the same operation id gives the answer."
+    return Unknown(operation_id, f"{error.why} {rest}")
 
 
 class ReplicatedStore:
@@ -114,13 +113,12 @@ class ReplicatedStore:
     ):
         self._replica, self._machine, self._settings = replica, machine, settings
         self._large_work = LargeWork()
-        self._under_way = UnderWay(reactor)
-        rivals = Rivals(replica.node, self._find_author, reactor)
-        replica.on_outcomes = rivals.note
-        self._collisions = Collisions(
-            self._try_change, self._try_on_top, self._under_way, rivals, self.shared_view, reactor
+        locks = LockTable(reactor)
+        self._service = LeaderService(replica, locks, self.find_circumstances, self.shared_view)
+        self._leader = LeaderClient(
+            replica.access, locks, lambda: settings().cluster.command_timeout_s, reactor
         )
-        self._turns: WeakValueDictionary[WireName, DeferredLock] = WeakValueDictionary()
+        self._locked = LockedChanges(self, self._leader, replica, reactor.seconds)
         self.large_signing = LargeSigning(self)
         self._chance = b""
         self.keys: Callable[[], Mapping[str, bytes]] = dict
@@ -177,6 +175,35 @@ class ReplicatedStore:
         """Return the path of the open LMDB environment.  Raises StoreError."""
         return str(self.open_machine().writer.path)
 
+    async def catch_up(self) -> None:
+        """Return when this node's store has every change that was acknowledged before this call,
+        on any node.  Raises StoreError with the reason if no leader confirms that."""
+        await self._leader.catch_up()
+
+    async def is_current(self) -> bool:
+        """Catch up for a read, and return False if the store may be behind all the same."""
+        try:
+            await self.catch_up()
+        except StoreError:
+            return False
+        return True
+
+    async def refuse_if_behind(self) -> Refused | None:
+        """Catch up before reading what a change depends on; return its refusal if that fails."""
+        try:
+            await self._require_cluster()
+            await self.catch_up()
+        except StoreError as error:
+            return _not_made(error)
+        return None
+
+    async def _require_cluster(self) -> None:
+        if failure := self._replica.failure:  # The store can still be read, but it may be behind.
+            raise StoreError(self._replica.status().obstacle or f"REPLICATION STOPPED: {failure}")
+        await self.begin(with_keys=False)
+        if not self._has_begun:
+            raise StoreError(NO_CLUSTER)
+
     async def change(
         self,
         actor: Actor,
@@ -184,38 +211,98 @@ class ReplicatedStore:
         options: Options = NO_OPTIONS,
         note_progress: NoteProgress = note_nothing,
     ) -> Answer:
-        """Make one atomic change and return the answer; a dry run is judged here and changes
-        nothing.
+        """Make one atomic change and return the answer; a dry run changes nothing.
 
         The answer comes when the change is applied on this node, or as ``options.wait`` says.  A
         change that would remove much is refused unless it is forced.  Never raises for a request
         that can't be carried out.  *note_progress* hears of the names of large zones that are
         signed.
         """
-        if self._replica.failure:  # The store can still be read, but it may be behind.
-            why = self._replica.status().obstacle or f"REPLICATION STOPPED: {self._replica.failure}"
-            return Refused.because(why, is_temporary=True)
-        answer, options = await self._collisions.change(actor, request, options)
-        if isinstance(answer, Edits):
-            answer = await self.large_signing.change(actor, answer, options, note_progress)
-        if options.operation is not None and not (isinstance(answer, Done) and answer.has_changed):
-            answer = await self._find_earlier(options) or answer
+        deciding = self._decide(actor, request, options)
+        answer = await self._complete(actor, deciding, options, note_progress)
         if isinstance(request, Undo) and isinstance(answer, Refused):
             return await self._explain_undo(actor, request.revision, answer)
-        is_measured = options.is_measured and not options.is_dry_run
-        if is_measured and isinstance(answer, Done) and answer.has_changed:
-            return await self._measure(actor, answer)
         return answer
 
-    async def _find_earlier(self, options: Options) -> Answer | None:
-        """Return the answer to a request with the same id that has made its change meanwhile.  A
-        repetition that is judged by this node would find nothing to do, or a conflict."""
-        earlier = None
-        with suppress(StoreError):
-            earlier = find_final_outcome(self.shared_view(), options)
-        if options.is_dry_run or not (isinstance(earlier, log.Applied) and earlier.changed):
-            return None
-        return answer_to(earlier, (), await self.wait_visible(earlier.revision, options.wait))
+    async def change_as_planned(
+        self,
+        actor: Actor,
+        resources: Collection[Resource],
+        plan: Plan,
+        options: Options = NO_OPTIONS,
+        note_progress: NoteProgress = note_nothing,
+    ) -> Answer:
+        """As `change`, for edits that depend on the store.  *plan* runs when this node has caught
+        up, and other changes of *resources* wait meanwhile.  Raises what *plan* raises, except
+        that a StoreError is a temporary refusal."""
+        deciding = self._decide_plan(actor, resources, plan, options)
+        return await self._complete(actor, deciding, options, note_progress)
+
+    async def _decide_plan(
+        self, actor: Actor, resources: Collection[Resource], plan: Plan, options: Options
+    ) -> Answer | Edits:
+        await self._require_cluster()
+        operation_id = options.operation or self.new_id()
+        return await self._locked.change(actor, plan, options, operation_id, resources)
+
+    async def _decide(self, actor: Actor, request: Request, options: Options) -> Answer | Edits:
+        await self._require_cluster()
+        operation_id, earlier = options.operation or self.new_id(), None
+        is_for_leader = isinstance(request, Edits) and is_small(request, options)
+        if (is_for_leader or isinstance(request, Update)) and not self._replica.proposer.reserve:
+            assert isinstance(request, Edits | Update)
+            try:
+                if (answer := await self._submit(actor, request, options, operation_id)) is not None:
+                    return answer
+            except NotServedError as error:
+                earlier = error if error.may_have_effect else None
+                if not isinstance(error, OlderLeaderError):
+                    return _not_made(error) if earlier is None else _open(earlier, operation_id)
+        try:
+            found = await self._locked.change(actor, request, options, operation_id)
+        except StoreError as error:
+            found = _not_made(error)
+        is_undecided = isinstance(found, Refused) and found.is_temporary
+        return _open(earlier, operation_id) if earlier is not None and is_undecided else found
+
+    async def _submit(
+        self, actor: Actor, request: Edits | Update, options: Options, operation_id: bytes
+    ) -> Answer | None:
+        """Return the leader's answer; None if this node has to prepare the change."""
+        match await self._leader.submit(Submission.of(operation_id, actor, request, options)):
+            case Denied(refused):
+                return refused
+            case Unknown() as unknown:
+                return unknown
+            case Delegated():
+                return None
+            case done:
+                operations = request.operations if isinstance(request, Edits) else ()
+                asked = Command(operation_id, 0, actor.door, actor.name, operations)
+                return answer_to(done, self.find_consequences(asked, done, options))
+
+    async def _complete(
+        self,
+        actor: Actor,
+        deciding: Awaitable[Answer | Edits],
+        options: Options,
+        note_progress: NoteProgress,
+    ) -> Answer:
+        """Return the answer of *deciding*, after what remains to be done without a lock: signing
+        large zones, waiting for other nodes, and measuring."""
+        try:
+            answer = await deciding
+        except (StoreError, BadSignatureError) as error:
+            return _not_made(error)
+        if isinstance(answer, Edits):
+            return await self.large_signing.change(actor, answer, options, note_progress)
+        if not isinstance(answer, Done) or options.is_dry_run:
+            return answer
+        if visibility := await self.wait_visible(answer.revision, options.wait):
+            answer = structs.replace(answer, visibility=visibility)
+        if options.is_measured and answer.has_changed:
+            return await self._measure(actor, answer)
+        return answer
 
     async def _explain_undo(self, actor: Actor, revision: int, answer: Refused) -> Refused:
         """Return *answer*; if *revision* is undone already, with that in place of the conflicts."""
@@ -241,17 +328,6 @@ class ReplicatedStore:
             return structs.replace(answer, extent=extent)
         return answer
 
-    def _find_author(self, revision: int) -> str | None:
-        """Return the node that took the change of *revision*; None if the store can't tell."""
-        with suppress(StoreError):
-            row = self.shared_view().history(revision)
-            return None if row is None else row.node
-        return None
-
-    def find_turn(self, apex: WireName) -> DeferredLock:
-        """Return the lock for doors that try changes of the zone at *apex* again by themselves."""
-        return self._turns.setdefault(apex, DeferredLock())
-
     async def wait_visible(self, revision: int, wait: str) -> Visibility | None:
         """Wait for *revision* as `Options.wait` says; return where it is served, None for
         ``node``."""
@@ -263,71 +339,7 @@ class ReplicatedStore:
         served = tuple(node for node in stored if node not in mute)
         return Visibility(served, late, tuple(sorted((*silent, *mute))))
 
-    async def change_once(self, actor: Actor, edits: Edits, options: Options) -> Answer:
-        """Make a change, and don't try it again if others were quicker.  One that has other large
-        zones signed than those that are ready is refused."""
-        answer, _ = await self._try_change(actor, edits, options)
-        if isinstance(answer, Edits):
-            names = ", ".join(name_text(each.apex) for each in answer.large)
-            why = f"the change concerns too many names of {names} to be made with others"
-            return Refused.because(f"{why}. Change that zone by itself.")
-        return answer
-
-    async def _try_on_top(
-        self, actor: Actor, edits: Edits, options: Options, apex: WireName, proposed: Proposed
-    ) -> Tried | None:
-        """Try a change on top of those that the zone at *apex* has under way.  Return None if it
-        has to wait for them, as one that takes long to prepare does."""
-
-        def prepare_at_once(ahead: LmdbReader) -> Command | Answer | Edits | None:
-            usual = self._prepare_usual(ahead, actor, edits, options)
-            if usual is not None or not is_quick(self.shared_view(), edits, options):
-                return usual
-            return prepare(ahead, actor, edits, options, self._find_circumstances())
-
-        try:
-            await self.large_signing.let_pass(edits)
-            command = self._under_way.sign_on_top(self.shared_view(), edits, apex, prepare_at_once)
-        except (InputError, StoreError, BadSignatureError):
-            return None  # The next try reports them.
-        if command is None:
-            return None
-        return await self._propose(command, options, (apex,), proposed), (apex,)
-
-    async def _try_change(
-        self, actor: Actor, request: Request, options: Options, proposed: Proposed | None = None
-    ) -> Tried:
-        """Try a change once.  A refusal is worth another try if a signed zone may have changed, or
-        what the actor may do."""
-        hidden: Refused | tuple[Consequence, ...] = ()
-        prepared: Command | Answer | Edits | None
-        try:
-            if (prepared := self._prepare_ordinary(actor, request, options)) is None:
-                prepared = await self._prepare(actor, request, options)
-                hidden = await self._find_hidden(actor, request, prepared, options)
-        except InputError as error:
-            return Refused(error.problems), None
-        except (StoreError, BadSignatureError) as error:
-            return Refused.because(str(error), is_temporary=True), None
-        if isinstance(hidden, Refused):
-            return hidden, None
-        if not isinstance(prepared, Command):
-            return _with_hidden(prepared, hidden), None
-        signed = tuple([each.apex for each in prepared.operations if isinstance(each, PutSigned)])
-        answer = await self._propose(prepared, options, signed, proposed)
-        if not isinstance(answer, Refused):
-            return _with_hidden(answer, hidden), None
-        return answer, signed if signed or self._is_outdated(prepared) else None
-
-    def _is_outdated(self, command: Command) -> bool:
-        """Return whether rights have changed since the unsigned *command* was prepared, or another
-        node has begun to sign its zone."""
-        rights = tuple(each for each in command.preconditions if isinstance(each, RIGHTS))
-        with self.view() as view:
-            is_unmet = bool(find_unmet(view, rights))
-            return is_unmet or concerns_signed_zone(view, command.operations, self.keys())
-
-    async def _find_hidden(
+    async def find_hidden(
         self, actor: Actor, request: Request, prepared: Command | Answer | Edits, options: Options
     ) -> Refused | tuple[Consequence, ...]:
         """Return what the new zones that *request* names hide: domains from the clients of the
@@ -357,7 +369,7 @@ class ReplicatedStore:
             found.append(NamesHidden(domains))
         return tuple(found)
 
-    def _new_id(self) -> bytes:
+    def new_id(self) -> bytes:
         """Return an operation id.  Random octets are fetched for many at once, because other
         threads may run during each system call, and this one then waits for its turn."""
         if not self._chance:
@@ -376,76 +388,14 @@ class ReplicatedStore:
 
         return await self._large_work.run(name, look)
 
-    def _prepare_ordinary(
-        self, actor: Actor, request: Request, options: Options
-    ) -> Command | Refused | None:
-        """Return what `prepare_ordinary` or `prepare_usual` does; None for other changes."""
-        view = self.shared_view()
-        if not isinstance(request, Edits):
-            return None
-        if not is_ordinary(view, request, options):
-            return self._prepare_usual(view, actor, request, options)
-        now_ms = self._replica.progress.now_ms()
-        return prepare_ordinary(
-            view, actor, request, options, self._settings(), now_ms, self._new_id()
-        )
+    def find_circumstances(self) -> Circumstances:
+        """Return what a change depends on besides the store, on this node now."""
+        return Circumstances(self._settings(), self.now_ms(), self.keys(), self.host)
 
-    def _prepare_usual(
-        self, view: LmdbReader, actor: Actor, edits: Edits, options: Options
-    ) -> Command | None:
-        if (native := self.open_machine().native) is None:
-            return None
-        return prepare_usual(native, view, actor, edits, options, self._find_circumstances())
-
-    def _find_circumstances(self) -> Circumstances:
-        settings, now_ms = self._settings(), self.now_ms()
-        return Circumstances(settings, now_ms, self._new_id(), self.keys(), self.host)
-
-    async def _prepare(
-        self, actor: Actor, request: Request, options: Options
-    ) -> Command | Answer | Edits:
-        """Return what `prepare` does; what takes long is done in another thread, so that the node
-        goes on."""
-        has_secrets = isinstance(request, Edits) and has_passwords(request.operations)
-        await self.begin(with_keys=has_secrets)
-        given = self._find_circumstances()
-        await self.large_signing.let_pass(request)
-        view = self.shared_view()
-        if is_quick(view, request, options):
-            return prepare(view, actor, request, options, given)
-
-        def work() -> Command | Answer | Edits:
-            with self.open_machine().writer.lend() as view:
-                return prepare(view, actor, request, options, given)
-
-        return await self._large_work.run(actor.name, work)
-
-    async def _propose(
-        self, command: Command, options: Options, signed: Zones, proposed: Proposed | None
-    ) -> Answer:
-        """Return the answer to *command*, which has rows for the *signed* zones."""
-        deadline_s = float(self._settings().cluster.command_timeout_s)
-        is_new = options.operation is None
-        outcome = None
-        if signed:
-            self._under_way.begin(signed, command)
-        try:
-            waiting = self._replica.propose(command, deadline_s, is_new=is_new)
-            if proposed is not None:
-                proposed()
-            outcome = await waiting
-        finally:
-            if signed:
-                self._under_way.end(signed, is_made=isinstance(outcome, log.Applied))
-        if not isinstance(outcome, log.Applied):
-            return answer_to(outcome)
-        visibility = await self.wait_visible(outcome.revision, options.wait)
-        found = self._find_consequences(command, outcome, options)
-        return answer_to(outcome, found, visibility)
-
-    def _find_consequences(
+    def find_consequences(
         self, command: Command, done: log.Applied, options: Options
     ) -> tuple[Consequence, ...]:
+        """Return what else the user should know of *command*, which is *done*."""
         has_settings = PutSetting in map(type, command.operations)
         has_zones = command.candidates or (done.zones and min(map(_serial_of, done.zones)) < 0)
         settings = self._settings()

@@ -14,7 +14,7 @@ from dns_node.control.access.rules import Need, Rule, known_rules
 from dns_node.control.mass_removal import Loss
 from dns_node.control.signing.zone_keys import ZoneKeys
 from dns_node.dns.wire.rrset import Node, WireName
-from dns_node.store.rows import AccountRow, StateView
+from dns_node.store.rows import AccountRow
 
 FORCE = "force"
 NAME_ONLY = "name-only"
@@ -122,7 +122,8 @@ class Edits:
     *reason* is for the history, unless the options give one.  *loss* is what the change takes away,
     if the caller has counted it (zone files); None: it is counted before the change is proposed.
     For each of the *large* zones, an empty `PutSigned` among the operations keeps the place.
-    *has_serial*: they give the zone its serial, which the date does not raise then.
+    *has_serial*: they give the zone its serial, which the date does not raise then.  *notes* are
+    added to the answer to a plan (`locked_changes.Plan`) if its change is made.
     """
 
     operations: tuple[Operation, ...]
@@ -131,6 +132,7 @@ class Edits:
     loss: Loss | None = None
     large: tuple[LargeZone, ...] = ()
     has_serial: bool = False
+    notes: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,7 +150,17 @@ class BringBack:
     moment: int | datetime
 
 
-Request = Edits | Undo | BringBack
+class Update(msgspec.Struct, frozen=True, array_like=True, tag="update"):
+    """The UPDATE message *octets* (RFC 2136) for the zone at *apex*, as the clients of the view
+    *view_name* have it ('': the base zone).  It came in this *period* (`operation_ids`)."""
+
+    apex: WireName
+    octets: bytes
+    view_name: str
+    period: int
+
+
+Request = Edits | Undo | BringBack | Update
 
 
 class Options(msgspec.Struct, frozen=True):
@@ -158,9 +170,7 @@ class Options(msgspec.Struct, frozen=True):
     *is_forced* allows it to take much away: records, the signatures of a zone, the names of others.
     *is_name_only*: a zone that is made for a new name holds only that name.  *operation* repeats an
     earlier change whose outcome was unknown: it is made only once.  *is_measured*: the answer says
-    how much has changed, as that to a dry run does.  *find_unused_id* returns the *operation* for
-    another try after any refusal, or None.  *has_later_tries*: the caller looks for the outcome of
-    *operation* by `tries.find_last_try`.
+    how much has changed, as that to a dry run does.
     """
 
     wait: str = "node"
@@ -171,8 +181,6 @@ class Options(msgspec.Struct, frozen=True):
     reason: str = ""
     operation: bytes | None = None
     is_measured: bool = False
-    find_unused_id: Callable[[StateView], bytes | None] | None = None
-    has_later_tries: bool = False
 
 
 NO_OPTIONS = Options()

@@ -10,14 +10,12 @@ from dns_node.control.answer import Answer, Refused
 from dns_node.control.known_views import check_view, find_sections, view_layers
 from dns_node.control.replicated_store import ReplicatedStore
 from dns_node.control.request import Actor, Edits, Options
-from dns_node.control.tries import find_next_options
+from dns_node.control.resources import Resource
+from functools import partial
 from dns_node.control.view_contents import Nodes, empty_view, fill_view
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.wire.rrset import WireName
 from dns_node.store.reader import LmdbReader
-
-TRIES_MAX: Final = 3
-"""The comparison is made again when somebody has changed the zone meanwhile."""
 
 
 async def load_view(
@@ -67,17 +65,10 @@ async def _change(
     if not actor.may(need, store.now_ms()):
         refused = Refused.because(f"{actor.name} has no right to update {need.zone or 'all zones'}")
         return Refused(refused.problems, is_forbidden=True)
-    for _ in range(TRIES_MAX):
-        try:
-            edits = await store.plan(actor.name, plan)
-        except InputError as error:
-            return Refused(error.problems)
-        answer = await store.change(actor, edits, options)
-        if not isinstance(answer, Refused):
-            break
-        with store.view() as view:
-            later = find_next_options(view, options)
-            if later is None or not find_unmet(view, edits.preconditions):
-                break
-        options = later
-    return answer
+    zones = () if apex is None else (Resource.zone(apex),)
+    try:
+        return await store.change_as_planned(
+            actor, zones, partial(store.plan, actor.name, plan), options
+        )
+    except InputError as error:
+        return Refused(error.problems)

@@ -280,6 +280,10 @@ class LmdbView:
         value = self._get(rows.compose_key(key), self._tables.kv)
         return None if value is None else value.decode()
 
+    def key_octets(self) -> int:
+        """Return about how much all keys and their values take."""
+        return used_octets(self._transaction.stat(self._tables.kv))
+
     def values(self, beginning: str = "") -> Iterator[tuple[str, str]]:
         """Yield (key, value) of the key-value store, for the keys with this *beginning*."""
         return self._texts(b"k" + beginning.encode())

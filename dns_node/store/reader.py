@@ -102,10 +102,6 @@ class LmdbReader(LmdbView):
         apexes = (layout.parse_zone_key(key) for key, _ in self._from(self._tables.retired))
         return {apex for apex in apexes if not self.has_zone(apex)}
 
-    def key_octets(self) -> int:
-        """Return about how much all keys and their values take."""
-        return used_octets(self._transaction.stat(self._tables.kv))
-
     def reset(self) -> None:
         """Release the pages of the current revision."""
         if self._transaction is not None:

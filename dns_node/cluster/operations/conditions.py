@@ -15,7 +15,7 @@ from dns_node.cluster.operations.wording import (
     shortened,
 )
 from dns_node.config.cluster_settings import VIEWS
-from dns_node.dns.wire.names import ROOT, BadName, name_text, parse_name
+from dns_node.dns.wire.names import ROOT, name_text
 from dns_node.dns.wire.rrset import RRset, WireName
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.dns.wire.soa import SOA_OCTETS_MIN, with_serial
@@ -311,8 +311,6 @@ Precondition = (
     | RightsAre
     | IsInZone
 )
-RIGHTS = RightsAre, IsInZone
-"""The conditions on which one node judged an actor's rights; apply checks them again."""
 
 
 def find_unmet(view: StateView, preconditions: tuple[Precondition, ...]) -> list[str]:
@@ -325,12 +323,9 @@ def find_unmet(view: StateView, preconditions: tuple[Precondition, ...]) -> list
     return found
 
 
-def find_collisions(reasons: Iterable[str]) -> tuple[WireName, ...]:
-    """Return the zones in which another change came first, by the *reasons* of a refusal."""
-    try:
-        return tuple(parse_name(each[1]) for each in map(_OTHER_SERIAL.fullmatch, reasons) if each)
-    except BadName:
-        return ()  # Reasons quote what clients have sent, and apply must not fail over that.
+def is_serial_conflict(reasons: Iterable[str]) -> bool:
+    """Return whether the *reasons* of a refusal say that another change of a zone came first."""
+    return any(map(_OTHER_SERIAL.fullmatch, reasons))
 
 
 def _comparable(rrset: RRset | None) -> RRset | None:

@@ -25,8 +25,6 @@ CALL, REPLY = "call", "reply"
 TICK_S: Final = 0.1
 CALLS_MAX: Final = 8192
 """Maximum number of calls of one member that the leader works on at the same time."""
-REPLY_S: Final = 45.0
-"""Maximum wait for a leader that stays reachable.  Its own deadlines are shorter."""
 
 Handler = Callable[[str, bytes], Awaitable[bytes]]
 """Returns the result for the id of the caller and the arguments.  May raise NotServedError."""
@@ -124,17 +122,23 @@ class LeaderCalls:
     # The caller's side
 
     async def call(
-        self, method: str, arguments: bytes, timeout_s: float, *, has_effect: bool = False
+        self,
+        method: str,
+        arguments: bytes,
+        timeout_s: float,
+        *,
+        wait_s: float = 0.0,
+        has_effect: bool = False,
     ) -> bytes:
         """Return the leader's result.  A call that *has_effect* must be safe to repeat.
 
-        Raises NotServedError if no leader takes the call within *timeout_s*, or if the local store
-        does not catch up within that time again."""
+        Raises NotServedError if no leader answers within *timeout_s*, or if the local store does
+        not catch up within that time again.  A leader that stays reachable has *wait_s* more."""
         deadline_s = self._clock.seconds() + timeout_s
         may_have_effect, refusal = False, ""
         try:
             while True:
-                reply = await self._send(method, arguments, has_effect=has_effect)
+                reply = await self._send(method, arguments, deadline_s + wait_s, has_effect)
                 if reply is not None and reply.status == "served":
                     may_have_effect = has_effect
                     await self._wait_applied(reply.applied_index, timeout_s)
@@ -157,7 +161,7 @@ class LeaderCalls:
         if route is not None and self._cluster.takes_calls(route[0]):
             self._transmit(route[0], _Call(next(self._numbers), route[1], method, arguments))
 
-    async def _send(self, method: str, arguments: bytes, *, has_effect: bool) -> _Reply | None:
+    async def _send(self, method: str, arguments: bytes, end_s: float, has_effect: bool) -> _Reply | None:
         """Return the reply to one attempt; None if nothing was sent."""
         cluster = self._cluster
         if (route := cluster.find_route()) is None:
@@ -165,7 +169,7 @@ class LeaderCalls:
         leader, term = route
         if not cluster.takes_calls(leader):
             raise OlderLeaderError(f"node {leader} leads, and runs an older release.")
-        number, end_s = next(self._numbers), self._clock.seconds() + REPLY_S
+        number = next(self._numbers)
 
         def is_over() -> bool:
             if not has_effect and cluster.find_outage("", is_overdue=False):

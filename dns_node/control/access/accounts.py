@@ -15,6 +15,7 @@ from hashlib import sha256
 
 from msgspec.structs import replace
 
+from dns_node.control.resources import Resource
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import AccountIs
 from dns_node.cluster.operations.secrets import ACCOUNT_OCTETS_MAX, PutAccount
@@ -31,7 +32,6 @@ from dns_node.store.rows import AccountRow
 RULES_OCTETS_MAX = 4000
 SECRET_OCTETS = 24
 IDENTITY_OCTETS = 8
-TRIES_MAX = 5
 
 ADMINISTRATOR = "admin"
 """The account that LOGIN makes when it is needed first."""
@@ -124,9 +124,7 @@ async def make_account(
         )
         return row if password is None else replace(row, password=password, sessions=())
 
-    answer = await change_account(
-        store, actor, name, edit, is_for_all=True, operation=operation, is_new=is_new
-    )
+    answer = await change_account(store, actor, name, edit, operation=operation, is_new=is_new)
     if not isinstance(answer, Done):
         return answer
     with store.view() as view:
@@ -150,31 +148,18 @@ async def change_account(
     name: str,
     edit: Callable[[AccountRow | None], AccountRow],
     *others: Operation,
-    is_for_all: bool = False,
     operation: bytes | None = None,
     is_new: bool = False,
 ) -> Answer:
     """Replace the account *name* by what *edit* makes of it (None: there is none), together with
-    *others*.
+    *others*.  With *is_new*, an account that exists is left alone."""
 
-    If the account changes at the same time, *edit* is called again.  With *is_for_all*, an
-    administrator's change comes through even if the owner of the account changes it all the time.
-    An *operation* has one outcome, so it is tried once.  With *is_new*, an account that exists is
-    left alone.
-    """
-    answer: Answer = Refused.because(f"the account {name} is changed all the time; try again")
-    for attempt in range(1, TRIES_MAX + 1 if operation is None else 2):
-        with store.view() as view:
-            before = None if is_new else view.account(name)
-        operations = (*others, PutAccount(name, edit(before)))
-        is_last = is_for_all and not is_new and attempt == TRIES_MAX
-        conditions = () if is_last else (AccountIs(name, before),)
-        edits = Edits(operations, conditions)
-        answer = await store.change(actor, edits, Options(operation=operation))
-        with store.view() as view:
-            if is_new or not isinstance(answer, Refused) or view.account(name) == before:
-                break
-    return answer
+    async def plan() -> Edits:
+        before = None if is_new else store.shared_view().account(name)
+        return Edits((*others, PutAccount(name, edit(before))), (AccountIs(name, before),))
+
+    options = Options(operation=operation)
+    return await store.change_as_planned(actor, (Resource.account(name),), plan, options)
 
 
 def find_actor(view: LmdbReader, token: str, door: str, address: str) -> Actor | None:

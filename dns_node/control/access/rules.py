@@ -10,7 +10,7 @@ change needs one rule that allows it for each record that it touches.
 
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from functools import lru_cache
 
@@ -55,7 +55,7 @@ _EXAMPLE = "For example: allow read, update on example.com"
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """A rule that was read by `parse_rule`.  Empty *zones*, *names*, *types* or *doors* (some of
+    """A rule that was read from *text*.  Empty *zones*, *names*, *types* or *doors* (some of
     `INTERFACES`) don't limit it; *until_ms* is Unix time."""
 
     verbs: frozenset[str]
@@ -65,6 +65,7 @@ class Rule:
     networks: Networks | None = None
     until_ms: int | None = None
     doors: tuple[str, ...] = ()
+    text: str = field(default="", compare=False)
 
     def allows(self, need: Need, address: str, now_ms: int, door: str = "") -> bool:
         """Return whether a client at *address* ('': on this machine) may do it at *now_ms* through
@@ -113,7 +114,7 @@ def parse_rule(text: str) -> Rule:
     problems += fields.problems()
     if problems:
         raise InputError([Problem(text[:80], problem, _EXAMPLE) for problem in problems])
-    return fields.rule()
+    return fields.rule(text)
 
 
 class _Fields:
@@ -139,8 +140,8 @@ class _Fields:
         if len(self._parts.get("until", ())) > 1:
             yield "until takes one date, such as 2027-01-31."
 
-    def rule(self) -> Rule:
-        """Return the rule; only if there are no problems."""
+    def rule(self, text: str) -> Rule:
+        """Return the rule that was written as *text*; only if there are no problems."""
         parts = self._parts
         until = parts.get("until")
         return Rule(
@@ -151,6 +152,7 @@ class _Fields:
             Networks(parts["from"]) if "from" in parts else None,
             _day_end_ms(until[0]) if until else None,
             tuple(map(str.lower, parts.get("through", ()))),
+            text,
         )
 
 

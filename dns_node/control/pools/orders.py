@@ -15,7 +15,8 @@ from dns_node.control.pools.own_ports import describe_owned
 from dns_node.control.pools.stored import StoredPool, find_obstacle, find_pool
 from dns_node.control.pools.votes import Verdict, health_of, target_of, verdicts_on
 from dns_node.control.request import Actor, Edits, Options
-from dns_node.control.tries import find_final_outcome, find_next_options
+from dns_node.control.resources import Resource
+from functools import partial
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.netblock import address_octets
@@ -33,9 +34,6 @@ from dns_node.store.geo_copy import GeoCopy
 
 if TYPE_CHECKING:
     from dns_node.control.api import NodeApi
-
-TRIES_MAX: Final = 10
-"""Others may change the same pool at the same time."""
 
 PoolEdit = Callable[[Pool | None], Pool | None]
 """Returns what becomes of a pool (None: there is none).  May raise InputError."""
@@ -76,28 +74,16 @@ async def change_pool(
 ) -> Answer:
     """Make *edit* to the pool at *owner*, and give the name the addresses that follow from it.
 
-    Raises InputError for a pool that can't work or can't stand there, and StoreError.
+    Raises InputError for a pool that can't work or can't stand there.
     """
-    with api.store.view() as view:
-        # A repeated edit may not fit the pool that its first attempt has left.
-        if (earlier := find_final_outcome(view, options)) is not None:
-            return answer_to(earlier)
-    for _ in range(TRIES_MAX):
-        answer, condition = await _try_change(api, actor, owner, edit, options)
-        if not isinstance(answer, Refused) or condition is None:
-            break
-        with api.store.view() as view:
-            later = find_next_options(view, options)
-            if later is None or not condition.find_objection(view):
-                break
-        options = later
-    return answer
+    plan = partial(_plan, api, actor, owner, edit, options)
+    return await api.store.change_as_planned(actor, (Resource("pool", owner),), plan, options)
 
 
-async def _try_change(
+async def _plan(
     api: "NodeApi", actor: Actor, owner: WireName, edit: PoolEdit, options: Options
-) -> tuple[Answer, LayerHas | None]:
-    """Return the answer, and what the change has taken the pool to be."""
+) -> Edits | Refused:
+    """Return the edits for *edit*, or why it is refused."""
     with api.store.view() as view:
         stored, zone = find_pool(view, owner), view.enclosing_zone(owner)
         apex = stored.apex if stored else zone[0] if zone else None
@@ -109,7 +95,7 @@ async def _try_change(
     if not all(actor.may(need, api.store.now_ms()) for need in needs):
         return _forbidden(
             f"{actor.name} has no right to update A and AAAA at {plain(owner)}."
-        ), None
+        )
     before = stored.pool if stored else None
     pool = edit(before)
     operations: tuple[Operation, ...]
@@ -126,19 +112,16 @@ async def _try_change(
         if adds_checks(before, pool):
             if not actor.may(Need(CHECKS, plain(apex), plain(owner)), api.store.now_ms()):
                 what = f"{actor.name} has no right to make the nodes check addresses."
-                return _forbidden(what, f"It takes: allow {CHECKS} on {plain(apex)}"), None
+                return _forbidden(what, f"It takes: allow {CHECKS} on {plain(apex)}")
             await _check_targets(api, pool)
         health = health_of(verdicts_on(name_text(owner), pool, api.pools.verdicts))
         answered = stored.answered if stored else ()
         operations = pool_operations(apex, owner, pool, node, health, answered)
         if stored and not options.is_forced and (risk := _risk(stored, pool, api.pools.verdicts)):
-            return Refused((risk,), needs_force=True), None
+            return Refused((risk,), needs_force=True)
         notes = list(_tell_of_change(before, pool) if before else _tell_of_start(pool, node))
     condition = LayerHas(apex, POOLS, owner, POOL, stored.rrset if stored else None)
-    answer = await api.store.change(actor, Edits(operations, (condition,)), options)
-    if isinstance(answer, Done):
-        answer = replace(answer, notes=(*answer.notes, *notes))
-    return answer, condition
+    return Edits(operations, (condition,), notes=tuple(notes))
 
 
 def _forbidden(what: str, cure: str = "") -> Refused:

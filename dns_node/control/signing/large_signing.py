@@ -1,9 +1,9 @@
 """Signs large zones: processes of their own make the signatures (`signing_process`), the rows go
 ahead in slices that nobody sees, and one small command publishes them.
 
-Other changes go on meanwhile.  Those of the zone are taken in at the end; if they are always
-quicker, all nodes hold them back for a moment.  If a node ends in between, nothing has changed, and
-the cluster deletes the rows after an hour.
+Other changes go on meanwhile.  Those of the zone are taken in at the end, the last of them under a
+lock on the zone.  If a node ends in between, nothing has changed, and the cluster deletes the rows
+after an hour.
 """
 
 import secrets
@@ -20,6 +20,10 @@ from twisted.internet.defer import Deferred, ensureDeferred
 from twisted.internet.task import deferLater
 from twisted.internet.threads import deferToThread
 
+from dns_node.control.resources import Resource
+from dns_node.control.locked_changes import Plan
+from dns_node.control.answer import Unknown
+from collections.abc import Collection
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
 from dns_node.cluster.operations.members import Trim
 from dns_node.cluster.operations.staging import StageRows
@@ -54,20 +58,10 @@ from dns_node.store.rows import StageHeader
 SLICES_AHEAD: Final = 2
 """While a slice is written by one node, the next is on its way to another."""
 TRIES_MAX: Final = 30
-"""For a slice that no leader takes, a second apart; and for the last command, if others change the
-zone all the time."""
+"""For a slice, or the last command, that no leader takes; they are a second apart."""
 STARTS_MAX: Final = 3
 """If all contents of the zone are replaced while it is signed."""
 SIGNER: Final = Actor("signer")
-CLOSING: Final = b"closing"
-"""The stage whose only row says for which zone changes are held back."""
-QUICKER_MAX: Final = 2
-"""So often others may be quicker before their changes are held back."""
-HELD_S: Final = 3.0
-"""A change is not held back any longer: the node that wanted it may have ended."""
-LAYER_NAME_S: Final = 0.001
-"""But so much longer for each name in the zone's layers, which the last command signs."""
-LOOK_S: Final = 0.02
 
 reactor: Any = _reactor
 T = TypeVar("T")
@@ -82,10 +76,6 @@ class SignedStore(Protocol):
         """Return a view of the newest revision."""
         ...
 
-    def shared_view(self) -> LmdbReader:
-        """Return a view of the newest revision for use at once."""
-        ...
-
     def now_ms(self) -> int:
         """Return the time of the cluster."""
         ...
@@ -98,8 +88,14 @@ class SignedStore(Protocol):
         """Return what *work* makes of a view of the store, in another thread."""
         ...
 
-    async def change_once(self, actor: Actor, edits: Edits, options: Options) -> Answer:
-        """Make a change, and don't try it again."""
+    async def change(self, actor: Actor, request: Edits) -> Answer:
+        """Make a change."""
+        ...
+
+    async def change_as_planned(
+        self, actor: Actor, resources: Collection[Resource], plan: Plan, options: Options
+    ) -> Answer:
+        """Make the change that *plan* returns under a lock on *resources*."""
         ...
 
 
@@ -121,33 +117,11 @@ class LargeSigning:
         self._turns = Turns(1)
         self.under_way: dict[WireName, tuple[int, int]] = {}
         self._process: SigningProcess | None = None
-        self._held: tuple[int, float] = 0, 0.0
-        """The zone id of the last `CLOSING` stage that was seen, and until when it counts."""
 
     def stop(self) -> None:
         """End what is being signed: a thread waits for it, and the node for its threads."""
         if self._process is not None:
             self._process.kill()
-
-    async def let_pass(self, request: Request) -> None:
-        """Return when *request* may be made: soon, if it is about a zone that is being published.
-        Raises StoreError while the store is closed."""
-        while (stage := self._find_closing(request)) is not None:
-            if self._held[0] != stage.zone_id:
-                self._held = (
-                    stage.zone_id,
-                    reactor.seconds() + find_held_s(self._store.shared_view(), stage),
-                )
-            if reactor.seconds() > self._held[1]:
-                return
-            await deferLater(reactor, LOOK_S)
-
-    def _find_closing(self, request: Request) -> StageHeader | None:
-        view = self._store.shared_view()
-        stage = view.stage(CLOSING)
-        if stage is None or not isinstance(request, Edits):
-            return stage
-        return stage if concerns_zone(view, request.operations, stage.first) else None
 
     def describe(self, apex: WireName) -> str:
         """Return how much of the zone at *apex* is signed, '' when nobody signs it on this node."""
@@ -189,9 +163,8 @@ class LargeSigning:
             return Refused.because("the zone is replaced all the time; try again")
         finally:
             self.under_way = {}
-            # Rows that nobody will publish go, and others change the zone again.
-            left = [] if isinstance(answer, Done) else [each.stage for each in ahead]
-            await self._delete([CLOSING, *left])
+            if not isinstance(answer, Done):
+                await self._delete([each.stage for each in ahead])  # Nobody will publish them.
 
     async def _sign(
         self, actor: Actor, edits: Edits, options: Options, note: NoteProgress, ahead: list[Ahead]
@@ -204,23 +177,13 @@ class LargeSigning:
             actor = replace(actor, rules=None, account=None)
         for each in started:
             await self._write_rows(each, note)
-        refused: Answer = Refused.because("the zone is changed all the time; try again")
-        before: list[Remainder] = []
-        for number in range(TRIES_MAX):
-            if number == QUICKER_MAX:
-                await self.hold_back(started[0].zone.apex)
-            left = [await self._catch_up(each) for each in started]
-            if [each.conditions for each in left] == [each.conditions for each in before]:
-                return refused  # Not because others have changed the zone.
-            places = {each.zone.apex: rest for each, rest in zip(started, left, strict=True)}
-            answer = await self._store.change_once(actor, complete(edits, places), options)
-            if not isinstance(answer, Refused):
-                return answer
-            refused = answer
-            before = [] if answer.is_temporary else left
-            if answer.is_temporary:
-                await _pause()
-        return refused
+
+        async def plan() -> Edits:
+            return complete(edits, {each.zone.apex: await self._catch_up(each) for each in started})
+
+        await plan()  # This leaves little to do while the zones are locked.
+        zones = [Resource.zone(each.apex) for each in edits.large]
+        return await _insist(partial(self._store.change_as_planned, actor, zones, plan, options))
 
     async def _write_rows(self, ahead: Ahead, note: NoteProgress) -> None:
         """Write the signed rows of a zone; nobody sees them yet."""
@@ -271,23 +234,10 @@ class LargeSigning:
     async def _write(self, stage: bytes, octets: bytes) -> Answer:
         """Write a slice.  It may be written twice: the rows are the same."""
         edits = Edits((StageRows(stage, msgspec.Raw(octets), is_single=True),))
-        for tries_left in reversed(range(TRIES_MAX)):
-            answer = await self._store.change_once(SIGNER, edits, NO_OPTIONS)
-            is_final = isinstance(answer, Refused) and not answer.is_temporary
-            if isinstance(answer, Done) or is_final or not tries_left:
-                break
-            await _pause()
+        answer = await _insist(partial(self._store.change, SIGNER, edits))
+        if isinstance(answer, Unknown):
+            return await _insist(partial(self._store.change, SIGNER, edits))
         return answer
-
-    async def hold_back(self, apex: WireName) -> None:
-        """Have all nodes hold back changes of the zone at *apex*, until `let_go`."""
-        await self._delete([CLOSING])  # A node that has ended may have left it.
-        stage = StageRows.of(CLOSING, ((apex, ()),), is_single=True)
-        await self._store.change_once(SIGNER, Edits((stage,)), NO_OPTIONS)
-
-    async def let_go(self) -> None:
-        """Have no node hold back changes any more; never raises."""
-        await self._delete([CLOSING])
 
     async def _delete(self, stages: list[bytes]) -> None:
         """Delete those of *stages* that are there; never raises."""
@@ -295,14 +245,18 @@ class LargeSigning:
             with self._store.view() as view:
                 found = tuple(each for each in stages if view.stage(each) is not None)
             if found:
-                await self._store.change_once(SIGNER, Edits((Trim(0, (), found),)), NO_OPTIONS)
+                await self._store.change(SIGNER, Edits((Trim(0, (), found),)))
 
 
-def find_held_s(view: LmdbReader, closing: StageHeader) -> float:
-    """Return for how long changes are held back at most by the stage *closing*."""
-    header = view.zone(parse_owner_key(closing.first))
-    layers = () if header is None else header.layers
-    return HELD_S + LAYER_NAME_S * sum(layer.edited.names for layer in layers)
+async def _insist(change: Callable[[], Awaitable[Answer]]) -> Answer:
+    """Return the answer to *change*, which is repeated while no leader takes it: minutes of signing
+    should not be lost to an election."""
+    for _ in range(TRIES_MAX - 1):
+        answer = await change()
+        if not (isinstance(answer, Refused) and answer.is_temporary):
+            return answer
+        await _pause()
+    return await change()
 
 
 def _check(answer: Answer) -> None:

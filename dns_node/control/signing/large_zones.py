@@ -231,14 +231,6 @@ def _postpone(keys: ZoneKeys, by_ms: int) -> ZoneKeys:
     return msgspec.structs.replace(keys, until_ms=keys.until_ms + by_ms)
 
 
-def concerns_zone(view: LmdbReader, operations: Iterable[Operation], apex_key: bytes) -> bool:
-    """Return whether *operations* change the zone with that owner key at its apex."""
-    return any(
-        found is not None and owner_key(found[0]) == apex_key
-        for found in find_zones(view, operations)
-    )
-
-
 def find_changed(view: LmdbReader, apex: WireName, since: int) -> Iterator[WireName]:
     """Yield the names of the zone at *apex* whose records were edited after the revision *since*.
     Raises ReplacedError if the history does not say."""

@@ -402,11 +402,10 @@ def plan_renewal(
     keys: Mapping[str, bytes],
     now_s: int,
     after: WireName | None = None,
-    names_max: int = RENEWED_MAX,
 ) -> tuple[Edits | None, WireName | None]:
-    """Return what renews the signatures at up to *names_max* of the zone's next names *after* one,
-    None when these are valid for long enough; and the last name that was looked at (None: all).
-    With NSEC3, names above them count too: their records are looked at again."""
+    """Return what renews the signatures at up to `RENEWED_MAX` of the zone's next names *after*
+    one, None when these are valid for long enough; and the last name that was looked at (None:
+    all).  With NSEC3, names above them count too: their records are looked at again."""
     header = view.zone(apex)
     if header is None or not is_ours(view, apex, header, keys):
         return None, None
@@ -419,7 +418,7 @@ def plan_renewal(
             due[owner] = dict(node)
             above = len(labels(owner)) - len(labels(apex)) if is_hashed else 1
             concerned += max(1, above)
-        if concerned >= names_max or looked_at == LOOKED_AT_MAX:
+        if concerned >= RENEWED_MAX or looked_at == LOOKED_AT_MAX:
             last = owner
             break
     retired = view.retired_serial(apex)  # In a restored store, it is later than that of the zone.

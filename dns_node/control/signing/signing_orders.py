@@ -10,12 +10,12 @@ from twisted.internet.threads import deferToThread
 from dns_node.cluster.operations.conditions import find_unmet
 from dns_node.control.answer import Answer, Refused
 from dns_node.control.api import NodeApi
-from dns_node.control.collisions import TRIES_MAX
+from dns_node.control.resources import Resource
+from dns_node.control.answer import Done
 from dns_node.control.jobs import NoteProgress, note_nothing
 from dns_node.control.replicated_store import ReplicatedStore
 from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.control.signing.delegation_steps import plan_off
-from dns_node.control.signing.large_signing import QUICKER_MAX
 from dns_node.control.signing.parent_ds import ParentDs, ask_parent
 from dns_node.control.signing.signed_by_us import (
     plan_denial,
@@ -30,7 +30,6 @@ from dns_node.control.signing.wanted_keys import KeyWish
 from dns_node.control.signing.zone_keys import WANTED, ParentSet, ds_rdata
 from dns_node.control.signing.zone_signing import find_keys, is_ours
 from dns_node.control.status import find_outdated
-from dns_node.control.tries import find_next_options
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.dnssec.signing import BadSignatureError
 from dns_node.dns.wire.names import name_text
@@ -63,6 +62,8 @@ async def change_signing(
     """
     store = api.store
     await store.begin()
+    if refusal := await store.refuse_if_behind():
+        return refusal
     now_s, keys = store.now_ms() // 1000, store.keys()
     plan: Plan
     if order == "off" and (options.is_forced or _is_without_our_signatures(api, apex)):
@@ -91,53 +92,28 @@ async def change_signing(
             make_plan = partial(plan_signing, is_forced=options.is_forced)
         plan = partial(make_plan, apex=apex, wish=wish, keys=keys, now_s=now_s)
     try:
-        answer = await change_as_planned(store, actor, apex, plan, options, note_progress)
+        return await change_zone(store, actor, apex, plan, options, note_progress)
     except InputError as error:
         return Refused(error.problems)
-    except BadSignatureError as error:
-        return Refused.because(str(error))
-    assert answer is not None, "an order has a plan"
-    return answer
 
 
-async def change_as_planned(
+async def change_zone(
     store: ReplicatedStore,
     actor: Actor,
     apex: WireName,
     plan: Plan,
     options: Options = NO_OPTIONS,
     note_progress: NoteProgress = note_nothing,
-) -> Answer | None:
-    """Make the change of the zone at *apex* that *plan* returns; None if it returns none.  It is
-    planned again if others have changed the zone first; if they always do, all nodes hold their
-    changes back for a moment.  Raises what *plan* does."""
-    # An operation has one outcome, so without later tries others may not be quicker even once.
-    quicker_max = QUICKER_MAX if options.operation is None or options.has_later_tries else 0
-    number, is_held = 0, False
-    try:
-        while True:
-            edits = await store.plan(actor.name, plan)
-            if edits is None:
-                return None
-            if edits.large or options.is_dry_run:
-                return await store.change(actor, edits, options, note_progress)
-            if number == quicker_max and not is_held:
-                is_held = True
-                await store.large_signing.hold_back(apex)
-                continue
-            answer = await store.change_once(actor, edits, options)
-            number += 1
-            if not isinstance(answer, Refused):
-                return answer
-            if not find_unmet(store.shared_view(), edits.preconditions):
-                return answer  # Not because others have changed the zone.
-            later = find_next_options(store.shared_view(), options)
-            if later is None or options.if_revision is not None or number == TRIES_MAX:
-                return replace(answer, is_temporary=True)
-            options = later
-    finally:
-        if is_held:
-            await store.large_signing.let_go()
+) -> Answer:
+    """Make the change that *plan* returns while the zone at *apex* is locked.  If it returns None,
+    there is nothing to change.  Raises what *plan* does."""
+
+    def work(view: LmdbReader) -> Edits | Done:
+        return plan(view) or Done(view.revision(), has_changed=False)
+
+    planning = partial(store.plan, actor.name, work)
+    resources = (Resource.zone(apex),)
+    return await store.change_as_planned(actor, resources, planning, options, note_progress)
 
 
 async def _find_parent_set(

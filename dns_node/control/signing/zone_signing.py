@@ -252,13 +252,6 @@ class _EditedView:
         return node if zone_id not in self._signed else without_signing(node) or None
 
 
-def concerns_signed_zone(
-    view: LmdbReader, operations: Sequence[Operation], keys: Mapping[str, bytes]
-) -> bool:
-    """Return whether *operations* change records of a zone that this cluster signs."""
-    return bool(_find_signed(view, find_zones(view, operations), keys))
-
-
 def _find_signed(
     view: LmdbReader, zones: Iterable[ZoneFound], keys: Mapping[str, bytes]
 ) -> dict[int, WireName]:

@@ -10,6 +10,7 @@ from typing import Any
 
 import msgspec
 
+from dns_node.control.resources import Resource
 from dns_node.cluster.operations.conditions import SettingIs
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.cluster_settings import VIEWS, parse_setting, shown_value
@@ -36,8 +37,6 @@ from dns_node.doors.console.requests import Change, EditList, EditView, Request,
 from dns_node.store.rows import StateView
 
 USAGE = "SETTINGS [all | name [value | default | add item | remove item]]"
-TRIES_MAX = 5
-"""Others may change the list at the same time."""
 _GUARDED = re.compile(
     r'\s*(?:(?:force|dry-run|[a-z-]+=(?:"[^"]*"|[^\s"]*))\s+){0,8}views\b', re.IGNORECASE
 )
@@ -107,22 +106,19 @@ async def _edit(
 ) -> VerbReply:
     """Change the list *name* as it is now, whoever else changes it at the same time."""
     setting, subject = find_setting(name), f"setting {name}"
-    for tries_left in reversed(range(TRIES_MAX)):
-        with talk.api.store.view() as view:
-            stored = view.setting(name)
-            try:
-                after, notes = _edited(view, talk.api.settings, name, edit)
-            except InputError as error:
-                return refused(subject, *map(str, error.problems))
+    store = talk.api.store
+
+    async def plan() -> Edits | Refused:
+        view = store.shared_view()
+        try:
+            after, notes = _edited(view, talk.api.settings, name, edit)
+        except InputError as error:
+            return Refused(error.problems)
         change = PutSetting(name, parse_setting(setting, json.dumps(after)))
-        edits = Edits((change,), (SettingIs(name, stored),))
-        answer = await talk.api.store.change(talk.actor, edits, request.options)
-        with talk.api.store.view() as view:
-            is_same = view.setting(name) == stored
-        if not isinstance(answer, Refused) or is_same or not tries_left:
-            break
-    if isinstance(answer, Done):
-        answer = msgspec.structs.replace(answer, notes=(*answer.notes, *notes))
+        return Edits((change,), (SettingIs(name, view.setting(name)),), notes=tuple(notes))
+
+    resources = (Resource.setting(name),)
+    answer = await store.change_as_planned(talk.actor, resources, plan, request.options)
     return reply_to(answer, subject, request.options)
 
 

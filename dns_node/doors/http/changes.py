@@ -145,7 +145,6 @@ def options_of(call: Call, wanted: ChangeOptions) -> Options:
         is_name_only=wanted.name_only,
         reason=wanted.note,
         operation=call.operation,
-        has_later_tries=call.operation is not None,
     )
 
 

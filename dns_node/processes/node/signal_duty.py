@@ -17,7 +17,7 @@ from dns_node.control.signing.bootstrap_signals import (
     find_outdated_signals,
     plan_signals,
 )
-from dns_node.control.signing.signing_orders import change_as_planned
+from dns_node.control.signing.signing_orders import change_zone
 from dns_node.diagnostics.errors import DnsNodeError, StoreError
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
@@ -71,7 +71,7 @@ class SignalDuty:
         while some := dict(islice(left, SIGNALS_MAX)):
             now_s = store.now_ms() // 1000
             plan = partial(plan_signals, apex=apex, signals=some, keys=store.keys(), now_s=now_s)
-            answer = await change_as_planned(store, actor, apex, plan)
+            answer = await change_zone(store, actor, apex, plan)
             if isinstance(answer, Refused):
                 raise StoreError(" ".join(answer.reasons))
 

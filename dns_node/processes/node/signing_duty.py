@@ -7,7 +7,7 @@ from typing import Any, Final
 from twisted.internet.defer import ensureDeferred
 from twisted.python.failure import Failure
 
-from dns_node.control.answer import Refused
+from dns_node.control.answer import Answer, Done, Refused
 from dns_node.control.api import NodeApi
 from dns_node.control.request import NO_OPTIONS, Actor, Edits
 from dns_node.control.signing import signing_orders
@@ -16,7 +16,7 @@ from dns_node.control.signing.bootstrap_signals import find_places
 from dns_node.control.signing.delegation_steps import plan_delegation
 from dns_node.control.signing.parent_ds import ParentDs
 from dns_node.control.signing.signed_by_us import RENEWED_MAX, plan_arrived, plan_renewal, plan_step
-from dns_node.control.signing.signing_orders import change_as_planned
+from dns_node.control.signing.signing_orders import change_zone
 from dns_node.control.signing.zone_keys import (
     EARLY,
     ENDING,
@@ -41,7 +41,6 @@ from dns_node.processes.node.signal_duty import SignalDuty
 from dns_node.store.reader import LmdbReader
 
 DUTY: Final = "renewing signatures"
-TRIES_MAX: Final = 20
 ROLLOVER_S: Final = 60.0
 PATIENCE_S: Final = 86_400
 """How long a rollover waits for a person without an alarm: many parents look at CDS each day."""
@@ -123,9 +122,8 @@ class SigningDuty:
                 edits = edits or plan_step(view, apex, keys, now_s, agreed)
             return edits
 
-        while (answer := await change_as_planned(store, actor, apex, plan)) is not None:
-            if isinstance(answer, Refused):
-                raise StoreError(" ".join(answer.reasons))
+        while _require_done(await change_zone(store, actor, apex, plan)).has_changed:
+            pass
         await self._renew_signatures(apex, actor)
         self._schedule(zone, zone_keys, now_s * 1000)
         return "" if zone_keys is None else _find_alarm(apex, zone_keys, now_s * 1000, found)
@@ -141,28 +139,21 @@ class SigningDuty:
         self._next_s[zone] = self._seconds() + (ROLLOVER_S if is_soon else ROUND_S)
 
     async def _renew_signatures(self, apex: WireName, actor: Actor) -> None:
-        """Renew the signatures that need it, some names at a time: fewer while others change the
-        zone so often that they are always quicker."""
+        """Renew the signatures that need it, some names at a time, so that other changes of the
+        zone wait only briefly."""
         store = self._api.store
-        names_max, tries_left = RENEWED_MAX, TRIES_MAX
         after: WireName | None = None
+        reached = after
+
+        def plan(view: LmdbReader) -> Edits | None:
+            nonlocal reached
+            edits, reached = plan_renewal(view, apex, store.keys(), store.now_ms() // 1000, after)
+            return edits
+
         while True:
-            plan = partial(
-                plan_renewal, apex=apex, keys=store.keys(), now_s=store.now_ms() // 1000,
-                after=after, names_max=names_max,
-            )  # fmt: skip
-            edits, reached = await store.plan(DUTY, plan)
-            answer = None
-            if edits is not None:
-                answer = await store.change_once(actor, edits, NO_OPTIONS)
-            if not isinstance(answer, Refused):
-                after, tries_left = reached, TRIES_MAX
-                if after is None:
-                    return
-            elif not tries_left:
-                raise StoreError(" ".join(answer.reasons))
-            else:
-                names_max, tries_left = max(1, names_max // 4), tries_left - 1
+            _require_done(await change_zone(store, actor, apex, plan))
+            if (after := reached) is None:
+                return
 
     def _end(self, result: Any, apex: WireName) -> None:
         self._is_busy = False
@@ -176,6 +167,13 @@ class SigningDuty:
         name = name_text(apex)
         self._api.alarms.note_duty(f"{DUTY} of {name}", None)
         self._api.alarms.note(f"rollover {name}", waiting)
+
+
+def _require_done(answer: Answer) -> Done:
+    """Return *answer*; raises StoreError unless it is certain that its change was made."""
+    if isinstance(answer, Done):
+        return answer
+    raise StoreError(" ".join(answer.reasons) if isinstance(answer, Refused) else answer.why)
 
 
 def _depends_on_parent(

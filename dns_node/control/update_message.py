@@ -13,7 +13,7 @@ from dns_node.cluster.operations.layers import InView
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.well_formed import TTL_S_MAX
 from dns_node.control.mass_removal import NO_LOSS
-from dns_node.control.request import Edits
+from dns_node.control.request import Edits, Update
 from dns_node.dns.wire.codes import (
     ANY_CLASS,
     FORMERR,
@@ -27,7 +27,7 @@ from dns_node.dns.wire.codes import (
     YXDOMAIN,
     YXRRSET,
 )
-from dns_node.dns.wire.messages import Message, Record
+from dns_node.dns.wire.messages import BULK_LIMITS, Message, Record, parse
 from dns_node.dns.wire.names import BadText, is_subdomain, name_text
 from dns_node.dns.wire.rdata import canonical_rdata, is_meta_type, type_text
 from dns_node.dns.wire.rrset import Node, RRset, WireName
@@ -37,7 +37,9 @@ from dns_node.dns.zone.check import BESIDE_CNAME
 from dns_node.dns.zone.copied import describe_copy, is_copied
 from dns_node.dns.zone.overlay import Overlay
 from dns_node.dns.zone.view import View
-from dns_node.transfers.service.messages import ExchangeOutcome
+from dns_node.store.rows import StateView
+from dns_node.control.answer import Done, Refused
+from dns_node.diagnostics.errors import Problem
 
 WKS: Final = 11
 _USUAL: Final = {A, AAAA, CNAME, MX, NS, PTR, SRV, TXT}
@@ -47,15 +49,24 @@ _SINGLE: Final = (SOA, CNAME, DNAME)
 
 
 class NotDoneError(Exception):
-    """The update is not carried out; *outcome* says why."""
+    """The update is not carried out; *rcode* is the response code."""
 
     def __init__(self, rcode: int, reason: str):
         super().__init__(reason)
-        self.outcome = ExchangeOutcome(rcode, reason)
+        self.rcode = rcode
 
 
 def _refuse(rcode: int, reason: str) -> NoReturn:
     raise NotDoneError(rcode, reason)
+
+
+def resolve_update(view: StateView, update: Update) -> Edits | Done | Refused:
+    """Return the edits that *update* comes to in *view*, or the answer if there are none."""
+    try:
+        edits = read_update(view, parse(update.octets, BULK_LIMITS), update.view_name)
+    except NotDoneError as error:
+        return Refused((Problem("", str(error)),), rcode=error.rcode)
+    return edits if edits.operations else Done(view.revision(), has_changed=False)
 
 
 def read_update(view: View, message: Message, view_name: str = "") -> Edits:
@@ -81,8 +92,8 @@ def read_update(view: View, message: Message, view_name: str = "") -> Edits:
 
 class _Zone:
     """The zone at *apex* before the update, in the view called *view_name* if there is one.
-    *conditions* hold as long as the RRsets that were looked up stay as they are: another node may
-    change them first."""
+    *conditions* hold as long as the RRsets that were looked up stay as they are: another change may
+    come first."""
 
     def __init__(self, view: View, apex: WireName, view_name: str):
         self._view, self.apex, self._view_name = view, apex, view_name
