@@ -33,7 +33,7 @@ from dns_node.control.request import Actor
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import BadText, name_text, parse_name
 from dns_node.dns.wire.rrset import WireName
-from dns_node.store.reader import LmdbReader
+from dns_node.store.lmdb_view import LmdbView
 from dns_node.store.rows import KEY_OCTETS_MAX, VALUE_OCTETS_MAX, compose_key
 
 ROW_OCTETS: Final = 64
@@ -66,7 +66,7 @@ class Share:
         row = compose_key(key)
         return any(start <= row < end for start, end in self.ranges)
 
-    def has_room(self, view: LmdbReader, growth_octets: int) -> bool:
+    def has_room(self, view: LmdbView, growth_octets: int) -> bool:
         """Return whether its keys can grow by *growth_octets*."""
         free_octets = self.size_octets - growth_octets
         for key, value in _rows_in(view, self.ranges):
@@ -80,7 +80,7 @@ _NO_SHARE: Final = Share("these keys", (), 0)
 
 
 def check_room(
-    view: LmdbReader, actor: Actor, operations: Sequence[Operation], settings: Settings, now_ms: int
+    view: LmdbView, actor: Actor, operations: Sequence[Operation], settings: Settings, now_ms: int
 ) -> None:
     """Return if there is room for the keys and comments that *operations* set; otherwise raise
     InputError.  A change that makes nothing larger always has room."""
@@ -106,7 +106,7 @@ def check_room(
 
 
 def _new_values(
-    view: LmdbReader, actor: Actor, operations: Sequence[Operation], now_ms: int
+    view: LmdbView, actor: Actor, operations: Sequence[Operation], now_ms: int
 ) -> dict[str, str | None]:
     """Return the values that *operations* give to keys; None for a key that they delete."""
     values: dict[str, str | None] = {}
@@ -132,7 +132,7 @@ def _row_octets(key: str, value: str | None) -> int:
     return 0 if value is None else ROW_OCTETS + len(compose_key(key)) + len(value.encode())
 
 
-def _share_of(view: LmdbReader, actor: Actor, key: str, limit_octets: int, now_ms: int) -> Share:
+def _share_of(view: LmdbView, actor: Actor, key: str, limit_octets: int, now_ms: int) -> Share:
     """Return the share against which *key* counts if *actor* sets it."""
     size_octets = _share_octets(limit_octets)
     if (apex := _zone_of(key)) is not None:
@@ -187,7 +187,7 @@ def _key_ranges(patterns: Iterable[str]) -> tuple[KeyRange, ...]:
     return tuple((start, end) for start, end in ranges if start < end)
 
 
-def _rows_in(view: LmdbReader, ranges: Iterable[KeyRange]) -> Iterator[tuple[bytes, bytes]]:
+def _rows_in(view: LmdbView, ranges: Iterable[KeyRange]) -> Iterator[tuple[bytes, bytes]]:
     for start, end in ranges:
         for row in view.rows_of("kv", start):
             if row[0] >= end:
@@ -204,12 +204,12 @@ def _describe_refusal(share: Share, size_max_mib: int, is_unlimited: bool) -> Pr
     return Problem("", f"{what}.", f"Delete or shorten some of {share.name}, or {remedy}.")
 
 
-def is_crowded(view: LmdbReader, settings: Settings) -> bool:
+def is_crowded(view: LmdbView, settings: Settings) -> bool:
     """Return whether the common half of the key space has no room for another large value."""
     return view.key_octets() + VALUE_OCTETS_MAX > (settings.kv.size_max_mib << 20) // 2
 
 
-def describe_shortage(view: LmdbReader, settings: Settings) -> str:
+def describe_shortage(view: LmdbView, settings: Settings) -> str:
     """Return the text of the alarm if the key space is full, or if its common half is and that
     limits a zone or an account; otherwise ''.  This reads all notes if the space `is_crowded`."""
     if not is_crowded(view, settings):
@@ -237,7 +237,7 @@ def describe_shortage(view: LmdbReader, settings: Settings) -> str:
     )
 
 
-def _has_limited_account(view: LmdbReader) -> bool:
+def _has_limited_account(view: LmdbView) -> bool:
     """Return whether an account may set only certain keys."""
     rules = (rule for _, account in view.accounts() for rule in known_rules(account.rules))
     return any(rule.names and "keys" in rule.verbs for rule in rules)

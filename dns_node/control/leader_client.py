@@ -1,4 +1,4 @@
-"""A node's side of a change: it submits small requests to the leader, and takes locks for others."""
+"""A node's side of a change: it submits small requests to the leader, and locks for others."""
 
 import os
 from collections.abc import AsyncIterator, Callable

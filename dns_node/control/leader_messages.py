@@ -91,7 +91,7 @@ Decision = Applied | Denied | Unknown | Delegated
 
 
 class LockRequest(msgspec.Struct, frozen=True, array_like=True):
-    """Asks for the exclusive lock called *key* on *resources*.  The result is whether it is held."""
+    """Asks for the exclusive lock called *key* on *resources*.; the result says if it is held."""
 
     key: bytes
     actor: str

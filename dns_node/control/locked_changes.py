@@ -34,7 +34,7 @@ on what was read.  It is called again if these fail although the lock was taken.
 
 _Result = TypeVar("_Result")
 _Prepared = Command | Answer | Edits
-_Attempt = tuple[Precondition, ...], Refused
+_Attempt = tuple[tuple[Precondition, ...], Refused]
 """The preconditions of a command that the log has refused, and the refusal."""
 
 
@@ -124,7 +124,9 @@ class LockedChanges:
     ) -> Answer | Edits:
         store, source = self._store, change.source
         if not callable(source):
-            await store.begin(with_keys=isinstance(source, Edits) and has_passwords(source.operations))
+            await store.begin(
+                with_keys=isinstance(source, Edits) and has_passwords(source.operations)
+            )
             held = find_resources(store.shared_view(), source)
         await self._lock(change, locks, held)
         operation_id = self._resolve_id(change)

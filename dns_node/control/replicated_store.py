@@ -21,6 +21,7 @@ from dns_node.cluster.operations.command import OPERATION_ID_OCTETS, Command, ne
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.undo import is_undone
 from dns_node.cluster.replication.leader_calls import NotServedError, OlderLeaderError
+from dns_node.cluster.replication.proposer import HANDED_ON, answer_of
 from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.config.schema import Settings
@@ -48,8 +49,17 @@ from dns_node.control.leader_messages import Delegated, Denied, Submission
 from dns_node.control.leader_service import LeaderService
 from dns_node.control.lock_table import LockTable
 from dns_node.control.locked_changes import LockedChanges, Plan
+from dns_node.control.operation_ids import resolve_id
 from dns_node.control.preparation import NO_CLUSTER, Circumstances, is_small
-from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options, Request, Undo, Update
+from dns_node.control.request import (
+    NO_OPTIONS,
+    Actor,
+    BringBack,
+    Edits,
+    Options,
+    Request,
+    Undo,
+)
 from dns_node.control.resources import Resource
 from dns_node.control.signing.large_signing import LargeSigning
 from dns_node.control.view_guard import find_view_effects
@@ -90,12 +100,6 @@ def _not_made(error: Exception) -> Refused:
         text = f"{error.why} The change was not made. {error.hint}"
         return Refused.because(text, is_temporary=True)
     return Refused.because(str(error), is_temporary=True)
-
-
-def _open(error: NotServedError, operation_id: bytes) -> Unknown:
-    """Return the answer to a request that a leader may have taken before *error*."""
-    rest = "The change was handed on and may still be made; the same operation id gives the answer."
-    return Unknown(operation_id, f"{error.why} {rest}")
 
 
 class ReplicatedStore:
@@ -247,28 +251,40 @@ class ReplicatedStore:
 
     async def _decide(self, actor: Actor, request: Request, options: Options) -> Answer | Edits:
         await self._require_cluster()
-        operation_id, earlier = options.operation or self.new_id(), None
-        is_for_leader = isinstance(request, Edits) and is_small(request, options)
-        if (is_for_leader or isinstance(request, Update)) and not self._replica.proposer.reserve:
-            assert isinstance(request, Edits | Update)
-            try:
-                if (answer := await self._submit(actor, request, options, operation_id)) is not None:
-                    return answer
-            except NotServedError as error:
-                earlier = error if error.may_have_effect else None
-                if not isinstance(error, OlderLeaderError):
-                    return _not_made(error) if earlier is None else _open(earlier, operation_id)
+        operation_id, lost = options.operation or self.new_id(), None
+        try:
+            if (answer := await self._submit(actor, request, options, operation_id)) is not None:
+                return answer
+        except OlderLeaderError as error:
+            lost = error if error.may_have_effect else None
+        except NotServedError as error:
+            return self._give_up(error, operation_id)
         try:
             found = await self._locked.change(actor, request, options, operation_id)
-        except StoreError as error:
-            found = _not_made(error)
+        except NotServedError as error:
+            return self._give_up(lost or error, operation_id)
         is_undecided = isinstance(found, Refused) and found.is_temporary
-        return _open(earlier, operation_id) if earlier is not None and is_undecided else found
+        return self._give_up(lost, operation_id) if lost and is_undecided else found
+
+    def _give_up(self, error: NotServedError, operation_id: bytes) -> Answer:
+        """Return the answer to a request that no leader has answered.  An outcome in this node's
+        store is final, however far that is behind."""
+        with suppress(StoreError):
+            if not isinstance(found := resolve_id(self.shared_view(), operation_id), bytes):
+                return answer_to(answer_of(found, operation_id))
+        if not error.may_have_effect:
+            return _not_made(error)
+        return Unknown(operation_id, f"{error.why} {HANDED_ON}")
 
     async def _submit(
-        self, actor: Actor, request: Edits | Update, options: Options, operation_id: bytes
+        self, actor: Actor, request: Request, options: Options, operation_id: bytes
     ) -> Answer | None:
-        """Return the leader's answer; None if this node has to prepare the change."""
+        """Return the leader's answer; None if this node has to prepare the change.  So it does
+        while its disk is nearly full: its proposer knows which commands are still taken."""
+        if isinstance(request, Undo | BringBack) or self._replica.proposer.reserve:
+            return None
+        if isinstance(request, Edits) and not is_small(request, options):
+            return None
         match await self._leader.submit(Submission.of(operation_id, actor, request, options)):
             case Denied(refused):
                 return refused

@@ -12,8 +12,10 @@ from dns_node.cluster.operations.conditions import Precondition, RRsetIs, ViewSh
 from dns_node.cluster.operations.layers import InView
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.well_formed import TTL_S_MAX
+from dns_node.control.answer import Done, Refused
 from dns_node.control.mass_removal import NO_LOSS
 from dns_node.control.request import Edits, Update
+from dns_node.diagnostics.errors import Problem
 from dns_node.dns.wire.codes import (
     ANY_CLASS,
     FORMERR,
@@ -38,8 +40,6 @@ from dns_node.dns.zone.copied import describe_copy, is_copied
 from dns_node.dns.zone.overlay import Overlay
 from dns_node.dns.zone.view import View
 from dns_node.store.rows import StateView
-from dns_node.control.answer import Done, Refused
-from dns_node.diagnostics.errors import Problem
 
 WKS: Final = 11
 _USUAL: Final = {A, AAAA, CNAME, MX, NS, PTR, SRV, TXT}

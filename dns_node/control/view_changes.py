@@ -1,9 +1,8 @@
 """Changes of all that a view has in a zone, which depend on what the store holds."""
 
 from collections.abc import Callable
-from typing import Final
+from functools import partial
 
-from dns_node.cluster.operations.conditions import find_unmet
 from dns_node.cluster.operations.needs import Need, plain
 from dns_node.config.schema import Settings
 from dns_node.control.answer import Answer, Refused
@@ -11,7 +10,6 @@ from dns_node.control.known_views import check_view, find_sections, view_layers
 from dns_node.control.replicated_store import ReplicatedStore
 from dns_node.control.request import Actor, Edits, Options
 from dns_node.control.resources import Resource
-from functools import partial
 from dns_node.control.view_contents import Nodes, empty_view, fill_view
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.wire.rrset import WireName

@@ -38,6 +38,8 @@ _log = logging.getLogger("dns_node.kv")
 
 async def answer(api: NodeApi, request: KvRequest, actor: Actor) -> str:
     """Return the reply to one request, without a newline; raises DnsNodeError."""
+    if isinstance(request, Get | Join | Leave):
+        await api.store.is_current()  # The protocol has no way to say that a value may be old.
     match request:
         case Ping():
             return PONG

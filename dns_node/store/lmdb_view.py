@@ -35,6 +35,12 @@ _parse_member = lru_cache(maxsize=64)(rows.parse_member)
 """Each change looks at the account and the member that make it."""
 
 
+def used_octets(stat: Any) -> int:
+    """Return the size of the pages of a table, from LMDB's statistics of it."""
+    pages: int = stat["branch_pages"] + stat["leaf_pages"] + stat["overflow_pages"]
+    return pages * int(stat["psize"])
+
+
 class Tables:
     """The open environment of one store generation, and the handles of its tables."""
 

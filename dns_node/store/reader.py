@@ -13,7 +13,7 @@ from dns_node.store import layout
 from dns_node.store.generation import current_generation, generation_path
 from dns_node.store.lmdb_view import LmdbView, Tables
 from dns_node.store.schema import check_schema
-from dns_node.store.space import find_history_within, used_octets
+from dns_node.store.space import find_history_within
 
 
 class _Ended:

@@ -8,7 +8,7 @@ import lmdb
 
 from dns_node.diagnostics.errors import StoreError
 from dns_node.store.key_history import KeyHistory, holds_key_change
-from dns_node.store.lmdb_view import TABLES, Tables
+from dns_node.store.lmdb_view import TABLES, Tables, used_octets
 from dns_node.store.rows import parse_dead, parse_u64
 
 META_PAGES = 2
@@ -64,9 +64,3 @@ def _dropped_octets(tables: Tables, transaction: Any, horizon: int, rows_max: in
         if row.header is not None and row.revision >= horizon:
             dropped[row.revision] += row.header.names * octets_per_name
     return dropped
-
-
-def used_octets(stat: Any) -> int:
-    """Return the size of the pages of a table, from LMDB's statistics of it."""
-    pages: int = stat["branch_pages"] + stat["leaf_pages"] + stat["overflow_pages"]
-    return pages * int(stat["psize"])

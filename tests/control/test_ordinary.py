@@ -3,6 +3,7 @@
 import asyncio
 
 import pytest
+from dns_node.control.ordinary import is_ordinary
 from hypothesis import event, given
 from hypothesis import strategies as st
 
@@ -14,7 +15,6 @@ from dns_node.cluster.operations.zones import DropZone
 from dns_node.control.access.accounts import SECRET_OCTETS, find_actor, make_account
 from dns_node.control.answer import Done
 from dns_node.control.host import Host
-from dns_node.control.ordinary import is_ordinary
 from dns_node.control.preparation import Circumstances, prepare, prepare_ordinary
 from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.dns.wire.names import parse_name

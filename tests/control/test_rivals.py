@@ -5,6 +5,7 @@ from itertools import count
 
 import dns.update
 import pytest
+from dns_node.control.rivals import CLAIM_S, REMEMBERED_S, WAIT_S, Rivals
 from msgspec import structs
 from twisted.internet.defer import Deferred, ensureDeferred
 from twisted.internet.task import Clock
@@ -16,7 +17,6 @@ from dns_node.cluster.operations.records import Add
 from dns_node.control import replicated_store
 from dns_node.control.answer import Done
 from dns_node.control.request import Edits, Options
-from dns_node.control.rivals import CLAIM_S, REMEMBERED_S, WAIT_S, Rivals
 from dns_node.dns.wire.codes import NOERROR
 from dns_node.dns.wire.messages import BULK_LIMITS, parse
 from dns_node.dns.wire.names import name_text, parse_name

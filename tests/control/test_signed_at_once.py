@@ -4,6 +4,8 @@ import random
 
 import dns.update
 import pytest
+from dns_node.control.signing.under_way import AT_ONCE_MAX
+from dns_node.control.tries import find_last_try, find_next_try
 from twisted.internet.defer import Deferred, ensureDeferred
 
 from dns_node.cluster.operations.command import new_operation_id, parse_outcome
@@ -13,9 +15,7 @@ from dns_node.control.answer import Done, Refused
 from dns_node.control.pools.orders import change_pool, pausing
 from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.control.signing.signing_orders import change_signing
-from dns_node.control.signing.under_way import AT_ONCE_MAX
 from dns_node.control.signing.wanted_keys import KeyWish
-from dns_node.control.tries import find_last_try, find_next_try
 from dns_node.dns.wire.codes import NOERROR
 from dns_node.dns.wire.messages import BULK_LIMITS, parse
 from dns_node.dns.wire.names import parse_name

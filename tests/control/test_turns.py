@@ -1,9 +1,8 @@
 """Callers get their turns in order, or give up waiting."""
 
+from dns_node.control.turns import Turns
 from twisted.internet.defer import ensureDeferred
 from twisted.internet.task import Clock
-
-from dns_node.control.turns import Turns
 
 
 def test_thousands_that_end_their_turns_at_once_are_served_in_order():

@@ -8,6 +8,8 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
+from twisted.internet.defer import ensureDeferred
+
 from dns_node.cluster.operations.command import Command, Outcome, Unknown, compose_entry
 from dns_node.cluster.operations.join_tokens import NONCE_OCTETS, make_token, token_key
 from dns_node.cluster.operations.members import DropMember, FormCluster, PutMember
@@ -36,6 +38,34 @@ NOW_MS = 1_795_219_200_000  # 2026-11-21 00:00 UTC
 ME = Actor("test")
 
 
+class FakeAccess:
+    """Lets the write path of *replica* be its own leader, which decides each request at once."""
+
+    def __init__(self, replica):
+        self._replica, self._handlers = replica, {}
+        self.calls = self.reads = self.sequencer = self
+        self.outage = None
+        """A `NotServedError` for all calls, if a test sets one."""
+
+    def register(self, method, handler):
+        self._handlers[method] = handler
+
+    async def call(self, method, arguments, timeout_s, **_):
+        await self.catch_up(timeout_s)
+        return await self._handlers[method](self._replica.node, arguments)
+
+    def notify(self, method, arguments):
+        ensureDeferred(self._handlers[method](self._replica.node, arguments))
+
+    async def catch_up(self, timeout_s):
+        if self.outage is not None:
+            raise self.outage
+
+    async def decide(self, node, actor, size_octets, decide, timeout_s):
+        decision = self._replica.machine.try_out(decide)
+        return await self._replica.propose(decision) if isinstance(decision, Command) else decision
+
+
 class FakeReplica:
     """Applies every command at once; *visible* and *is_lost* are what the tests set."""
 
@@ -47,6 +77,7 @@ class FakeReplica:
         self.visible: tuple[tuple[str, ...], ...] = (("0", "1", "2"), (), ())
         self.is_lost = False
         self.commands: list[Command] = []
+        self.access, self.proposer = FakeAccess(self), SimpleNamespace(reserve="")
 
     async def propose(
         self, command: Command, deadline_s: float = 5.0, *, is_new: bool = False

@@ -11,6 +11,7 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.control.access.accounts import SECRET_OCTETS, NewAccount, make_account
 from dns_node.control.answer import Done, Refused
 from dns_node.control.request import Edits, Undo, actor_of
+from dns_node.control.update_message import read_update
 from dns_node.dns.wire.codes import FORMERR, NOERROR, NOTZONE, REFUSED, UPDATE, YXDOMAIN
 from dns_node.dns.wire.messages import BULK_LIMITS, Message, Question, Record, compose, parse
 from dns_node.dns.wire.names import parse_name
@@ -18,7 +19,6 @@ from dns_node.dns.wire.rrtypes import SOA, TXT, A
 from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.dns.zone.view import SourceKey
 from dns_node.doors.dynamic_update import REPEATED_MS, TRIES_MAX, update
-from dns_node.doors.update_message import read_update
 from dns_node.store.layout import STORE_SCHEMA
 from tests.doors.fake_node import ME, NOW_MS, FakeNode, ask, session_at
 from tests.doors.http.conftest import Client

@@ -8,13 +8,13 @@ import pytest
 
 from dns_node.config.shared_settings import read_shared
 from dns_node.control.answer import Done, Refused
+from dns_node.control.update_message import read_update
 from dns_node.dns.answer.views import Views
 from dns_node.dns.wire.codes import NOERROR, NXDOMAIN, NXRRSET, YXDOMAIN
 from dns_node.dns.wire.messages import BULK_LIMITS, parse
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrtypes import SOA
 from dns_node.doors.dynamic_update import update
-from dns_node.doors.update_message import read_update
 from dns_node.transfers.client_views import choose_updated_view
 from tests.cluster.operations.commands import add
 from tests.control.layered_node import APEX, ZONE, LayeredNode

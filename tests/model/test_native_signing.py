@@ -9,6 +9,7 @@ from pathlib import Path
 from random import Random
 
 import pytest
+from dns_node.control.signing.under_way import UnderWay
 from hypothesis import event, given
 from hypothesis import strategies as st
 from msgspec.structs import replace
@@ -21,7 +22,6 @@ from dns_node.control.host import Host
 from dns_node.control.mass_removal import NO_LOSS
 from dns_node.control.preparation import Circumstances, prepare, prepare_usual
 from dns_node.control.request import NO_OPTIONS, Edits, Options
-from dns_node.control.signing.under_way import UnderWay
 from dns_node.control.signing.zone_signing import open_keys, put_keys
 from dns_node.dns.dnssec.keys import P256
 from dns_node.dns.dnssec.nsec3 import hash_name, spell_hash

@@ -286,6 +286,12 @@ class PutPublished(LogOperation, frozen=True, tag="published"):
         return ITEM_OCTETS if self.rows else SLOW
 
 
+def uses_default_ttl(operation: LogOperation) -> bool:
+    """Return whether *operation* adds records without a TTL, and so depends on a setting."""
+    edit = operation.edit if isinstance(operation, InView) else operation
+    return isinstance(edit, Add | Replace) and edit.ttl_s is None
+
+
 def find_filled_views(operations: Iterable[LogOperation]) -> Iterator[str]:
     """Yield the names of the views to whose differences *operations* may add."""
     for each in operations:

@@ -10,12 +10,12 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Protocol, TypeVar
 
-from dns_node.store.transaction import WriteTransaction
 from dns_node.cluster.operations.codec import parse_payload
 from dns_node.cluster.operations.command import Outcome
 from dns_node.cluster.replication.executor import Executor
 from dns_node.cluster.replication.journal import Journal
 from dns_node.cluster.replication.raft_messages import LogEntry
+from dns_node.store.transaction import WriteTransaction
 
 GROUP_OCTETS = 1 << 20
 SYNC_EVERY_S = 0.2

@@ -91,7 +91,9 @@ class LeaderAccess:
         parts = self._find_parts()
         if parts is None or (core := parts.consensus.core) is None:
             return False
-        return (core.leader(), core.term) == (leader, term) and parts.memory.may_stand(parts.journal)
+        return (core.leader(), core.term) == (leader, term) and parts.memory.may_stand(
+            parts.journal
+        )
 
     def find_outage(self, refusal: str, *, is_overdue: bool) -> NotServedError | None:
         """Return why no leader answers; None if the call is not overdue and waiting may help."""

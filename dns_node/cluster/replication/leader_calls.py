@@ -161,7 +161,9 @@ class LeaderCalls:
         if route is not None and self._cluster.takes_calls(route[0]):
             self._transmit(route[0], _Call(next(self._numbers), route[1], method, arguments))
 
-    async def _send(self, method: str, arguments: bytes, end_s: float, has_effect: bool) -> _Reply | None:
+    async def _send(
+        self, method: str, arguments: bytes, end_s: float, has_effect: bool
+    ) -> _Reply | None:
         """Return the reply to one attempt; None if nothing was sent."""
         cluster = self._cluster
         if (route := cluster.find_route()) is None:

@@ -1,4 +1,4 @@
-"""From a finished command to its answer: batching on the leader, forwarding from the others, deadlines.
+"""From a finished command to its answer: batching, forwarding to the leader, and deadlines.
 
 This node's own store thread answers a command, by its operation id.  The leader appends it to the
 log.  When the leader changes, the command is handed to the next one, which is safe because an
@@ -52,6 +52,9 @@ and a change of another member waits for them all."""
 
 
 TOO_BUSY = "TOO BUSY: too many changes wait"
+HANDED_ON = (
+    "The change was handed on and may still be made; the same operation id gives the answer."
+)
 
 _Frame = TypeVar("_Frame")
 
@@ -427,14 +430,7 @@ class Proposer:
         if outcome is not None:
             self._answer(pending, outcome)
         elif pending.attempts:
-            self._answer(
-                pending,
-                Unknown(
-                    pending.command.operation_id,
-                    f"{why} The change was handed on and may still be made; "
-                    "the same operation id gives the answer.",
-                ),
-            )
+            self._answer(pending, Unknown(pending.command.operation_id, f"{why} {HANDED_ON}"))
         else:
             self._answer(pending, NotTaken((f"{why} The change was not made. {cure}",)))
 

@@ -153,7 +153,7 @@ class ReadIndex:
         for _ in range(PROBES_MAX):
             if self._has_majority():
                 return
-            self._woken = woken = Deferred()
+            self._woken = woken = Deferred[None]()
             timer = self._clock.callLater(REPEAT_S, self.on_change)
             for node in sorted(quorum.find_voters() - self._confirmed):
                 quorum.send(node, PROBE, msgspec.msgpack.encode(self._round))

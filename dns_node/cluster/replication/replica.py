@@ -15,7 +15,6 @@ from msgspec import structs
 from twisted.internet.defer import Deferred
 from twisted.logger import Logger
 
-from dns_node.cluster.replication.leader_access import LeaderAccess
 from dns_node.cluster.operations.command import Command, Outcome, ProposalOutcome
 from dns_node.cluster.replication.applier import (
     AppliedProgress,
@@ -28,6 +27,7 @@ from dns_node.cluster.replication.housekeeping import Housekeeping, ReplicaSetti
 from dns_node.cluster.replication.incoming import Incoming
 from dns_node.cluster.replication.journal import Journal
 from dns_node.cluster.replication.journal_fit import fit_journal
+from dns_node.cluster.replication.leader_access import LeaderAccess
 from dns_node.cluster.replication.leadership import Leadership
 from dns_node.cluster.replication.log_compaction import REACH_S
 from dns_node.cluster.replication.member_progress import ProgressTracker, Visible

@@ -112,7 +112,7 @@ class Sequencer:
         decision: Any = request.decision
         if isinstance(decision, Exception):
             raise decision
-        return decision  # type: ignore[no-any-return]
+        return decision
 
     @property
     def has_work(self) -> bool:
@@ -171,7 +171,9 @@ class Sequencer:
         if batch is None or not batch.is_appended:
             return
         known = dict(outcomes)
-        ids = {e: e.decision.operation_id for e in batch.requests if isinstance(e.decision, Command)}
+        ids = {
+            e: e.decision.operation_id for e in batch.requests if isinstance(e.decision, Command)
+        }
         if known.keys() >= set(ids.values()):
             self._batch = None
             for request, operation_id in ids.items():

@@ -2,9 +2,9 @@
 
 from collections.abc import Callable
 
-from dns_node.cluster.replication.leader_access import LeaderAccess
 from dns_node.cluster.replication.consensus import QUORUM_CONTACT_S
 from dns_node.cluster.replication.hand_over import HandOver
+from dns_node.cluster.replication.leader_access import LeaderAccess
 from dns_node.cluster.replication.pace import Pace
 from dns_node.cluster.replication.participants import Participants
 from dns_node.cluster.replication.parts import Parts

@@ -4,13 +4,13 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, TypeVar
 
-from dns_node.store.transaction import WriteTransaction
 from dns_node.cluster.operations.apply_entry import apply_entry
 from dns_node.cluster.operations.command import Outcome, parse_outcome
 from dns_node.cluster.replication.applier import Outcomes
 from dns_node.native_module import find_module
 from dns_node.store.reader import LmdbReader, describe_copy, open_copy
 from dns_node.store.shared_reader import SharedReader
+from dns_node.store.transaction import WriteTransaction
 from dns_node.store.writer import StoreWriter
 
 GARBAGE_ROWS = 2000

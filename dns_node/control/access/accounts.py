@@ -15,7 +15,6 @@ from hashlib import sha256
 
 from msgspec.structs import replace
 
-from dns_node.control.resources import Resource
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import AccountIs
 from dns_node.cluster.operations.secrets import ACCOUNT_OCTETS_MAX, PutAccount
@@ -24,6 +23,7 @@ from dns_node.control.access.rules import parse_rule
 from dns_node.control.answer import TOLD_ONCE, Answer, Done, Refused
 from dns_node.control.replicated_store import ReplicatedStore
 from dns_node.control.request import Actor, Edits, Options, actor_of
+from dns_node.control.resources import Resource
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.dns.wire.key_names import is_key_text
 from dns_node.store.reader import LmdbReader

@@ -1,22 +1,22 @@
 """Make, change, pause and remove a pool, for the console and HTTP alike."""
 
 from collections.abc import Callable, Iterator, Mapping
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import LayerHas
 from dns_node.cluster.operations.needs import CHECKS, Need, plain
-from dns_node.control.answer import Answer, Done, Refused, answer_to
+from dns_node.control.answer import Answer, Refused
 from dns_node.control.pools.addresses import addresses_at, find_dead_end, pool_operations, put_pool
 from dns_node.control.pools.own_ports import describe_owned
 from dns_node.control.pools.stored import StoredPool, find_obstacle, find_pool
 from dns_node.control.pools.votes import Verdict, health_of, target_of, verdicts_on
 from dns_node.control.request import Actor, Edits, Options
 from dns_node.control.resources import Resource
-from functools import partial
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.netblock import address_octets
@@ -93,9 +93,7 @@ async def _plan(
     zone_name = None if apex is None else plain(apex)
     needs = [Need("update", zone_name, plain(owner), rrtype) for rrtype in (A, AAAA)]
     if not all(actor.may(need, api.store.now_ms()) for need in needs):
-        return _forbidden(
-            f"{actor.name} has no right to update A and AAAA at {plain(owner)}."
-        )
+        return _forbidden(f"{actor.name} has no right to update A and AAAA at {plain(owner)}.")
     before = stored.pool if stored else None
     pool = edit(before)
     operations: tuple[Operation, ...]

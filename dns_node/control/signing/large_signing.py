@@ -8,7 +8,7 @@ after an hour.
 
 import secrets
 from collections import deque
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Collection, Mapping
 from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass, replace
 from functools import partial
@@ -20,23 +20,20 @@ from twisted.internet.defer import Deferred, ensureDeferred
 from twisted.internet.task import deferLater
 from twisted.internet.threads import deferToThread
 
-from dns_node.control.resources import Resource
-from dns_node.control.locked_changes import Plan
-from dns_node.control.answer import Unknown
-from collections.abc import Collection
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
 from dns_node.cluster.operations.members import Trim
 from dns_node.cluster.operations.staging import StageRows
-from dns_node.control.answer import Answer, Done, Refused
+from dns_node.control.answer import Answer, Done, Refused, Unknown
 from dns_node.control.jobs import NoteProgress
 from dns_node.control.large_work import Turns
-from dns_node.control.request import NO_OPTIONS, Actor, Edits, LargeZone, Options, Request
+from dns_node.control.locked_changes import Plan
+from dns_node.control.request import Actor, Edits, LargeZone, Options
+from dns_node.control.resources import Resource
 from dns_node.control.signing.large_zones import (
     CAUGHT_UP,
     Remainder,
     ReplacedError,
     complete,
-    concerns_zone,
     find_current,
     find_remainder,
 )
@@ -51,9 +48,8 @@ from dns_node.control.signing.zone_keys import compose_keys
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
-from dns_node.dns.zone.node_row import compose_node, parse_owner_key
+from dns_node.dns.zone.node_row import compose_node
 from dns_node.store.reader import LmdbReader
-from dns_node.store.rows import StageHeader
 
 SLICES_AHEAD: Final = 2
 """While a slice is written by one node, the next is on its way to another."""

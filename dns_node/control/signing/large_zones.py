@@ -20,7 +20,6 @@ from dns_node.control.signing.zone_signing import (
     SIGNED_AT_ONCE,
     find_due,
     find_edited,
-    find_zones,
     is_ours,
     is_signed_with,
     later_soa,
@@ -32,17 +31,16 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import Node, WireName
 from dns_node.dns.wire.rrtypes import NSEC3PARAM, SOA, ZONEMD
-from dns_node.dns.zone.node_row import owner_key
 from dns_node.dns.zone.nsec_chain import OF_SIGNER, without_signing
 from dns_node.dns.zone.signed import is_signed
-from dns_node.store.reader import LmdbReader
+from dns_node.store.lmdb_view import LmdbView
 
 CAUGHT_UP: Final = 100
 """So many names that have changed meanwhile are signed with the last command."""
 
 
 def find_large(
-    view: LmdbReader, edits: Edits, keys: Mapping[str, bytes], now_s: int, *, is_forced: bool
+    view: LmdbView, edits: Edits, keys: Mapping[str, bytes], now_s: int, *, is_forced: bool
 ) -> Edits:
     """Return *edits* with the zones that have to be signed ahead.  Raises InputError for what can't
     be signed."""
@@ -67,7 +65,7 @@ def find_large(
 
 
 def _find_file(
-    view: LmdbReader, operation: PublishRows, keys: Mapping[str, bytes], *, is_forced: bool
+    view: LmdbView, operation: PublishRows, keys: Mapping[str, bytes], *, is_forced: bool
 ) -> LargeZone | None:
     """Return the zone that a large file replaces, if it is signed here."""
     apex, header = operation.apex, view.zone(operation.apex)
@@ -94,7 +92,7 @@ def _find_file(
 
 
 def _find_restored(
-    view: LmdbReader, operation: RestoreZone, keys: Mapping[str, bytes], now_s: int
+    view: LmdbView, operation: RestoreZone, keys: Mapping[str, bytes], now_s: int
 ) -> LargeZone | None:
     """Return the zone that UNDO brings back, if most of its signatures have to be made again."""
     apex, dead = operation.apex, view.dead_zone(operation.zone_id)
@@ -125,7 +123,7 @@ def _is_order(apex: WireName, what: str, orders: str) -> InputError:
     return InputError([Problem("UNDO", what, cure)])
 
 
-def find_exchanged(view: LmdbReader, zones: Iterable[LargeZone]) -> Loss:
+def find_exchanged(view: LmdbView, zones: Iterable[LargeZone]) -> Loss:
     """Return what is lost if *zones* get the contents that they had before."""
     found = []
     for zone in zones:
@@ -136,7 +134,7 @@ def find_exchanged(view: LmdbReader, zones: Iterable[LargeZone]) -> Loss:
 
 
 def find_current(
-    view: LmdbReader, zones: Iterable[LargeZone], keys: Mapping[str, bytes]
+    view: LmdbView, zones: Iterable[LargeZone], keys: Mapping[str, bytes]
 ) -> tuple[LargeZone, ...]:
     """Return *zones* as they are by now: others may have been signed before them."""
     found = []
@@ -170,7 +168,7 @@ class ReplacedError(Exception):
 
 
 def find_remainder(
-    view: LmdbReader,
+    view: LmdbView,
     zone: LargeZone,
     stage: bytes,
     since: int,
@@ -231,7 +229,7 @@ def _postpone(keys: ZoneKeys, by_ms: int) -> ZoneKeys:
     return msgspec.structs.replace(keys, until_ms=keys.until_ms + by_ms)
 
 
-def find_changed(view: LmdbReader, apex: WireName, since: int) -> Iterator[WireName]:
+def find_changed(view: LmdbView, apex: WireName, since: int) -> Iterator[WireName]:
     """Yield the names of the zone at *apex* whose records were edited after the revision *since*.
     Raises ReplacedError if the history does not say."""
     if view.meta().history_horizon > since + 1:

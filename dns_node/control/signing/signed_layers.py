@@ -32,15 +32,13 @@ from dns_node.dns.zone.pool_choices import POOLS, compose_choices, parse_choices
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.view import Layer
 from dns_node.store.changed_zone import ChangedRows, NodeChanges
-from dns_node.store.reader import LmdbReader
+from dns_node.store.lmdb_view import LmdbView
 
 _SIGNED: Final = (PutSigned, PublishRows, RestoreZone)
 """The operations by which a zone gets signed rows."""
 
 
-def sign_layers(
-    view: LmdbReader, command: Command, keys: Mapping[str, bytes], now_s: int
-) -> Command:
+def sign_layers(view: LmdbView, command: Command, keys: Mapping[str, bytes], now_s: int) -> Command:
     """Return *command*, which is signed, with the published rows for the layers of the zones that
     it changes and that this cluster signs.  Others come back as they are."""
     apexes = dict.fromkeys(_find_layered(view, command.operations))
@@ -73,7 +71,7 @@ def sign_layers(
     )
 
 
-def _find_layered(view: LmdbReader, operations: Iterable[Operation]) -> Iterator[WireName]:
+def _find_layered(view: LmdbView, operations: Iterable[Operation]) -> Iterator[WireName]:
     """Yield the apexes of the zones that get signed rows by *operations*, and may have layers."""
     signed = [each for each in operations if isinstance(each, _SIGNED)]
     is_edited = signed and any(isinstance(e, InView | Hide | PutInLayer) for e in operations)
@@ -89,7 +87,7 @@ class _LayeredZone:
     again, and not only those that the change concerns."""
 
     def __init__(
-        self, view: LmdbReader, change: ZoneChange, keys: ZoneKeys, now_s: int, *, is_whole: bool
+        self, view: LmdbView, change: ZoneChange, keys: ZoneKeys, now_s: int, *, is_whole: bool
     ):
         assert change.rows is not None
         self._view, self._keys, self._layers = view, keys, change.layers

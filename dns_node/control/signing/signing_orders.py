@@ -1,20 +1,17 @@
 """Signs a zone, replaces its key, or ends its signatures, at the request of a person or program."""
 
 from collections.abc import Callable
-from dataclasses import replace
 from functools import partial
 from typing import Final
 
 from twisted.internet.threads import deferToThread
 
-from dns_node.cluster.operations.conditions import find_unmet
-from dns_node.control.answer import Answer, Refused
+from dns_node.control.answer import Answer, Done, Refused
 from dns_node.control.api import NodeApi
-from dns_node.control.resources import Resource
-from dns_node.control.answer import Done
 from dns_node.control.jobs import NoteProgress, note_nothing
 from dns_node.control.replicated_store import ReplicatedStore
 from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options
+from dns_node.control.resources import Resource
 from dns_node.control.signing.delegation_steps import plan_off
 from dns_node.control.signing.parent_ds import ParentDs, ask_parent
 from dns_node.control.signing.signed_by_us import (
@@ -31,7 +28,6 @@ from dns_node.control.signing.zone_keys import WANTED, ParentSet, ds_rdata
 from dns_node.control.signing.zone_signing import find_keys, is_ours
 from dns_node.control.status import find_outdated
 from dns_node.diagnostics.errors import InputError
-from dns_node.dns.dnssec.signing import BadSignatureError
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rrset import WireName
 from dns_node.dns.wire.rrtypes import AAAA, A

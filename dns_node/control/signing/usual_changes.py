@@ -20,7 +20,6 @@ from dns_node.cluster.operations.usual_commands import USUAL_SCHEMA
 from dns_node.cluster.operations.zones import PutSigned
 from dns_node.control.mass_removal import NO_LOSS
 from dns_node.control.request import Edits, Options
-from dns_node.control.signing.large_signing import CLOSING
 from dns_node.control.signing.signature_life import lifetime_for
 from dns_node.control.signing.zone_keys import own_rrsets
 from dns_node.control.signing.zone_signing import unseal_keys, without_rrsets
@@ -59,8 +58,8 @@ def find_usual_zone(
         return None
     if header.layers or header.dnames or is_copied(header.origin):
         return None
-    if view.meta().schema != USUAL_SCHEMA or view.stage(CLOSING):
-        return None  # A large zone that is about to get its signed rows makes its changes wait.
+    if view.meta().schema != USUAL_SCHEMA:
+        return None
     signer = _make_signer(native, apex, sealed, tuple(keys.items()))
     return signer and UsualZone(apex, header, signer)
 

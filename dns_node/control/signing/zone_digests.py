@@ -14,7 +14,7 @@ from dns_node.dns.zone.zone_digest import HASHES, SHA384, compute_digest, make_d
 from dns_node.native_module import find_module
 from dns_node.store.changed_zone import changed_rows, walk_changed
 from dns_node.store.layout import compose_name_key
-from dns_node.store.reader import LmdbReader
+from dns_node.store.lmdb_view import LmdbView
 
 NAMES_MAX: Final = 50_000
 """Names of a zone that can get a digest here."""
@@ -26,7 +26,7 @@ SignedNodes = dict[WireName, dict[int, RRset]]
 
 
 def digest_changed(
-    view: LmdbReader, zone_id: int, apex: WireName, changed: Mapping[WireName, Node]
+    view: LmdbView, zone_id: int, apex: WireName, changed: Mapping[WireName, Node]
 ) -> bytes:
     """Return the digest, by SHA-384, of the zone with the rows of *zone_id* and the *changed* nodes
     in place of theirs."""
@@ -40,7 +40,7 @@ def digest_changed(
 
 
 def add_digest(
-    view: LmdbReader, zone_id: int, signer: Signer, nodes: SignedNodes
+    view: LmdbView, zone_id: int, signer: Signer, nodes: SignedNodes
 ) -> Mapping[WireName, Mapping[int, RRset]]:
     """Return *nodes*, the signed ones that change in the zone with the rows of *zone_id*, with the
     digest that it has then.  The apex is among them."""

@@ -40,7 +40,7 @@ from dns_node.dns.zone.nsec3_chain import FREE_NAMES, LABELS_MAX, HashedZone, Op
 from dns_node.dns.zone.nsec_chain import OF_SIGNER, Nodes, SignedZone, without_signing
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.view import AUTO, ZoneHeader
-from dns_node.store.reader import LmdbReader
+from dns_node.store.lmdb_view import LmdbView
 from dns_node.store.rows import StateView
 
 SIGNED_AT_ONCE: Final = 5000
@@ -56,7 +56,7 @@ LABELS_MOST: Final = 127
 """A name has no more."""
 
 
-def find_signed_zones(view: LmdbReader) -> Iterator[tuple[WireName, str]]:
+def find_signed_zones(view: LmdbView) -> Iterator[tuple[WireName, str]]:
     """Yield the apexes of the zones that have keys here, with these in sealed form."""
     for name, sealed in view.secrets():
         if name.startswith(SIGNING):
@@ -113,7 +113,7 @@ def knows_delegations(view: StateView) -> bool:
 
 
 def put_keys(
-    view: LmdbReader, apex: WireName, zone_keys: ZoneKeys, keys: Mapping[str, bytes]
+    view: LmdbView, apex: WireName, zone_keys: ZoneKeys, keys: Mapping[str, bytes]
 ) -> PutSecret:
     """Return the operation that keeps *zone_keys* for the zone at *apex*, sealed."""
     name, plain = secret_name(apex), compose_keys(zone_keys)
@@ -139,7 +139,7 @@ def open_keys(view: StateView, apex: WireName, keys: Mapping[str, bytes]) -> Zon
 
 
 def sign_nodes(
-    view: LmdbReader,
+    view: LmdbView,
     apex: WireName,
     zone_id: int,
     keys: ZoneKeys,
@@ -173,7 +173,7 @@ def kind_of(keys: ZoneKeys) -> type[SignedZone]:
 
 
 def concerns_many(
-    view: LmdbReader, apex: WireName, zone_id: int, keys: ZoneKeys, changed: Nodes
+    view: LmdbView, apex: WireName, zone_id: int, keys: ZoneKeys, changed: Nodes
 ) -> bool:
     """Return whether `sign_nodes` would have more to do than one command may, which all nodes have
     to write while other changes wait."""
@@ -191,7 +191,7 @@ def concerns_many(
 
 
 def _check_labels(
-    view: LmdbReader,
+    view: LmdbView,
     pairs: Iterable[tuple[Operation, ZoneFound]],
     signed: Mapping[int, WireName],
     keys: Mapping[str, bytes],
@@ -253,7 +253,7 @@ class _EditedView:
 
 
 def _find_signed(
-    view: LmdbReader, zones: Iterable[ZoneFound], keys: Mapping[str, bytes]
+    view: LmdbView, zones: Iterable[ZoneFound], keys: Mapping[str, bytes]
 ) -> dict[int, WireName]:
     """Return the apexes of those of *zones* that this cluster signs, by their zone ids."""
     return {
@@ -264,7 +264,7 @@ def _find_signed(
 
 
 def sign_command(
-    view: LmdbReader, command: Command, keys: Mapping[str, bytes], now_s: int
+    view: LmdbView, command: Command, keys: Mapping[str, bytes], now_s: int
 ) -> Command | Outcome | Edits:
     """Return *command* with its changes of zones that this cluster signs in signed form, or the
     outcome if it would be refused or change nothing.  Others come back as they are.  Edits come
@@ -327,12 +327,12 @@ def sign_command(
     )
 
 
-def _concerns_many(view: LmdbReader, change: ZoneChange, keys: ZoneKeys) -> bool:
+def _concerns_many(view: LmdbView, change: ZoneChange, keys: ZoneKeys) -> bool:
     assert change.rows is not None
     return concerns_many(view, change.apex, change.rows.zone_id, keys, _nodes_of(change))
 
 
-def _plan_ahead(view: LmdbReader, change: ZoneChange, keys: ZoneKeys, edited: Command) -> LargeZone:
+def _plan_ahead(view: LmdbView, change: ZoneChange, keys: ZoneKeys, edited: Command) -> LargeZone:
     """Return the zone that *change*, an effect of *edited*, leaves, to be signed ahead."""
     apex, header = change.apex, view.zone(change.apex)
     assert header is not None
@@ -369,7 +369,7 @@ def without_rrsets(
 
 
 def find_edited(
-    view: LmdbReader, command: Command, apex: WireName, keys: Mapping[str, bytes]
+    view: LmdbView, command: Command, apex: WireName, keys: Mapping[str, bytes]
 ) -> dict[WireName, Node]:
     """Return the nodes of the signed zone at *apex* that *command* changes by now, as people edit
     them.  Raises InputError if it is refused, and StoreError if the zone is no longer signed here.
@@ -410,7 +410,7 @@ def _count_names(change: ZoneChange) -> int:
 
 
 def _renew_restored(
-    view: LmdbReader, command: Command, keys: Mapping[str, bytes], now_s: int
+    view: LmdbView, command: Command, keys: Mapping[str, bytes], now_s: int
 ) -> Command:
     """Return *command* with new signatures for the zones that it brings back, where theirs have
     ended or will soon, and with later serials than those of the zones that they replace."""
@@ -431,7 +431,7 @@ def _renew_restored(
     return msgspec.structs.replace(command, operations=tuple(operations))
 
 
-def find_due(view: LmdbReader, apex: WireName, zone_id: int, now_s: int) -> dict[WireName, Node]:
+def find_due(view: LmdbView, apex: WireName, zone_id: int, now_s: int) -> dict[WireName, Node]:
     """Return the first nodes whose signatures have to be renewed: as many as one command signs."""
     lifetime = lifetime_for((view.node(zone_id, apex) or {})[SOA])
     rows = ((o, dict(node)) for o, node in view.walk(zone_id) if is_due(node, lifetime, now_s))
@@ -467,12 +467,12 @@ def _version(view: StateView, apex: WireName) -> tuple[int, int]:
     return header.zone_id, header.serial
 
 
-def _sign_zone(view: LmdbReader, change: ZoneChange, keys: ZoneKeys, now_s: int) -> PutSigned:
+def _sign_zone(view: LmdbView, change: ZoneChange, keys: ZoneKeys, now_s: int) -> PutSigned:
     assert change.rows is not None
     return sign_nodes(view, change.apex, change.rows.zone_id, keys, _nodes_of(change), now_s)
 
 
-def find_zones(view: LmdbReader, operations: Iterable[Operation]) -> Iterator[ZoneFound]:
+def find_zones(view: LmdbView, operations: Iterable[Operation]) -> Iterator[ZoneFound]:
     """Yield for each of *operations* the zone in which it changes some records, or all."""
     dropped: set[WireName] = set()
     return (each.find_edited_zone(view, dropped) for each in operations)

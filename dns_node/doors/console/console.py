@@ -22,7 +22,7 @@ from twisted.internet.defer import ensureDeferred
 from dns_node.diagnostics.printable import printable_lines
 from dns_node.doors.console.completion import complete
 from dns_node.doors.console.progress import SHOWN_EVERY_S, ProgressLine
-from dns_node.doors.console.replies import VerbReply
+from dns_node.doors.console.replies import STALE, VerbReply
 from dns_node.doors.console.script_reader import ScriptReader, has_input, split_lines
 from dns_node.doors.console.session import LONG_LINE_OCTETS_MAX, Session
 
@@ -129,7 +129,7 @@ class Console:
             reply = self._ask(partial(self._session.handle, line))
             if self._session.talk.failed_line is not None and self._is_idle():
                 self._session.talk.failed_line = None  # The next line comes after this reply.
-            if reply is None or not self._print(reply.lines):
+            if reply is None or not self._print((STALE,) * reply.is_stale + reply.lines):
                 return
             if reply.is_quit:
                 self._reactor.callFromThread(self._on_quit)

@@ -190,7 +190,7 @@ def _ask(
             progress.clear()
             if "exit" in reply:
                 return _Outcome(int(reply["exit"]), bool(reply.get("transaction")))
-            say(reply.get("text", ""), out)
+            say(reply.get("text", ""), err if reply.get("stderr") else out)
     except _NoOutcomeError as error:
         progress.clear()
         say(error, err)

@@ -22,7 +22,7 @@ from dns_node.doors.console.account_verb import keep_account
 from dns_node.doors.console.completion import complete
 from dns_node.doors.console.conversation import Conversation
 from dns_node.doors.console.progress import SHOWN_EVERY_S
-from dns_node.doors.console.replies import REFUSED, VerbReply
+from dns_node.doors.console.replies import REFUSED, STALE, VerbReply
 from dns_node.doors.console.session import LINES_AT_ONCE, Session
 from dns_node.doors.http.json_session import JsonSession
 from dns_node.doors.zone_files.managed_files import ManagedFiles
@@ -105,6 +105,8 @@ class ControlProtocol(LineOnlyReceiver):
 
     async def _tell(self, reply: VerbReply) -> None:
         """Answer as `_answer` does, however long the reply is."""
+        if reply.is_stale:
+            self.transport.write(f"{json.dumps({'text': STALE, 'stderr': True})}\n".encode())
         slices, last = Slices(), reply.lines[-LINES_AT_ONCE:]
         for start in range(0, len(reply.lines) - len(last), LINES_AT_ONCE):
             await slices.rest()

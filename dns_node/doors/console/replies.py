@@ -45,12 +45,17 @@ ZONES_NAMED = 3
 ITEMS_NAMED = 10
 
 
+STALE = "MAY BE BEHIND: this node can't confirm that it has the latest changes; STATUS says why."
+
+
 class VerbReply(msgspec.Struct, frozen=True):
-    """The reply to one line; *is_quit* asks the console to end."""
+    """The reply to one line; *is_quit* asks the console to end.  *is_stale*: the lines come from
+    a store that may lack changes."""
 
     lines: tuple[str, ...] = ()
     exit_status: int = DONE
     is_quit: bool = False
+    is_stale: bool = False
 
 
 def parse_error(error: DnsNodeError) -> VerbReply:

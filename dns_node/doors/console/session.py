@@ -5,7 +5,9 @@ import re
 
 from msgspec import structs
 
+from dns_node.cluster.operations.layers import uses_default_ttl
 from dns_node.config.cluster_settings import VIEWS_TEXT_MAX
+from dns_node.control.request import BringBack, Undo
 from dns_node.control.slices import Slices
 from dns_node.diagnostics.errors import DnsNodeError, InputError, StoreError
 from dns_node.diagnostics.printable import printable
@@ -25,6 +27,11 @@ TRANSACTION_LINES_MAX = 100_000
 LINES_AT_ONCE = 100
 """Lines of a reply that are composed between two looks at the clock."""
 _COLLECTED = ("ADD", "REMOVE", "REPLACE", "HIDE", "COMMENT", "DROP", "KV", "SETTINGS")
+_WITHOUT_READ = (
+    "STATUS", "MEMBERS", "MOVE-LEADER", "CACHE", "UPSTREAMS", "HELP", "QUIT", "COMMIT", "ABORT",
+    "LOAD", "RELOAD",
+)  # fmt: skip
+"""Verbs that describe this node, or leave it to the write path to catch up."""
 _log = logging.getLogger("dns_node.control")
 
 
@@ -60,7 +67,7 @@ class Session:
         for start in range(0, len(reply.lines), LINES_AT_ONCE):
             await slices.rest()
             lines += map(printable, reply.lines[start : start + LINES_AT_ONCE])
-        return VerbReply(tuple(lines), reply.exit_status, reply.is_quit)
+        return structs.replace(reply, lines=tuple(lines))
 
     async def end(self) -> VerbReply:
         """Return the reply to the end of the input: a refusal if a transaction is still open."""
@@ -111,6 +118,11 @@ class Session:
                 f"The transaction that began in line {self.talk.failed_line} has failed, so the "
                 "changes after it are not run outside of a transaction."
             )
+        if isinstance(request.value, Change) and uses_default_ttl(request.value.edit):
+            refusal = await self.talk.api.store.refuse_if_behind()
+            if refusal is not None and request.options.operation is None:
+                raise StoreError(" ".join(refusal.reasons))
+            request = self._parse(line) or request  # The default may have changed.
         return await self._run(request)
 
     async def _answer_in_transaction(self, line: str, transaction: Transaction) -> VerbReply:
@@ -185,7 +197,10 @@ class Session:
         for name in request.given:
             if name not in verb.options:
                 raise bad_line(f"{verb.name} takes no option {name}.")
-        return await self.run(verb, request)
+        if verb.name in _WITHOUT_READ or isinstance(request.value, Change | Undo | BringBack):
+            return await self.run(verb, request)
+        is_current = await self.talk.api.store.is_current()
+        return structs.replace(await self.run(verb, request), is_stale=not is_current)
 
 
 def _is_change_of_its_own(request: Request) -> bool:

@@ -10,15 +10,15 @@ from typing import Any
 
 import msgspec
 
-from dns_node.control.resources import Resource
 from dns_node.cluster.operations.conditions import SettingIs
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.cluster_settings import VIEWS, parse_setting, shown_value
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import find_setting, is_in_file
-from dns_node.control.answer import Done, Refused
+from dns_node.control.answer import Refused
 from dns_node.control.reading import SettingState, list_settings
 from dns_node.control.request import Edits
+from dns_node.control.resources import Resource
 from dns_node.diagnostics.errors import InputError
 from dns_node.doors.console import write_verbs
 from dns_node.doors.console.conversation import Conversation
@@ -32,7 +32,7 @@ from dns_node.doors.console.list_edits import (
     read_view_edit,
 )
 from dns_node.doors.console.options import bad_line
-from dns_node.doors.console.replies import DONE, VerbReply, refused, reply_to
+from dns_node.doors.console.replies import DONE, VerbReply, reply_to
 from dns_node.doors.console.requests import Change, EditList, EditView, Request, ShowSettings
 from dns_node.store.rows import StateView
 

@@ -31,6 +31,8 @@ _apex_text = lru_cache(maxsize=1024)(name_text)
 async def change(call: Call) -> Changed:
     """Make several edits, over any zones, as one change."""
     body: messages.Change = call.body
+    if body.preconditions or any(map(_lacks_ttl, body.changes)):
+        await _catch_up(call)
     reader = EditReader(call.api.settings.default_ttl_s)
     operations = await reader.operations(body.changes)
     conditions: tuple[Precondition, ...] = ()
@@ -42,6 +44,16 @@ async def change(call: Call) -> Changed:
                 view, call.api.settings, body.preconditions, partial(_check_known, call)
             )
     return await make(call, Edits(operations, conditions), body)
+
+
+def _lacks_ttl(edit: messages.Edit) -> bool:
+    return isinstance(edit, messages.Add | messages.Replace) and edit.ttl is None
+
+
+async def _catch_up(call: Call) -> None:
+    """Return when the store and the settings are current; otherwise raise HttpError."""
+    if refusal := await call.api.store.refuse_if_behind():
+        raise from_answer(refusal)
 
 
 def _check_known(call: Call, apex: WireName | None, owner: WireName, rrtype: int) -> None:
@@ -56,6 +68,8 @@ async def put_records(call: Call) -> Changed:
     records: messages.Records = call.body
     name, rrtype = call.path["name"], call.path["type"]
     edit = messages.Replace(name, rrtype, records.records, records.ttl, view=call.query.view)
+    if call.is_new_only or _lacks_ttl(edit):
+        await _catch_up(call)
     operations = _read(call, edit)
     if not call.is_new_only:
         return await make(call, Edits(operations), call.query)
@@ -174,7 +188,7 @@ def describe_extent(extent: Extent | None) -> messages.Extent | None:
 
 
 ENDPOINTS = (
-    Endpoint("POST", "/v1/changes", change, Changed, body=messages.Change),
+    Endpoint("POST", "/v1/changes", change, Changed, body=messages.Change, may_lag=True),
     Endpoint(
         "PUT",
         "/v1/rrsets/{name}/{type}",
@@ -183,14 +197,29 @@ ENDPOINTS = (
         messages.ViewOptions,
         messages.Records,
         may_create=True,
+        may_lag=True,
     ),  # fmt: skip
-    Endpoint("DELETE", "/v1/rrsets/{name}/{type}", delete_records, Changed, messages.ViewOptions),
+    Endpoint(
+        "DELETE",
+        "/v1/rrsets/{name}/{type}",
+        delete_records,
+        Changed,
+        messages.ViewOptions,
+        may_lag=True,
+    ),
     Endpoint("DELETE", "/v1/zones/{zone}", delete_zone, Changed, ChangeOptions),
     Endpoint("GET", "/v1/history/{revision}/reach", show_reach, messages.Reach),
     Endpoint("POST", "/v1/history/{revision}/undo", undo, Changed, ChangeOptions),
     Endpoint(
-        "PUT", "/v1/keys/{key}", put_key, Changed, ChangeOptions, messages.NewText, may_create=True
+        "PUT",
+        "/v1/keys/{key}",
+        put_key,
+        Changed,
+        ChangeOptions,
+        messages.NewText,
+        may_create=True,
+        may_lag=True,
     ),
-    Endpoint("DELETE", "/v1/keys/{key}", delete_key, Changed, ChangeOptions),
+    Endpoint("DELETE", "/v1/keys/{key}", delete_key, Changed, ChangeOptions, may_lag=True),
     Endpoint("PUT", "/v1/settings/{name}", put_setting, Changed, ChangeOptions, messages.NewValue),
 )

@@ -283,10 +283,10 @@ async def show_key(call: Call) -> messages.Key:
 
 
 ENDPOINTS = (
-    Endpoint("GET", "/v1/status", status, messages.Status),
+    Endpoint("GET", "/v1/status", status, messages.Status, may_lag=True),
     Endpoint("GET", "/v1/history", list_history, messages.Revisions, HistoryQuery, is_search=True),
     Endpoint("GET", "/v1/settings", show_settings, messages.Settings),
-    Endpoint("GET", "/v1/members", show_members, messages.Members),
+    Endpoint("GET", "/v1/members", show_members, messages.Members, may_lag=True),
     Endpoint("DELETE", "/v1/members/{id}", delete_member, Changed),
     Endpoint("PUT", "/v1/leader", move_leader, messages.Leader, body=messages.NextLeader),
     Endpoint(

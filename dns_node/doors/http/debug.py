@@ -109,4 +109,4 @@ async def _wait(seconds: float) -> None:
     await deferLater(clock, seconds)
 
 
-ENDPOINTS = (Endpoint("GET", "/v1/debug/profile", profile, Text, ProfileQuery),)
+ENDPOINTS = (Endpoint("GET", "/v1/debug/profile", profile, Text, ProfileQuery, may_lag=True),)

@@ -129,7 +129,8 @@ class Endpoint:
     which has the type *content* if it is no JSON, or *on_request* if the client asks for that.
     *is_open*: no token is needed.  *is_search*: it may look at very much.  *is_survey*: it asks all
     workers or all nodes.  *is_long*: it runs as a job if the client prefers that.  *may_create*:
-    with `If-None-Match: *` it replaces nothing.
+    with `If-None-Match: *` it replaces nothing.  *may_lag*: it runs without catching up, because it
+    only describes this node, or leaves all that depends on the store to the write path.
     """
 
     method: str
@@ -145,6 +146,7 @@ class Endpoint:
     on_request: str = ""
     is_long: bool = False
     may_create: bool = False
+    may_lag: bool = False
     parts: tuple[str, ...] = field(init=False)
     """The path, split at its slashes."""
     _rest: tuple[tuple[int, str], ...] = field(init=False)

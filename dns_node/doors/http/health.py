@@ -62,7 +62,13 @@ ENDPOINTS = (
     Endpoint("GET", "/health/write", write, Text, is_open=True),
 )
 METRICS = Endpoint(
-    "GET", "/metrics", metrics, Text, MetricsQuery, on_request="application/openmetrics-text"
+    "GET",
+    "/metrics",
+    metrics,
+    Text,
+    MetricsQuery,
+    on_request="application/openmetrics-text",
+    may_lag=True,
 )
 WITHOUT_TOKEN = (*ENDPOINTS, replace(METRICS, is_open=True))
 """The endpoints at ``metrics_loc``."""

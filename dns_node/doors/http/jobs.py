@@ -76,6 +76,6 @@ async def show_job(call: Call) -> Job:
 
 
 ENDPOINTS = (
-    Endpoint("GET", "/v1/jobs", list_jobs, JobList),
-    Endpoint("GET", "/v1/jobs/{id}", show_job, Job),
+    Endpoint("GET", "/v1/jobs", list_jobs, JobList, may_lag=True),
+    Endpoint("GET", "/v1/jobs/{id}", show_job, Job, may_lag=True),
 )

@@ -130,7 +130,9 @@ async def list_alarms(call: Call) -> AlarmList:
 
 
 ENDPOINTS = (
-    Endpoint("GET", "/v1/stats", show_statistics, Statistics, is_survey=True),
-    Endpoint("GET", "/v1/statistics", show_traffic, Traffic, TrafficQuery, is_survey=True),
-    Endpoint("GET", "/v1/alarms", list_alarms, AlarmList),
+    Endpoint("GET", "/v1/stats", show_statistics, Statistics, is_survey=True, may_lag=True),
+    Endpoint(
+        "GET", "/v1/statistics", show_traffic, Traffic, TrafficQuery, is_survey=True, may_lag=True
+    ),
+    Endpoint("GET", "/v1/alarms", list_alarms, AlarmList, may_lag=True),
 )

@@ -31,6 +31,8 @@ IF_NONE_MATCH = {
     "exists already.",
     "schema": {"type": "string", "enum": ["*"]},
 }
+STALE_HEADER = "DNS-Node-Stale"
+"""Is `true` in replies of a node that can't confirm that it has all acknowledged changes."""
 ONCE = (Changed, Credentials, JoinToken)
 """The replies of endpoints that take an Idempotency-Key."""
 

@@ -1,35 +1,49 @@
 """Changes for programs that ask once: they are tried again while there is no leader."""
 
 import time
-from typing import Any, Final
+from collections.abc import Awaitable, Callable
+from typing import Any, Final, TypeVar
 
 from msgspec import structs
 from twisted.internet.task import deferLater
 
 from dns_node.control.answer import Answer, Refused, Unknown
-from dns_node.control.replicated_store import ReplicatedStore
-from dns_node.control.request import Actor, Edits, Options
+from dns_node.control.request import Options
 
 PATIENCE_S: Final = 10.0
 PAUSE_S: Final = 0.25
 
+_Result = TypeVar("_Result", bound=Answer | None)
 
-async def change_patiently(
-    store: ReplicatedStore, actor: Actor, edits: Edits, options: Options
-) -> Answer:
-    """Make *edits* as one atomic change, and return the answer.  Until `PATIENCE_S` have passed, a
-    change whose outcome is open is proposed again; it is made once."""
+
+async def patiently(attempt: Callable[[], Awaitable[_Result]]) -> _Result:
+    """Return the result of *attempt*, which is repeated for `PATIENCE_S` while its outcome is
+    unknown or a temporary refusal."""
     end_s = time.monotonic() + PATIENCE_S
     while True:
-        answer = await store.change(actor, edits, options)
-        is_open = isinstance(answer, Unknown)
-        if isinstance(answer, Unknown):
-            options = structs.replace(options, operation=answer.operation_id)
-        elif isinstance(answer, Refused):
-            is_open = answer.is_temporary
+        found = await attempt()
+        is_open = isinstance(found, Unknown) or (isinstance(found, Refused) and found.is_temporary)
         if not is_open or time.monotonic() >= end_s:
-            return answer
+            return found
         await _pause()
+
+
+async def change_patiently(
+    change: Callable[[Options], Awaitable[Answer]], options: Options
+) -> Answer:
+    """Return the answer of *change*, which is called `patiently` and made once."""
+    unknown = None
+
+    async def attempt() -> Answer:
+        nonlocal options, unknown
+        answer = await change(options)
+        if isinstance(answer, Unknown):
+            options, unknown = structs.replace(options, operation=answer.operation_id), answer
+        # That this attempt was not made says nothing about an earlier one.
+        is_temporary = isinstance(answer, Refused) and answer.is_temporary
+        return unknown if unknown is not None and is_temporary else answer
+
+    return await patiently(attempt)
 
 
 async def _pause() -> None:

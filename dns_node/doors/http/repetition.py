@@ -3,7 +3,7 @@
 from hashlib import sha256
 from typing import BinaryIO, Final
 
-from dns_node.cluster.operations.command import OPERATION_ID_OCTETS, parse_outcome
+from dns_node.cluster.operations.command import OPERATION_ID_OCTETS, Outcome
 from dns_node.control.answer import TOLD_ONCE, answer_to
 from dns_node.control.slices import Slices
 from dns_node.doors.http.changes import changed
@@ -51,12 +51,12 @@ def find_operation(view: LmdbReader, account: str, key: str, digest: bytes) -> b
     return operation
 
 
-def repeat_reply(endpoint: Endpoint, outcome: bytes) -> Changed | None:
+def repeat_reply(endpoint: Endpoint, outcome: Outcome) -> Changed | None:
     """Return the reply to a request that had this *outcome* before; None if *endpoint* makes no
     change of its own.  HttpError if it was refused, or if the reply had a token."""
     if endpoint.reply not in ONCE:
         return None
-    again = changed(answer_to(parse_outcome(outcome)))
+    again = changed(answer_to(outcome))
     if endpoint.reply is Changed:
         return again
     raise HttpError.of(409, f"{TOLD_ONCE}.", "Send the request with another Idempotency-Key.")

@@ -15,9 +15,10 @@ from msgspec.structs import replace
 from dns_node.control.access.accounts import find_account, find_actor, is_token_of
 from dns_node.control.access.local_user import Place
 from dns_node.control.alarms import REMOVAL
+from dns_node.control.answer import Refused
 from dns_node.control.api import NodeApi
+from dns_node.control.operation_ids import resolve_id
 from dns_node.control.request import Actor
-from dns_node.control.tries import find_last_try, find_next_try
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.doors.http import (
     backends,
@@ -61,7 +62,8 @@ from dns_node.doors.http.endpoint import (
 )
 from dns_node.doors.http.host_name import check_host
 from dns_node.doors.http.json_body import parse_body
-from dns_node.doors.http.openapi import UPLOADED, compose_document
+from dns_node.doors.http.openapi import ONCE, STALE_HEADER, UPLOADED, compose_document
+from dns_node.doors.http.patience import patiently
 from dns_node.doors.http.problems import HttpError
 from dns_node.doors.http.searches import Searches
 from dns_node.doors.zone_files.managed_files import ManagedFiles
@@ -147,10 +149,31 @@ class Router:
 
     async def answer(self, request: HttpRequest) -> HttpReply:
         """Return the reply; never raises."""
+        behind: Refused | bool = False
         try:
-            return _reply_with(await self._run(request))
+            path, _, query = request.target.partition("?")
+            endpoint, parts = _find(self._endpoints, request.method, path)
+            behind = await self._catch_up(endpoint, request)
+            reply = _reply_with(await self._run(request, endpoint, parts, query, behind))
         except Exception as error:
-            return self._refuse(request, error)
+            reply = self._refuse(request, error)
+        return replace(reply, headers=(*reply.headers, (STALE_HEADER, "true"))) if behind else reply
+
+    async def _catch_up(self, endpoint: Endpoint, request: HttpRequest) -> Refused | bool:
+        """Let the store catch up, if the request depends on it.  Return whether it may be behind;
+        for a change, the refusal because of that."""
+        store = self._api.store
+        if endpoint.is_open:
+            is_needed = endpoint.body is not None  # A login.
+        else:  # An unknown token may be one that was just made on another node.
+            is_needed = not endpoint.may_lag or not self.find_account(request.headers)
+        if not is_needed:
+            return False
+        if endpoint.reply in ONCE:
+            return await store.refuse_if_behind() or False
+        if endpoint.reply is None and endpoint.method != "GET":  # Other products' interfaces.
+            return await patiently(store.refuse_if_behind) or False
+        return not await store.is_current()
 
     def _refuse(self, request: HttpRequest, error: Exception) -> HttpReply:
         """Return the reply to a request that has ended with *error*."""
@@ -180,9 +203,10 @@ class Router:
             return "" if row is None else name
         return ""
 
-    async def _run(self, request: HttpRequest) -> Any:
-        path, _, query = request.target.partition("?")
-        endpoint, parts = _find(self._endpoints, request.method, path)
+    async def _run(
+        self, request: HttpRequest, endpoint: Endpoint, parts: dict[str, str], query: str,
+        behind: Refused | bool,
+    ) -> Any:  # fmt: skip
         operation, session = None, ""
         if endpoint.is_open:
             actor = Actor("http", address=request.address)
@@ -198,6 +222,8 @@ class Router:
                 operation, again = await self._find_earlier(endpoint, actor, key, request)
                 if again is not None:
                     return again
+        if isinstance(behind, Refused):
+            raise problems.from_answer(behind)
         body = None
         if endpoint.body is Upload:
             body = request.file
@@ -211,7 +237,8 @@ class Router:
             request.headers, session, request.is_secure, request.ends,
         )  # fmt: skip
         if endpoint.is_long and jobs.is_wanted(request.headers.get("prefer", "")):
-            return self._begin_job(endpoint, call, request, f"{endpoint.method} {path}")
+            name = f"{endpoint.method} {request.target.partition('?')[0]}"
+            return self._begin_job(endpoint, call, request, name)
         if endpoint.is_search or endpoint.is_survey:
             turns = self._searches if endpoint.is_search else self._surveys
             return await turns.run(actor.name, functools.partial(endpoint.run, call))
@@ -227,9 +254,8 @@ class Router:
         )
         with self._api.store.view() as view:
             operation = repetition.find_operation(view, actor.name, key, digest)
-            last = find_last_try(view, operation)
-            outcome = None if find_next_try(view, last) else view.operation(last)
-        again = None if outcome is None else repetition.repeat_reply(endpoint, outcome)
+            outcome = resolve_id(view, operation)
+        again = None if isinstance(outcome, bytes) else repetition.repeat_reply(endpoint, outcome)
         return operation, again
 
     def _begin_job(

@@ -215,6 +215,9 @@ class ManagedFiles:
         sending: Sending | None = None,
         beside: Edits = _NOTHING,
     ) -> LoadReport:
+        # A file that equals the zone leads to no change, so the zone must be current.
+        if files and (refusal := await self._store.refuse_if_behind()):
+            return LoadReport(answers=(refusal,))
         settings = self._settings()
         by = actor or Actor.of_node("file", self._node_id)
 

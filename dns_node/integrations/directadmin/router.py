@@ -117,6 +117,7 @@ class PanelRouter:
 
     async def _run(self, request: HttpRequest) -> bytes:
         await self._wait_for_store()
+        await self._api.store.is_current()  # Changes are refused later if it is not.
         actor = await self._authenticate(request)
         arguments = request.method, request.target, request.body
         wanted: PanelRequest

@@ -7,6 +7,7 @@ lets it try again later; any other ends the program.
 import logging
 from collections.abc import AsyncGenerator, Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 import msgspec
@@ -177,7 +178,9 @@ async def _make(call: Call, names: Sequence[Name]) -> list[str]:
 
 async def _change(call: Call, names: Sequence[Name]) -> Answer:
     options = Options(wait="all", reason=REASON)
-    return await change_patiently(call.api.store, call.actor, _edits(names), options)
+    return await change_patiently(
+        partial(call.api.store.change, call.actor, _edits(names)), options
+    )
 
 
 async def _judge(call: Call, names: Sequence[Name]) -> tuple[list[Name], list[str]]:
@@ -221,6 +224,11 @@ ENDPOINTS: Final = (
     Endpoint("GET", f"{_PATH}/records", list_records, None, is_search=True),
     Endpoint("POST", f"{_PATH}/records", change_records, None, body=ChangesJson),
     Endpoint(
-        "POST", f"{_PATH}/adjustendpoints", adjust_endpoints, None, body=list[EndpointJson] | None
+        "POST",
+        f"{_PATH}/adjustendpoints",
+        adjust_endpoints,
+        None,
+        body=list[EndpointJson] | None,
+        may_lag=True,
     ),
 )

@@ -1,17 +1,19 @@
 """From what a request says about records to one atomic change."""
 
 import logging
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from functools import partial
 from typing import Final
 
 from dns_node.cluster.operations.command import Operation
-from dns_node.cluster.operations.conditions import Precondition, find_unmet
+from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.layers import InView
 from dns_node.cluster.operations.note_keys import record_key
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.control.answer import Answer, Done, Refused, Unknown
 from dns_node.control.request import Edits, Options
+from dns_node.control.resources import Resource
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.wire.names import BadText, name_text
 from dns_node.dns.wire.rdata import type_text
@@ -28,9 +30,6 @@ from dns_node.integrations.powerdns.rrsets import RRsetEdit
 from dns_node.store.reader import LmdbReader
 
 REASON: Final = "PowerDNS API"
-
-TRIES_MAX: Final = 30
-"""Terraform sends ten requests at once, and one of them wins each time."""
 
 _HOW_TO_FORCE: Final = "If that is meant, add force=true to the query of the URL."
 
@@ -142,27 +141,28 @@ async def make(
 ) -> Done:
     """Make one atomic change, and return once all nodes that can be reached serve it: programs
     look at once whether they find what they wrote.  HttpError unless it is made."""
-    edits, options = Edits(tuple(operations), conditions), options_of(call)
-    return answered(await change_patiently(call.api.store, call.actor, edits, options))
+    change = partial(call.api.store.change, call.actor, Edits(tuple(operations), conditions))
+    return answered(await change_patiently(change, options_of(call)))
 
 
-async def make_planned(call: Call, plan: Callable[[LmdbReader], Edits]) -> Done:
-    """As `make`, for the change that *plan* finds in the store; it is planned again if others were
-    quicker.  *plan* may raise InputError and HttpError."""
-    for tries_left in reversed(range(TRIES_MAX)):
-        with call.api.store.view() as view:
-            try:
-                edits = plan(view)
-            except InputError as error:
-                raise HttpError(422, *items_of(error.problems)) from None
-        try:
-            return await make(call, edits.operations, edits.preconditions)
-        except HttpError as error:
-            with call.api.store.view() as view:
-                is_overtaken = error.status == 422 and find_unmet(view, edits.preconditions)
-            if not is_overtaken or not tries_left:
-                raise
-    raise AssertionError("the last try returns or raises")
+async def make_planned(
+    call: Call, resource: Resource, plan: Callable[[LmdbReader], Edits | Awaitable[Edits]]
+) -> Done:
+    """As `make`, for the change that *plan* finds in the store while *resource* is locked.  *plan*
+    may raise InputError and HttpError."""
+    store = call.api.store
+
+    async def planning() -> Edits | Done:
+        with store.view() as view:
+            found = plan(view)
+            edits = found if isinstance(found, Edits) else await found
+            return edits if edits.operations else Done(view.revision(), has_changed=False)
+
+    change = partial(store.change_as_planned, call.actor, (resource,), planning)
+    try:
+        return answered(await change_patiently(change, options_of(call)))
+    except InputError as error:
+        raise HttpError(422, *items_of(error.problems)) from None
 
 
 def options_of(call: Call) -> Options:

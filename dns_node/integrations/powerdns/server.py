@@ -220,7 +220,7 @@ ENDPOINTS: Final = (
     Endpoint("GET", f"{_SERVER}/config/{{name}}", show_setting, None, AnyQuery),
     Endpoint("GET", f"{_SERVER}/statistics", show_statistics, None, AnyQuery),
     Endpoint("GET", f"{_SERVER}/search-data", search, None, SearchQuery, is_search=True),
-    Endpoint("PUT", f"{_SERVER}/cache/flush", flush, None, AnyQuery),
+    Endpoint("PUT", f"{_SERVER}/cache/flush", flush, None, AnyQuery, may_lag=True),
     Endpoint("GET", f"{_SERVER}/tsigkeys", list_nothing, None, AnyQuery),
     Endpoint("GET", f"{_SERVER}/autoprimaries", list_nothing, None, AnyQuery),
     Endpoint("PUT", f"{_ZONE}/notify", notify, None, AnyQuery),

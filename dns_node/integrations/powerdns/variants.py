@@ -9,6 +9,7 @@ from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.key_values import DeleteKey
 from dns_node.cluster.operations.note_keys import record_key, zone_key
 from dns_node.control.request import Edits
+from dns_node.control.resources import Resource
 from dns_node.control.view_contents import empty_view, fill_view
 from dns_node.dns.wire.names import name_text, parse_name
 from dns_node.dns.wire.rrset import RRset, WireName
@@ -58,7 +59,7 @@ async def create_variant(call: Call, body: ZoneBody) -> None:
         filled = fill_view(view, apex, view_name, wanted)
         return _with_notes(filled, notes)
 
-    await make_planned(call, plan)
+    await make_planned(call, Resource.zone(apex), plan)
 
 
 def _check_new(call: Call, view: LmdbReader, body: ZoneBody) -> dict[int, RRset]:
@@ -92,13 +93,14 @@ def _compose_nodes(edits: Sequence[RRsetEdit]) -> dict[WireName, dict[int, RRset
 
 async def delete_variant(call: Call) -> None:
     """Have the view of the variant in the path see the zone itself again."""
+    apex = find_variant(call, call.api.store.shared_view()).apex
 
     def plan(view: LmdbReader) -> Edits:
         apex, _, view_name = find_variant(call, view)
         notes = map(DeleteKey, search_keys(view, apex, view_name))
         return _with_notes(empty_view(view, [apex], view_name), list(notes))
 
-    await make_planned(call, plan)
+    await make_planned(call, Resource.zone(apex), plan)
 
 
 def _with_notes(edits: Edits, notes: Sequence[Operation]) -> Edits:

@@ -14,6 +14,7 @@ from dns_node.config.cluster_settings import VIEWS, parse_setting
 from dns_node.config.shared_settings import find_setting, is_in_file
 from dns_node.control.access.rules import Need
 from dns_node.control.request import Edits
+from dns_node.control.resources import Resource
 from dns_node.control.slices import Slices
 from dns_node.dns.answer.views import Views
 from dns_node.dns.wire.names import name_text
@@ -162,7 +163,7 @@ async def put_network(call: Call) -> HttpReply:
         value = parse_setting(find_setting(VIEWS), json.dumps(views))
         return Edits((PutSetting(VIEWS, value),), (SettingIs(VIEWS, stored),))
 
-    await make_planned(call, plan)
+    await make_planned(call, Resource.setting(VIEWS), plan)
     return replies.NO_CONTENT
 
 

@@ -20,6 +20,7 @@ from dns_node.control.access.rules import Need
 from dns_node.control.compose import serial_floor, zone_template
 from dns_node.control.name_servers import choose_name_servers, is_local
 from dns_node.control.request import Actor, Edits, Options
+from dns_node.control.resources import Resource
 from dns_node.control.slices import Slices
 from dns_node.dns.wire.names import name_text
 from dns_node.dns.wire.rdata import rdata_text, type_text
@@ -39,6 +40,7 @@ from dns_node.integrations.powerdns.changes import (
     REASON,
     answered,
     make,
+    make_planned,
     note_after,
     operations_for,
     write_note,
@@ -188,8 +190,11 @@ async def change_records(call: Call) -> HttpReply:
     if not isinstance(rrsets, list):
         raise HttpError.of(422, "No rrsets given in update request")
     edits = await read_rrsets(rrsets, apex, call.api.store.now_ms() // 1000)
-    operations, slices = [], Slices()
-    with call.api.store.view() as view:
+
+    async def plan(view: LmdbReader) -> Edits:
+        nonlocal header
+        header = find_variant(call, view).header
+        operations, slices = [], Slices()
         for operation in operations_for(view, apex, edits, view_name):
             await slices.rest()
             operations.append(operation)
@@ -197,10 +202,12 @@ async def change_records(call: Call) -> HttpReply:
             # The variant stays, also if it no longer differs from its zone.
             note = replace(read_zone_note(view, apex, view_name), in_view="variant")
             operations += write(view, key, note)
-    if not operations:
+        # A zone that was deleted meanwhile is not made again.
+        return Edits(tuple(operations), (ZoneIs(apex, header.zone_id),))
+
+    if not edits:
         return replies.NO_CONTENT
-    # A zone that was deleted meanwhile is not made again.
-    done = await make(call, operations, (ZoneIs(apex, header.zone_id),))
+    done = await make_planned(call, Resource.zone(apex), plan)
     serials = header.serial, dict(done.zones).get(apex, header.serial)
     names = "X-PDNS-Old-Serial", "X-PDNS-New-Serial"
     return HttpReply(204, b"", "", tuple(zip(names, map(str, serials), strict=True)))

@@ -1,7 +1,6 @@
 """Renewing the signatures of the zones that this cluster signs: a duty of the leader."""
 
 from collections.abc import Callable, Mapping
-from functools import partial
 from typing import Any, Final
 
 from twisted.internet.defer import ensureDeferred
@@ -9,13 +8,13 @@ from twisted.python.failure import Failure
 
 from dns_node.control.answer import Answer, Done, Refused
 from dns_node.control.api import NodeApi
-from dns_node.control.request import NO_OPTIONS, Actor, Edits
+from dns_node.control.request import Actor, Edits
 from dns_node.control.signing import signing_orders
 from dns_node.control.signing.awaited_zones import has_arrived
 from dns_node.control.signing.bootstrap_signals import find_places
 from dns_node.control.signing.delegation_steps import plan_delegation
 from dns_node.control.signing.parent_ds import ParentDs
-from dns_node.control.signing.signed_by_us import RENEWED_MAX, plan_arrived, plan_renewal, plan_step
+from dns_node.control.signing.signed_by_us import plan_arrived, plan_renewal, plan_step
 from dns_node.control.signing.signing_orders import change_zone
 from dns_node.control.signing.zone_keys import (
     EARLY,
