@@ -34,8 +34,8 @@ SHELLS = {
     "store": "audit backup_file cut_file garbage generation geo_copy lmdb_view outcomes "
     "private_files reader reseed rewind schema shared_store space tallies transaction "
     "write_buffer writer",
-    "cluster/replication": "applier cluster_log executor journal journal_disk peer_faults proposer "
-    "raft recovery_journal replica staging write_ahead",
+    "cluster/replication": "applier cluster_log executor journal journal_disk leader_calls "
+    "peer_faults proposer raft read_index recovery_journal replica sequencer staging write_ahead",
     "cluster/members": "any_address dialer founding_secret identity join join_options "
     "leader_exchange link_sockets local_member member_changes membership_driver node_key "
     "peer_connection peer_dialers peer_links side_channel side_connections snapshot",

@@ -55,14 +55,16 @@ class LeaderClient:
             yield
             return
         key = os.urandom(KEY_OCTETS)
-        self._keys.add(key)
-        if self._timer is None:
+        if not self._keys:
             self._timer = self._clock.callLater(RENEW_S, self._renew)
+        self._keys.add(key)
         try:
             await self._acquire(LockRequest(key, actor, resources))
             yield
         finally:
             self._keys.remove(key)
+            if not self._keys:
+                self._timer.cancel()
             self._locks.release(key)
             self._access.calls.notify(messages.UNLOCK, messages.encode([key]))
 
@@ -85,7 +87,6 @@ class LeaderClient:
         return messages.parse_flag(result)
 
     def _renew(self) -> None:
-        self._timer = self._clock.callLater(RENEW_S, self._renew) if self._keys else None
-        if self._keys:
-            self._locks.renew(self._keys)
-            self._access.calls.notify(messages.RENEW, messages.encode(list(self._keys)))
+        self._timer = self._clock.callLater(RENEW_S, self._renew)
+        self._locks.renew(self._keys)
+        self._access.calls.notify(messages.RENEW, messages.encode(list(self._keys)))

@@ -54,8 +54,7 @@ class LockTable:
         lease_end_s = float("inf") if is_shared else now_s + LEASE_S
         lock = _Lock(actor, resources, is_shared, lease_end_s, now_s + WAIT_S_MAX)
         self._waiting[key] = lock
-        if self._timer is None:
-            self._timer = self._clock.callLater(CHECK_S, self._expire)
+        self._timer = self._timer or self._clock.callLater(CHECK_S, self._expire)
         self._grant()
         return await lock.granted
 
@@ -76,6 +75,9 @@ class LockTable:
                 for own in [k for k, each in self._waiting.items() if each.actor == lock.actor]:
                     self._waiting[own] = self._waiting.pop(own)
             self._grant()
+        if self._timer is not None and not self._held and not self._waiting:
+            self._timer.cancel()
+            self._timer = None
 
     def _grant(self) -> None:
         """Grant what is free.  A caller may release its lock at once, so this is a loop and never
@@ -106,9 +108,8 @@ class LockTable:
         return granted
 
     def _expire(self) -> None:
+        self._timer = self._clock.callLater(CHECK_S, self._expire)
         now_s = self._clock.seconds()
         for key, lock in [*self._waiting.items(), *self._held.items()]:
             if min(lock.lease_end_s, lock.end_s) <= now_s:
                 self.release(key)
-        is_needed = self._held or self._waiting
-        self._timer = self._clock.callLater(CHECK_S, self._expire) if is_needed else None
