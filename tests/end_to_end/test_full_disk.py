@@ -1,5 +1,6 @@
 """A node whose disk is full: one alarm, no tracebacks, working reads, and recovery by itself."""
 
+import os
 import re
 import subprocess
 import urllib.error
@@ -195,3 +196,20 @@ def test_a_node_that_starts_on_a_full_disk(start: Start, nodes: int, is_killed: 
     check_while_full(cluster, 0)
     check_recovery(cluster, 0, 0)
     cluster.wait_ready(0)
+
+
+def test_a_zone_file_that_was_refused_is_loaded_when_there_is_space(start: Start) -> None:
+    cluster = start(1, 4)
+    cluster.down(0)
+    cluster.fill(0)
+    path = cluster.folder / "example.org.zone"
+    path.write_text(
+        "$ORIGIN example.org.\n@ 60 SOA ns me 1 60 60 600 60\n@ NS ns\nns A 192.0.2.5\n"
+    )
+    # The journal has room for an election, so that the node gets as far as its zone files.
+    ballast = cluster.data_dir(0) / "ballast"
+    os.truncate(ballast, ballast.stat().st_size - (3 << 19))
+    cluster.start(0, zones=[path]).out.wait_for("^REFUSED", deadline_s=60)
+    ballast.unlink()
+    cluster.wait_answer(0, "ns.example.org", "A", ["192.0.2.5"], 30)
+    eventually(lambda: not cluster.alarms(0), 20, "the end of the alarms", 0.2)

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from twisted.internet.defer import Deferred, ensureDeferred
+from twisted.internet.task import deferLater
 
 # First, because other modules may import Twisted's default reactor.
 from dns_node.transports.monotonic_reactor import reactor
@@ -66,7 +67,7 @@ from dns_node.processes.node.settings_keeper import SettingsKeeper
 from dns_node.processes.node.siblings import Siblings
 from dns_node.processes.node.upkeep import Upkeep
 from dns_node.processes.node.waiting import STARTING, WAITING_S, waiting_text
-from dns_node.processes.node.watch import Watch
+from dns_node.processes.node.watch import LOOK_S, Watch
 from dns_node.processes.node.worker_keeper import WorkerKeeper
 from dns_node.processes.supervisor import gc_pauses
 from dns_node.processes.supervisor.launch import EXIT_CONFIGURATION, read_start
@@ -389,13 +390,15 @@ class NodeProcess:
         """Tell what came of the zone files, and try again if only the cluster was not ready."""
         is_passing = any(
             isinstance(each, Unknown) or (isinstance(each, Refused) and each.is_temporary)
-            for each in report.answers
+            for each in (*report.answers, report.refusal)
         )
         await self._tell(report)
         if is_passing:
             reactor.callLater(LOAD_AGAIN_S, lambda: self._watch(ensureDeferred(self._load_again())))
 
     async def _load_again(self) -> None:
+        while self._api.alarms.is_on("disk"):  # It would be refused, and say so each time.
+            await deferLater(reactor, LOOK_S)
         if not self._is_stopping:
             await self._follow_files(await self._files.load_listed())
 
