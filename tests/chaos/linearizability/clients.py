@@ -372,6 +372,8 @@ class ConsoleClient(Client):
             (revision,) = re.findall(r"revision (\d+)", lines[-1])
             result = Result.UNCHANGED if lines[-1].startswith("OK nothing") else Result.DONE
             return Reply(result, f"revision {revision}", revision=int(revision))
+        if len(script) > 1:
+            self.close()  # After a transaction has failed, a script may make no more changes.
         text = " ".join(line for line in lines if line.startswith((" ", "REFUSED", "UNKNOWN")))
         text = re.sub(r"^(REFUSED .*?: nothing changed\.|UNKNOWN .*?:) ", "", text or lines[-1])
         if status == 2:
