@@ -53,5 +53,5 @@ check_program() { test -x $1; }
 check_script() { test -x $1 && sh -n $1; }
 check_options() {
     local word help=$($1 --help)
-    for word in "${@:2}"; do [[ $word = [0-9]* ]] || grep -qwe $word <<<$help || return; done
+    for word in "${@:2}"; do [[ $word = [0-9]* || $word = ../* ]] || grep -qwe $word <<<$help || return; done
 }
