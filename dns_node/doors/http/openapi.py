@@ -32,7 +32,11 @@ IF_NONE_MATCH = {
     "schema": {"type": "string", "enum": ["*"]},
 }
 STALE_HEADER = "DNS-Node-Stale"
-"""Is `true` in replies of a node that can't confirm that it has all acknowledged changes."""
+STALE = {
+    "description": "Present if the node can't confirm that it has all acknowledged changes, for "
+    "example without a majority. The reply may then be out of date. Errors can have it too.",
+    "schema": {"type": "string", "enum": ["true"]},
+}
 ONCE = (Changed, Credentials, JoinToken)
 """The replies of endpoints that take an Idempotency-Key."""
 
@@ -63,6 +67,7 @@ def compose_document(endpoints: Iterable[Endpoint]) -> dict[str, Any]:
         "paths": paths,
         "components": {
             "schemas": components,
+            "headers": {STALE_HEADER: STALE},
             "securitySchemes": {"token": {"type": "http", "scheme": "bearer"}},
         },
     }
@@ -88,6 +93,11 @@ def _operation(
         "parameters": parameters,
         "responses": dict(_responses(endpoint, schemas)),
     }
+    if _may_be_stale(endpoint):
+        for status in ("200", "404"):
+            operation["responses"][status]["headers"] = {
+                STALE_HEADER: {"$ref": f"#/components/headers/{STALE_HEADER}"}
+            }
     if endpoint.is_open:
         operation["security"] = []
     if endpoint.body is Upload:
@@ -98,6 +108,13 @@ def _operation(
         content = {"application/json": {"schema": schemas[endpoint.body]}}
         operation["requestBody"] = {"required": True, "content": content}
     return operation
+
+
+def _may_be_stale(endpoint: Endpoint) -> bool:
+    """Return whether *endpoint* tries to catch up, and still answers if that fails."""
+    if endpoint.is_open:
+        return endpoint.body is not None  # A login.
+    return not endpoint.may_lag and endpoint.reply not in ONCE
 
 
 def _parameters(query: dict[str, Any]) -> Iterator[dict[str, Any]]:

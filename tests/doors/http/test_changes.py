@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from dns_node.cluster.replication.leader_calls import NotServedError
 from tests.doors.http.conftest import Client
 
 WWW = {"do": "add", "name": "www.example.com", "type": "A", "records": ["192.0.2.1"]}
@@ -113,6 +114,20 @@ def test_a_repeated_request_makes_no_second_token(client, method, target, body):
     assert (first[0], again[0]) == (200, 409)
     assert len(client.node.replica.commands) == made
     assert client.ask(method, target, body, idempotency_key="twice")[0] == 200
+
+
+@pytest.mark.parametrize(
+    ("path", "is_marked"),
+    [("/v1/zones", True), ("/v1/keys/{key}", True), ("/v1/jobs", False), ("/health/live", False)],
+)
+def test_the_document_says_which_replies_can_be_stale(client, path, is_marked):
+    document = client.ask("GET", "/v1/openapi.json")[1]
+    client.node.replica.access.outage = NotServedError("no majority")
+    reply = client.raw("GET", path.format(key="missing"))
+    described = document["paths"][path]["get"]["responses"][str(reply.status)]
+    assert (("DNS-Node-Stale", "true") in reply.headers) == is_marked
+    assert ("DNS-Node-Stale" in described.get("headers", ())) == is_marked
+    assert "DNS-Node-Stale" in document["components"]["headers"]
 
 
 def test_nothing_that_is_stored_of_a_request_depends_on_its_password(client):
