@@ -1,1 +1,1 @@
-"""The replicated log: Raft (pysyncobj), the journal on disk, applying entries."""
+"""The replicated log: Raft (pysyncobj), its journal, applying entries, calls to the leader."""
