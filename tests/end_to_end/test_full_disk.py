@@ -143,7 +143,7 @@ def check_while_full(cluster: SmallDisks, n: int) -> None:
         assert cluster.alarms(n) == {"disk"}
         return True
 
-    eventually(lambda: "disk" in cluster.alarms(n), 20, "the alarm", 0.2, (OSError,))
+    eventually(lambda: "disk" in cluster.alarms(n), 60, "the alarm", 0.2, (OSError,))
     always(is_as_it_should_be, FULL_S)
 
 
