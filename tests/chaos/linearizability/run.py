@@ -115,10 +115,12 @@ class Run:
         schedule.say("no more faults")
         schedule.restart_ended()
         self._wait_for_majority()
+        schedule.say("clients end")
         load.finish()
         self.failures += load.failures
         try:
             cluster.wait_equal(SETTLE_S)
+            schedule.say("all nodes hold the same data; reading the final state")
             return [*load.history, *self._read_final_state(load, targets)]
         except AssertionError as error:
             self.failures.append(f"the nodes did not settle: {error}")
