@@ -157,8 +157,8 @@ def _check_order(calls: list[Call], reference: Reference):
 def _check_read(read: Read, reference: Reference):
     if read.revision < read.at_least:
         raise Violation(
-            f"I6: node {read.node} showed revision {read.revision} after it had answered "
-            f"{read.at_least}"
+            f"I6: node {read.node} showed revision {read.revision} after {read.at_least} was "
+            "acknowledged"
         )
     values = reference.values.get(read.revision)
     if values is None:

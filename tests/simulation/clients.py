@@ -13,11 +13,14 @@ from dns_node.cluster.operations.command import (
 from dns_node.cluster.operations.conditions import KeyIs, ZoneSerialIs
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.records import Add, Remove
+from dns_node.cluster.replication.leader_calls import NotServedError
+from dns_node.cluster.replication.proposer import DEADLINE_S
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rdata import parse_rdata
 from dns_node.dns.zone.apex import template
 from tests.simulation.cluster import Cluster
 from tests.simulation.noise import noise
+from tests.simulation.through_leader import submit
 
 KEYS = ("a", "b", "c", "d")
 ZONE = parse_name("example.com")
@@ -56,7 +59,8 @@ class Read:
     serial: int | None
     read_s: float
     at_least: int
-    """The revision of the last change that this client was told of by this node."""
+    """The revision of the last change that this client was told of by this node; after catching up,
+    that any client was told of before."""
 
 
 class Client:
@@ -84,7 +88,9 @@ class Client:
         elif last is not None and isinstance(last.tries[-1].answer, Unknown):
             self._try_again(last, node)
         elif self._chance.random() < 0.25:
-            self._read(node)
+            self._read(node, self._told.get((node, cluster.hosts[node].lives), 0))
+        elif self._chance.random() < 0.2:
+            self._catch_up_and_read(node)
         else:
             call = Call(self._make_command(node))
             self.calls.append(call)
@@ -111,10 +117,14 @@ class Client:
             attempt.answer, attempt.answered_s = answer, cluster.now_s
             if isinstance(answer, Applied):
                 self._told[node, host.lives] = answer.revision
+                cluster.acknowledged = max(cluster.acknowledged, answer.revision)
             text = str(answer)[:100]
             cluster.note(f"{node} answers {self.name} #{number}: {text}")
 
-        host.replica.propose(call.command).addCallback(answered)
+        if self._chance.random() < 0.5:
+            host.replica.propose(call.command).addCallback(answered)
+        else:
+            submit(host.replica, call.command).addCallback(answered)
 
     def _make_command(self, node: str) -> Command:
         cluster, chance = self._cluster, self._chance
@@ -151,7 +161,14 @@ class Client:
             reason=f"#{number}", **fields,
         )  # fmt: skip
 
-    def _read(self, node: str):
+    def _catch_up_and_read(self, node: str):
+        at_least = self._cluster.acknowledged
+        caught_up = self._cluster.replicas[node].access.reads.catch_up(DEADLINE_S)
+        caught_up.addCallbacks(
+            lambda _: self._read(node, at_least), lambda failure: failure.trap(NotServedError)
+        )
+
+    def _read(self, node: str, at_least: int):
         cluster = self._cluster
         replica, machine = cluster.hosts[node].replica, cluster.hosts[node].machine
         if not replica.is_open or not replica.is_formed:
@@ -159,7 +176,6 @@ class Client:
         view = machine.view()
         values = tuple((key, view.value(key)) for key in KEYS)
         header = view.zone(ZONE)
-        at_least = self._told.get((node, cluster.hosts[node].lives), 0)
         serial = None if header is None else header.serial
         self.reads.append(Read(node, view.revision(), values, serial, cluster.now_s, at_least))
         view.reset()

@@ -20,6 +20,7 @@ from tests.simulation.network import Network
 from tests.simulation.noise import noise
 from tests.simulation.oracle import Oracle, Violation, WatchedMachine
 from tests.simulation.promises import Promises
+from tests.simulation.through_leader import serve
 
 NOW_MS = 1_790_000_000_000
 NEVER_OLD = 1 << 47
@@ -35,10 +36,9 @@ class NodeReactor(Clock):
 
 @dataclass(frozen=True)
 class FakePeer:
-    takes_calls = True
-
     node: str
     fingerprint: str
+    takes_calls: bool = True
 
 
 class Host:
@@ -51,6 +51,8 @@ class Host:
         self.replica: Replica | None = None
         self.machine: WatchedMachine | None = None
         self.executors: list[Executor] = []
+        self.takes_calls = True
+        """False: it tells the others that it runs an older release."""
         self.lives = 0
         self.paused_until_s = self.down_until_s = 0.0
         self.behind_s = 0.0
@@ -87,6 +89,8 @@ class Cluster:
         self.new_executor, self.settings = new_executor, settings
         self.failures: list[str] = []
         self.may_fail = False
+        self.acknowledged = 0
+        """The highest revision that any client was told of."""
         self.on_behind: Callable[[str, str], None] = lambda node, leader: None
         self.told: set[str] = set()
         """The subjects of all alarms about disks that nodes have raised."""
@@ -149,6 +153,7 @@ class Cluster:
             new_executor=new_executor,
         )
         replica.progress.clocks.read_ms = lambda: max(0, self.now_ms() + host.clock_ms)
+        serve(replica)
         replica.on_stopped = lambda why: self._stopped(node, why)
         replica.on_behind = lambda leader: self.on_behind(node, leader)
         replica.on_expel = lambda peer, why: self._stopped(node, f"{peer} {why}")
@@ -230,6 +235,9 @@ class Cluster:
 
     # The network
 
+    def _peer(self, node: str) -> FakePeer:
+        return FakePeer(node, self.hosts[node].fingerprint, self.hosts[node].takes_calls)
+
     def _is_listening(self, node: str) -> bool:
         return self.hosts[node].replica is not None and not self.is_paused(node)
 
@@ -237,7 +245,7 @@ class Cluster:
         replica = self.hosts[target].replica
         if replica is not None:
             with self.dying(target):
-                replica.frame_received(FakePeer(source, self.hosts[source].fingerprint), octets)
+                replica.frame_received(self._peer(source), octets)
 
     def _send(self, source: str, target: str, octets: bytes) -> bool:
         self.promises.check_frame(source, target, octets)
@@ -246,12 +254,12 @@ class Cluster:
     def _peer_up(self, node: str, peer: str):
         replica = self.hosts[node].replica
         if replica is not None:
-            replica.peer_connected(FakePeer(peer, self.hosts[peer].fingerprint))
+            replica.peer_connected(self._peer(peer))
 
     def _peer_down(self, node: str, peer: str):
         replica = self.hosts[node].replica
         if replica is not None:
-            replica.peer_disconnected(FakePeer(peer, self.hosts[peer].fingerprint))
+            replica.peer_disconnected(self._peer(peer))
 
     def connect(self, one: str, other: str):
         if one in self.replicas and other in self.replicas:

@@ -23,11 +23,14 @@ from dns_node.cluster.replication import (
 from dns_node.cluster.replication.applier import Applier
 from dns_node.cluster.replication.consensus import Consensus
 from dns_node.cluster.replication.guard import Deliver, Guard, SendMessage
+from dns_node.cluster.replication.leader_access import LeaderAccess
+from dns_node.cluster.replication.leader_calls import LeaderCalls
 from dns_node.cluster.replication.member_progress import ProgressTracker
 from dns_node.cluster.replication.participants import Participants
 from dns_node.cluster.replication.peer_permissions import PeerPermissions
 from dns_node.cluster.replication.raft import RaftCore
 from dns_node.cluster.replication.raft_messages import Ack, RequestVote, ResponseVote
+from dns_node.cluster.replication.read_index import ReadIndex
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.store import transaction
 from tests.simulation.unsynced import SYNCS, Mutation, method
@@ -306,6 +309,13 @@ def _stay(self, leader):
     """Go on with another history than the leader's."""
 
 
+# Reads
+
+
+async def _at_once(self, *arguments):
+    """Wait for nothing."""
+
+
 MUTATIONS = (
     *SYNCS,
     Mutation("G1", "acks count only in their own term", method(Guard, "receive", _any_term)),
@@ -395,5 +405,11 @@ MUTATIONS = (
              method(replica.Replica, "_forked", _stay)),
     Mutation("own apply", "a node answers done after its own apply",
              method(proposer.Proposer, "next_entry", _answer_at_append)),
+    Mutation("confirmed reads", "a leader answers a read after a majority has confirmed it",
+             method(ReadIndex, "confirm", _at_once)),
+    Mutation("committed reads", "a leader answers a read after applying all committed entries",
+             method(LeaderAccess, "wait_committed", _at_once)),
+    Mutation("catching up", "a call returns after the caller has applied what the leader had",
+             method(LeaderCalls, "_wait_applied", _at_once)),
 )  # fmt: skip
 """Every rule that can be switched off."""
