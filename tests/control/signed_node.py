@@ -4,11 +4,13 @@ import asyncio
 import subprocess
 import time
 
+from twisted.internet.defer import ensureDeferred
+
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.control.answer import Done
 from dns_node.control.reading import rrsets_of
 from dns_node.control.replicated_store import ReplicatedStore
-from dns_node.control.request import Edits, Options
+from dns_node.control.request import Actor, Edits, Options
 from dns_node.control.signing import signing_orders
 from dns_node.control.signing.parent_ds import ParentDs
 from dns_node.control.signing.signing_state import describe_signing
@@ -26,10 +28,32 @@ VERIFIERS = ("dnssec-verify", "ldns-verify-zone", "kzonecheck")
 
 def other_node(node, replica=None):
     """Return the write path of another node, which has the same store as *node*, and the same
-    *replica* unless one is given."""
+    *replica* unless one is given.  It takes over the lead, so all earlier locks are lost."""
     store = ReplicatedStore(replica or node.replica, lambda: node.machine, lambda: node.settings)
     store.keys = node.store.keys
     return store
+
+
+def compete(node, monkeypatch, is_rivalled, rival, *, lost_locks=0):
+    """Start the edit *rival(number)* ahead of each command that *is_rivalled*; the first
+    *lost_locks* times a new leader decides it.  Return the list that gets their Deferreds."""
+    propose, rivals = node.replica.propose, []
+
+    async def propose_after_rival(command, *arguments, **options):
+        if command.door != "rival" and is_rivalled(command):
+            store = other_node(node) if len(rivals) < lost_locks else node.store
+            rivals.append(
+                ensureDeferred(store.change(Actor("rival"), Edits((rival(len(rivals)),))))
+            )
+        return await propose(command, *arguments, **options)
+
+    monkeypatch.setattr(node.replica, "propose", propose_after_rival)
+    return rivals
+
+
+def are_done(answers):
+    """Return whether all Deferreds in *answers* have made a change."""
+    return all(isinstance(each.result, Done) and each.result.has_changed for each in answers)
 
 
 class SignedNode(FakeNode):

@@ -1,6 +1,5 @@
 """The views and pools of a large zone follow it when it is signed ahead."""
 
-import asyncio
 from contextlib import closing
 
 import pytest
@@ -9,7 +8,6 @@ from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.control.answer import Done
 from dns_node.control.request import Edits, Undo
 from dns_node.control.signing import signed_by_us, zone_signing
-from dns_node.control.signing.large_signing import CLOSING, HELD_S, find_held_s
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.zone.nsec_chain import without_signing
 from tests.cluster.operations.commands import add, remove
@@ -52,12 +50,6 @@ def test_a_change_that_concerns_many_names_keeps_the_views(node, monkeypatch, ch
         assert records(node, "office", f"new.{ZONE}") == ["10.0.0.8"]
     assert not records(node, "office", f"n.{ZONE}")
     check_published(node)
-
-
-def test_changes_are_held_back_longer_for_a_zone_with_layers(node):
-    asyncio.run(node.store.large_signing.hold_back(APEX))
-    with node.store.view() as view:
-        assert find_held_s(view, view.stage(CLOSING)) > HELD_S
 
 
 @pytest.mark.long

@@ -15,7 +15,6 @@ from dns_node.control.access.rules import parse_rule
 from dns_node.control.answer import Done, Refused
 from dns_node.control.request import Actor, Edits, Options, Undo
 from dns_node.control.signing import large_signing, large_zones, signed_by_us, zone_signing
-from dns_node.control.signing.large_signing import CLOSING
 from dns_node.control.signing.signing_messages import Signed
 from dns_node.control.signing.signing_orders import change_signing
 from dns_node.control.signing.wanted_keys import ANY_KEYS, KeyWish
@@ -24,7 +23,7 @@ from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrset import RRset
 from dns_node.dns.wire.rrtypes import NS, SOA, TXT, A
 from tests.cluster.operations.keyrings import first_keyring
-from tests.control.signed_node import other_node
+from tests.control.signed_node import are_done, compete
 from tests.doors.fake_node import ME, FakeNode
 
 APEX = parse_name("example.com")
@@ -227,21 +226,19 @@ def test_nothing_changes_if_a_process_is_killed(large, monkeypatch):
     assert contents(large) == before and not stages(large)
 
 
-def test_changes_of_others_are_held_back_if_they_are_always_quicker(large, monkeypatch):
-    propose, held = large.replica.propose, []
+@pytest.mark.parametrize("lost_locks", [0, 2])
+def test_a_large_zone_is_published_however_often_others_change_it(large, monkeypatch, lost_locks):
+    def publishes(command):
+        return any(isinstance(each, PublishRows) for each in command.operations)
 
-    async def others_are_quicker(command, deadline_s=5.0, **options):
-        if any(isinstance(each, PublishRows) for each in command.operations):
-            with large.store.view() as view:
-                held.append(view.stage(CLOSING) is not None)
-            if not held[-1]:
-                edits = Edits((Add(name("new"), TXT, 60, (b"\1%c" % len(held),)),))
-                assert isinstance(await other_node(large).change(ME, edits), Done)
-        return await propose(command, deadline_s)
+    def rival(number):
+        return Add(name(f"new{number}"), TXT, 60, (b"\1x",))
 
-    monkeypatch.setattr(large.replica, "propose", others_are_quicker)
+    rivals = compete(large, monkeypatch, publishes, rival, lost_locks=lost_locks)
     order(large, "nsec3")
-    assert held == [False, False, True] and not stages(large)
+    assert len(rivals) == lost_locks + 1 and are_done(rivals) and not stages(large)
+    signed = {owner for owner, *_, signers in contents(large) if signers}
+    assert {rival(number).owner for number in range(len(rivals))} <= signed
 
 
 DELEGATION = Add(name("w"), NS, 60, (parse_name("ns.q."),))

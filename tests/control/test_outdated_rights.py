@@ -12,6 +12,7 @@ from dns_node.control.access.accounts import NewAccount, find_actor, make_accoun
 from dns_node.control.answer import Done, Refused
 from dns_node.control.request import NO_OPTIONS, Edits, Options
 from dns_node.dns.wire.names import parse_name
+from tests.control.signed_node import other_node
 from tests.control.test_rights import add, drop, load
 from tests.doors.fake_node import ME, FakeNode
 
@@ -19,20 +20,27 @@ FORCED = Options(is_forced=True)
 
 
 class LateNode(FakeNode):
-    """Hears of what others do only after it has judged a change."""
+    """Hears of what *others* do only after it has taken a request: before the leader decides it,
+    or, if the leader *is_older*, after the node itself has prepared it."""
 
-    def __init__(self, directory: Path):
+    def __init__(self, directory: Path, *, is_older: bool):
         super().__init__(directory)
-        propose = self.replica.propose
+        self.others: tuple = ()
+        self._elsewhere, access = other_node(self), self.replica.access
+        access.is_older = is_older
+        if is_older:
+            self.replica.propose = self._after_others(self.replica.propose)
+        else:
+            access.decide = self._after_others(access.decide)
 
-        async def propose_after_others(command, *arguments, **options):
+    def _after_others(self, step):
+        async def step_after_others(*arguments, **options):
             others, self.others = self.others, ()
             if others:
-                assert isinstance(await self.store.change(ME, Edits(others), FORCED), Done)
-            return await propose(command, *arguments, **options)
+                assert isinstance(await self._elsewhere.change(ME, Edits(others), FORCED), Done)
+            return await step(*arguments, **options)
 
-        self.others: tuple = ()
-        self.replica.propose = propose_after_others
+        return step_after_others
 
     def account(self, *rules):
         """Return the actor that uses the token of a new account."""
@@ -48,9 +56,9 @@ class LateNode(FakeNode):
         return asyncio.run(self.store.change(actor, Edits((operation,)), options))
 
 
-@pytest.fixture
-def node(tmp_path):
-    made = LateNode(tmp_path)
+@pytest.fixture(params=[False, True], ids=["leader", "older leader"])
+def node(tmp_path, request):
+    made = LateNode(tmp_path, is_older=request.param)
     assert isinstance(made.change(ME, add("www.example.com A 192.0.2.1")), Done)
     yield made
     made.close()
@@ -67,7 +75,8 @@ def replaced(node, **fields):
 ])  # fmt: skip
 def test_an_account_that_lost_its_rights_meanwhile_changes_nothing(node, fields):
     actor = node.account("allow all")
-    node.others = (PutAccount("tom", None) if fields is None else replaced(node, **fields),)
+    deleted = (PutAccount("tom", None),) if fields is None or "identity" in fields else ()
+    node.others = deleted if fields is None else (*deleted, replaced(node, **fields))
     answer = node.change(actor, add("www.example.com A 192.0.2.2"))
     assert isinstance(answer, Refused)
     assert answer.is_forbidden

@@ -1,17 +1,16 @@
-"""Changes of a signed zone share the rounds of the log, and the zone is valid whichever is made."""
+"""Concurrent changes of a signed zone are each made once, and leave the zone valid."""
 
 import random
 
 import dns.update
 import pytest
-from dns_node.control.signing.under_way import AT_ONCE_MAX
-from dns_node.control.tries import find_last_try, find_next_try
-from twisted.internet.defer import Deferred, ensureDeferred
+from twisted.internet.defer import Deferred, ensureDeferred, maybeDeferred
 
-from dns_node.cluster.operations.command import new_operation_id, parse_outcome
+from dns_node.cluster.operations.command import Command, new_operation_id
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.control.answer import Done, Refused
+from dns_node.control.operation_ids import resolve_id
 from dns_node.control.pools.orders import change_pool, pausing
 from dns_node.control.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.control.signing.signing_orders import change_signing
@@ -21,7 +20,7 @@ from dns_node.dns.wire.messages import BULK_LIMITS, parse
 from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrtypes import ANY, CNAME, NS, TXT, A
 from dns_node.doors.dynamic_update import update
-from tests.control.signed_node import VERIFIERS, SignedNode, other_node
+from tests.control.signed_node import VERIFIERS, SignedNode, are_done, other_node
 from tests.doors.fake_node import ME
 
 ZONE = "z.example"
@@ -30,38 +29,46 @@ pytestmark = pytest.mark.needs(*VERIFIERS)
 
 
 class Log:
-    """Holds the commands that are proposed to the replica of *node*, and counts them."""
+    """Holds the commands that are proposed to the replica of *node*, and the requests that its
+    leader is to decide.  *commands* counts those that reach the log."""
 
     def __init__(self, node):
-        self._propose, node.replica.propose = node.replica.propose, self._hold
-        self.waiting, self.commands, self.rounds = [], 0, 0
+        self._replica, self._propose = node.replica, node.replica.propose
+        node.replica.propose, node.replica.access.decide = self._hold_command, self._hold_request
+        self.waiting, self.commands = [], 0
 
-    def _hold(self, command, deadline_s, **options):
-        self.commands += 1
-        self.waiting.append((command, outcome := Deferred()))
+    def _hold_command(self, command, deadline_s, **options):
+        return self._hold_request("", "", 0, lambda view: command, deadline_s)
+
+    def _hold_request(self, node, actor, size_octets, decide, timeout_s):
+        self.waiting.append((decide, outcome := Deferred()))
         return outcome
 
-    def commit(self):
-        """Apply all that waits."""
-        entry, self.waiting = self.waiting, []
-        self.apply(entry)
+    def _apply(self, decide):
+        decision = self._replica.machine.try_out(decide)
+        if not isinstance(decision, Command):
+            return decision
+        self.commands += 1
+        return ensureDeferred(self._propose(decision))
 
-    def apply(self, entry, told=iter):
-        """Apply the commands of *entry*, then tell their outcomes in the order *told*."""
-        self.rounds += 1
-        outcomes = [ensureDeferred(self._propose(command)).result for command, _ in entry]
-        for (_, waiting), outcome in told(list(zip(entry, outcomes, strict=True))):
-            waiting.callback(outcome)
+    def commit(self):
+        """Decide and apply all that waits, then tell the outcomes."""
+        entry, self.waiting = self.waiting, []
+        outcomes = [maybeDeferred(self._apply, decide) for decide, _ in entry]
+        for (_, waiting), outcome in zip(entry, outcomes, strict=True):
+            outcome.chainDeferred(waiting)
 
     def finish(self):
         while self.waiting:
             self.commit()
 
 
-@pytest.fixture
-def node(tmp_path, monkeypatch):
+@pytest.fixture(params=[False, True], ids=["leader", "older leader"])
+def node(tmp_path, monkeypatch, request):
+    """Under an older leader each node signs for itself, so two nodes can take the same serial."""
     made = SignedNode(tmp_path, monkeypatch)
     made.do(f"ADD: www.{ZONE} A 192.0.2.1")
+    made.replica.access.is_older = request.param
     yield made
     made.close()
 
@@ -83,33 +90,23 @@ def begin(store, *operations, actor=ME, options=NO_OPTIONS):
     return ensureDeferred(store.change(actor, Edits(operations), options))
 
 
-def are_done(answers):
-    return all(isinstance(each.result, Done) and each.result.has_changed for each in answers)
-
-
-@pytest.mark.parametrize("orders", [["on"], ["on separate"], ["on", "nsec3"], ["on", "opt-out"]])
-def test_changes_share_one_round_and_each_has_its_own_revision(node, orders):
+@pytest.mark.parametrize(
+    "orders", [["on"], ["on separate"], ["on", "nsec3"], ["on", "opt-out"]], ids=" ".join
+)
+def test_each_change_is_signed_once_and_has_its_own_revision(node, orders):
     log = sign(node, *orders)
     actors = [Actor("test", f"user{number}") for number in range(30)]
     answers = [begin(node.store, add(f"{each.name}.x"), actor=each) for each in actors]
     log.finish()
-    assert are_done(answers) and (log.rounds, log.commands) == (1, len(actors))
+    assert are_done(answers) and log.commands == len(actors)
     with node.store.view() as view:
         rows = [view.history(each.result.revision) for each in answers]
     assert [row.actor for row in rows] == [each.name for each in actors]
     node.verify(ZONE)
 
 
-def test_any_number_of_changes_is_made_in_few_rounds(node):
-    log, count = sign(node), 2 * AT_ONCE_MAX + 10
-    answers = [begin(node.store, add(f"n{number}")) for number in range(count)]
-    log.finish()
-    assert are_done(answers) and log.commands == count and log.rounds <= 5
-    node.verify(ZONE)
-
-
 @pytest.mark.parametrize("orders", [["on ED25519"], ["on", "zonemd"]])
-def test_changes_that_have_to_wait_for_each_other_are_not_signed_in_vain(node, orders):
+def test_no_change_is_signed_in_vain_with_other_keys_or_a_digest(node, orders):
     log = sign(node, *orders)
     answers = [begin(node.store, add(f"n{number}")) for number in range(30)]
     log.finish()
@@ -119,9 +116,7 @@ def test_changes_that_have_to_wait_for_each_other_are_not_signed_in_vain(node, o
 
 @pytest.mark.parametrize("algorithm", ["ECDSAP256SHA256", "ED25519"])
 @pytest.mark.parametrize("theirs", [["b"], ["a", "b"]], ids=["another", "the same and more"])
-def test_a_change_is_signed_again_if_another_node_has_taken_the_serial_before_it(
-    node, algorithm, theirs
-):
+def test_changes_on_two_nodes_are_all_made(node, algorithm, theirs):
     log = sign(node, f"on {algorithm}")
     answers = [begin(other_node(node), *map(add, theirs))]
     answers += [begin(node.store, add(label)) for label in "ac"]
@@ -155,7 +150,7 @@ def test_an_operation_id_is_not_used_up_by_the_refusal_of_another_change(node):
 
 
 @pytest.mark.parametrize("has_rival", [False, True])
-def test_dynamic_updates_share_a_round_too(node, has_rival):
+def test_dynamic_updates_are_all_made(node, has_rival):
     log, answers = sign(node), []
     if has_rival:
         begin(other_node(node), add("rival"))
@@ -167,7 +162,6 @@ def test_dynamic_updates_share_a_round_too(node, has_rival):
         answers.append(ensureDeferred(made))
     log.finish()
     assert {each.result.rcode for each in answers} == {NOERROR}
-    assert has_rival or log.rounds == 1
     assert all(node.rdatas(f"n{number}.{ZONE}", "A") for number in range(10))
     node.verify(ZONE)
 
@@ -209,28 +203,26 @@ def test_the_zone_is_valid_and_as_its_history_says_in_any_order_of_the_log(node,
 
 
 @pytest.mark.parametrize("repeats", [0, 1])
-def test_a_request_with_its_own_id_is_signed_again_and_made_once(node, repeats):
+def test_a_request_with_its_own_id_is_made_once_beside_a_rival(node, repeats):
     log, operation = sign(node), new_operation_id(0, b"chosen by the client")
-    options = Options(operation=operation, has_later_tries=True)
+    options = Options(operation=operation)
     begin(other_node(node), add("first"))
     stores = [node.store, other_node(node)][: 1 + repeats]
     answers = [begin(store, add("own"), options=options) for store in stores]
     log.finish()
     assert are_done(answers) and len({each.result.revision for each in answers}) == 1
     with node.store.view() as view:
-        last = find_last_try(view, operation)
-        assert last != operation and find_next_try(view, last) is None
-        assert parse_outcome(view.operation(last)).revision == view.revision()
+        assert resolve_id(view, operation).revision == answers[0].result.revision
     node.verify(ZONE)
 
 
-OWN_ID = Options(operation=new_operation_id(0, b"chosen by the client"), has_later_tries=True)
+OWN_ID = Options(operation=new_operation_id(0, b"chosen by the client"))
 
 
-@pytest.mark.parametrize("has_collided", [False, True])
-def test_a_repetition_that_finds_its_change_made_gets_the_first_answer(node, has_collided):
+@pytest.mark.parametrize("has_rival", [False, True])
+def test_a_repetition_that_finds_its_change_made_gets_the_first_answer(node, has_rival):
     log = sign(node)
-    if has_collided:
+    if has_rival:
         begin(other_node(node), add("first"))
     first = begin(node.store, add("own"), options=OWN_ID)
     log.finish()
@@ -241,7 +233,7 @@ def test_a_repetition_that_finds_its_change_made_gets_the_first_answer(node, has
     assert are_done([first, again]) and again.result.revision == first.result.revision
 
 
-def test_an_order_with_its_own_id_is_planned_again(node):
+def test_an_order_with_its_own_id_is_made_beside_a_rival(node):
     log = sign(node)
     begin(other_node(node), add("first"))
     answer = ensureDeferred(change_signing(node, ME, parse_name(ZONE), "nsec3", KeyWish(), OWN_ID))
@@ -250,7 +242,7 @@ def test_an_order_with_its_own_id_is_planned_again(node):
     node.verify(ZONE)
 
 
-def test_a_change_of_a_pool_with_its_own_id_is_planned_again_and_made_once(node):
+def test_a_change_of_a_pool_with_its_own_id_is_made_once_beside_a_rival(node):
     node.do(f"POOL www.{ZONE} 192.0.2.1 192.0.2.2 192.0.2.3")
     log = sign(node)
 
@@ -263,4 +255,6 @@ def test_a_change_of_a_pool_with_its_own_id_is_planned_again_and_made_once(node)
     second = pause("192.0.2.2", OWN_ID)
     log.finish()
     assert are_done([first, second]) and node.rdatas(f"www.{ZONE}", "A") == (b"\xc0\0\2\3",)
-    assert pause("192.0.2.2", OWN_ID).result.revision == second.result.revision
+    again = pause("192.0.2.2", OWN_ID)
+    log.finish()
+    assert again.result.revision == second.result.revision

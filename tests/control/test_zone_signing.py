@@ -13,9 +13,8 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.control.answer import Done, Refused
 from dns_node.control.preparation import is_quick
-from dns_node.control.request import Actor, Edits, Options, Undo
+from dns_node.control.request import Edits, Options, Undo
 from dns_node.control.signing import signing_orders
-from dns_node.control.signing.large_signing import CLOSING
 from dns_node.control.signing.signing_orders import change_signing
 from dns_node.control.signing.wanted_keys import ANY_KEYS, KeyWish
 from dns_node.dns.dnssec.keys import P256
@@ -25,7 +24,7 @@ from dns_node.dns.wire.rrset import RRset
 from dns_node.dns.wire.rrtypes import DNSKEY, NS, SOA, TXT, A
 from dns_node.dns.zone.view import SourceKey
 from tests.cluster.operations.keyrings import first_keyring
-from tests.control.signed_node import other_node
+from tests.control.signed_node import are_done, compete
 from tests.doors.fake_node import ME, FakeNode
 from tests.resolver.signed_zone import SignedZone, UnsignedZone
 
@@ -108,27 +107,22 @@ def test_a_file_that_was_signed_elsewhere_is_taken_only_if_that_is_forced(node):
     assert rdatas(node, APEX, DNSKEY) == key
 
 
+@pytest.mark.parametrize("lost_locks", [0, 2])
 @pytest.mark.parametrize("what", ["roll", "nsec3", "manual", "off", "on"])
-def test_an_order_is_carried_out_however_often_others_change_the_zone(node, monkeypatch, what):
+def test_an_order_is_carried_out_however_often_others_change_the_zone(
+    node, monkeypatch, what, lost_locks
+):
     if what == "on":
         order(node, "off")
-    propose, held = node.replica.propose, []
 
-    async def others_are_quicker(command, deadline_s=5.0, **options):
-        if command.door == ME.door:
-            with node.store.view() as view:
-                held.append(view.stage(CLOSING) is not None)
-            if not held[-1]:
-                record = Add(WWW, TXT, 60, (b"\1%c" % len(held),))
-                answer = await other_node(node).change(Actor("quick"), Edits((record,)))
-                assert isinstance(answer, Done)
-        return await propose(command, deadline_s)
+    def rival(number):
+        return Add(WWW, TXT, 60, (b"\1%c" % number,))
 
-    monkeypatch.setattr(node.replica, "propose", others_are_quicker)
+    rivals = compete(node, monkeypatch, lambda command: True, rival, lost_locks=lost_locks)
     order(node, what)
-    assert held == [False, False, True]
-    with node.store.view() as view:
-        assert not view.stages()
+    assert len(rivals) == lost_locks + 1 and are_done(rivals)
+    assert len(rdatas(node, WWW, TXT)) == len(rivals)
+    assert {bool(each) for each in signers(node)} == {what != "off"}
 
 
 def test_the_keys_that_stay_after_the_end_sign_nothing_that_was_signed_elsewhere(node):

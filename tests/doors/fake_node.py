@@ -15,6 +15,7 @@ from dns_node.cluster.operations.join_tokens import NONCE_OCTETS, make_token, to
 from dns_node.cluster.operations.members import DropMember, FormCluster, PutMember
 from dns_node.cluster.operations.sealing import seal
 from dns_node.cluster.operations.secrets import PutSecret
+from dns_node.cluster.replication.leader_calls import OlderLeaderError
 from dns_node.cluster.replication.status import MemberProgress, ReplicaStatus
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.config.launch import Arguments, Launch
@@ -46,12 +47,16 @@ class FakeAccess:
         self.calls = self.reads = self.sequencer = self
         self.outage = None
         """A `NotServedError` for all calls, if a test sets one."""
+        self.is_older = False
+        """Whether the leader runs a release that takes no calls."""
 
     def register(self, method, handler):
         self._handlers[method] = handler
 
     async def call(self, method, arguments, timeout_s, **_):
         await self.catch_up(timeout_s)
+        if self.is_older:
+            raise OlderLeaderError("node 1 leads, and runs an older release.")
         return await self._handlers[method](self._replica.node, arguments)
 
     def notify(self, method, arguments):

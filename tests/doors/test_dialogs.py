@@ -285,7 +285,7 @@ def test_history_says_who_when_why_and_what(console: Session) -> None:
         console,
         """
         > HISTORY example.com 1
-        < revision #  2026-11-21 00:00:00 UTC  by console me  "moved"
+        < revision #  2026-11-21 00:00:00 UTC  by console me on node 0  "moved"
         <     example.com. serial # -> #
         <       - www.example.com. 60 IN A 192.0.2.1
         <       + www.example.com. 60 IN A 192.0.2.20

@@ -10,6 +10,7 @@ from dns_node.cluster.operations.records import Add
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.control.access.accounts import SECRET_OCTETS, NewAccount, make_account
 from dns_node.control.answer import Done, Refused
+from dns_node.control.operation_ids import UPDATE_PERIOD_MS
 from dns_node.control.request import Edits, Undo, actor_of
 from dns_node.control.update_message import read_update
 from dns_node.dns.wire.codes import FORMERR, NOERROR, NOTZONE, REFUSED, UPDATE, YXDOMAIN
@@ -18,7 +19,7 @@ from dns_node.dns.wire.names import parse_name
 from dns_node.dns.wire.rrtypes import SOA, TXT, A
 from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.dns.zone.view import SourceKey
-from dns_node.doors.dynamic_update import REPEATED_MS, TRIES_MAX, update
+from dns_node.doors.dynamic_update import update
 from dns_node.store.layout import STORE_SCHEMA
 from tests.doors.fake_node import ME, NOW_MS, FakeNode, ask, session_at
 from tests.doors.http.conftest import Client
@@ -50,13 +51,13 @@ def test_an_update_is_made_once_even_if_its_signature_comes_from_a_fast_clock(no
     message = dns.update.UpdateMessage("example.com")
     message.add("www", 60, "TXT", "x")
     octets = message.to_wire()
-    start_ms = node.store.now_ms() // REPEATED_MS * REPEATED_MS + REPEATED_MS - 1
+    start_ms = node.store.now_ms() // UPDATE_PERIOD_MS * UPDATE_PERIOD_MS + UPDATE_PERIOD_MS - 1
     monkeypatch.setattr(node.replica.progress, "now_ms", lambda: start_ms)
     assert send(node, octets) == NOERROR
     removal = dns.update.UpdateMessage("example.com")
     removal.delete("www", "TXT")
     assert send(node, removal.to_wire()) == NOERROR
-    monkeypatch.setattr(node.replica.progress, "now_ms", lambda: start_ms + REPEATED_MS + 2)
+    monkeypatch.setattr(node.replica.progress, "now_ms", lambda: start_ms + UPDATE_PERIOD_MS + 2)
     assert send(node, octets) == NOERROR
     assert values(node, "www.example.com", TXT) is None
 
@@ -292,7 +293,7 @@ def test_rfc2136_3_7_updates_at_the_same_time_are_made_one_after_the_other(node,
 
     waiting, running = [], []
     monkeypatch.setattr(node.replica, "propose", slowly)
-    for n in range(2 * TRIES_MAX):
+    for n in range(40):
         message = dns.update.UpdateMessage("example.com")
         message.present("www", "A")
         message.replace("www", 60, "A", f"192.0.2.{n}")

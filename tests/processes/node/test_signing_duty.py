@@ -18,7 +18,7 @@ from dns_node.dns.wire.rrtypes import DNSKEY, TXT, A
 from dns_node.processes.node import signing_duty
 from dns_node.processes.node.signing_duty import SigningDuty
 from tests.cluster.operations.keyrings import first_keyring
-from tests.control.signed_node import other_node
+from tests.control.signed_node import are_done, compete, other_node
 from tests.doors.fake_node import ME, NOW_MS, FakeNode, ask, session_at
 
 
@@ -134,18 +134,13 @@ def test_signatures_are_renewed_however_often_the_zone_changes(tmp_path, monkeyp
     assert isinstance(asyncio.run(change_signing(node, ME, apex, "on", ANY_KEYS, NO_OPTIONS)), Done)
     later_ms = node.store.now_ms() + USED_S * 1000
     monkeypatch.setattr(node.replica.progress, "now_ms", lambda: later_ms)
-    monkeypatch.setattr(signing_duty, "RENEWED_MAX", 4)
-    plan = signing_duty.plan_renewal
 
-    def others_are_quicker(view, *, names_max, **more):
-        found = plan(view, names_max=names_max, **more)
-        if names_max > 1:
-            add = Add(apex, TXT, 60, (b"\1x", b"%c" % 1 + bytes((len(node.replica.commands),))))
-            asyncio.run(node.store.change(ME, Edits((add,))))
-        return found
+    def rival(number):
+        return Add(apex, TXT, 60, (b"\1%c" % number,))
 
-    monkeypatch.setattr(signing_duty, "plan_renewal", others_are_quicker)
+    rivals = compete(node, monkeypatch, lambda command: True, rival, lost_locks=2)
     SigningDuty(lambda: 1000.0, node, lambda: True).look()
+    assert rivals and are_done(rivals)
     with node.store.view() as view:
         zone_id = view.zone(apex).zone_id
         assert not find_due(view, apex, zone_id, later_ms // 1000)
