@@ -7,13 +7,13 @@ up to that place, so `preparation.prepare` sees what it would see on the leader.
 
 from collections.abc import Awaitable, Callable, Collection
 from contextlib import AsyncExitStack
-from dataclasses import dataclass, replace
-from typing import Protocol, TypeVar
+from dataclasses import dataclass
+from typing import Final, Protocol, TypeVar
 
 from msgspec import structs
 
-from dns_node.cluster.operations.command import Applied, Command, Outcome
-from dns_node.cluster.operations.conditions import Precondition
+from dns_node.cluster.operations.command import Applied, Command, Outcome, Rejected
+from dns_node.cluster.operations.judge import judge
 from dns_node.cluster.replication.proposer import answer_of
 from dns_node.cluster.replication.replica import Replica
 from dns_node.control.answer import Answer, Done, Refused, Unknown, answer_to
@@ -32,10 +32,12 @@ Plan = Callable[[], Awaitable[Edits | Answer]]
 """Reads the store, and returns the edits to make or the answer.  The edits must have preconditions
 on what was read.  It is called again if these fail although the lock was taken."""
 
+_OVERTAKEN: Final = Refused.because(
+    "TOO BUSY: other changes came first again and again. This one was not made; try again."
+)
+
 _Result = TypeVar("_Result")
 _Prepared = Command | Answer | Edits
-_Attempt = tuple[tuple[Precondition, ...], Refused]
-"""The preconditions of a command that the log has refused, and the refusal."""
 
 
 class Store(Protocol):
@@ -76,13 +78,13 @@ class Store(Protocol):
 
 @dataclass(slots=True)
 class _Change:
-    """One change on its way; *refused* is its last attempt."""
+    """One change on its way; *was_refused*: the log has refused an earlier attempt."""
 
     actor: Actor
     source: Request | Plan
     options: Options
     operation_id: bytes
-    refused: _Attempt | None = None
+    was_refused: bool = False
     is_final: bool = False
 
 
@@ -116,7 +118,7 @@ class LockedChanges:
                 return answer
             end_s = end_s or self._seconds() + self._find_timeout_s()
             if self._seconds() >= end_s:
-                return replace(answer, is_temporary=True)
+                return Refused((*_OVERTAKEN.problems, *answer.problems), is_temporary=True)
             change.operation_id = options.operation or self._store.new_id()
 
     async def _attempt(
@@ -175,15 +177,13 @@ class LockedChanges:
             return structs.replace(prepared, consequences=(*prepared.consequences, *hidden))
         if not isinstance(prepared, Command):
             return prepared
-        if change.refused is not None and change.refused[0] == prepared.preconditions:
-            return change.refused[1]  # No other change was the reason.
         outcome = await self._replica.propose(prepared, self._find_timeout_s(), is_new=True)
         if isinstance(outcome, Applied):
             consequences = store.find_consequences(prepared, outcome, options)
             return answer_to(outcome, (*consequences, *hidden))
         answer = answer_to(outcome)
         if isinstance(answer, Refused) and not answer.is_temporary:
-            change.refused = prepared.preconditions, answer
+            change.was_refused = True
             change.is_final = store.shared_view().revision() == revision
         return answer
 
@@ -194,9 +194,15 @@ class LockedChanges:
         actor, options, given = change.actor, change.options, self._store.find_circumstances()
 
         def work(view: LmdbReader) -> _Prepared:
-            return prepare(view, actor, request, options, operation_id, given)
+            prepared = prepare(view, actor, request, options, operation_id, given)
+            if change.was_refused and isinstance(prepared, Command):
+                # If it fails here too, the reason is not that another change came in between.
+                outcome, _ = judge(view, structs.replace(prepared, node=self._replica.node))
+                return answer_to(outcome) if isinstance(outcome, Rejected) else prepared
+            return prepared
 
-        if is_quick(view := self._store.shared_view(), request, options):
+        cost = structs.replace(options, is_dry_run=True) if change.was_refused else options
+        if is_quick(view := self._store.shared_view(), request, cost):
             return work(view)
         return await self._store.plan(actor.name, work)
 

@@ -104,3 +104,29 @@ def test_the_leader_signs_for_voters_only(node, role, is_signed):
     assert isinstance(messages.parse_decision(reply), Applied) == is_signed
     operations = [each for c in node.replica.commands[before:] for each in c.operations]
     assert any(isinstance(each, PutSigned) for each in operations) == is_signed
+
+
+def let_others_go_first(node, times):
+    """Change the pool before each proposal and back after it, as nodes without locks may."""
+    propose = node.replica.propose
+    node.do("POOL pool.plain.test 192.0.2.1")
+    node.do("POOL pool.plain.test 192.0.2.2")
+    away, back = (each.operations for each in node.replica.commands[-2:])
+
+    async def overtaken(command, *arguments, **options):
+        if next(times, None) is None:
+            return await propose(command)
+        node.replica.propose = propose
+        await node.apply(*away)
+        outcome = await propose(command)
+        await node.apply(*back)
+        node.replica.propose = overtaken
+        return outcome
+
+    node.replica.propose = overtaken
+
+
+def test_a_change_that_was_overtaken_is_prepared_again_even_if_all_is_as_it_was(node):
+    let_others_go_first(node, iter(range(3)))
+    node.do("POOL pool.plain.test add 192.0.2.3")
+    assert len(node.rdatas("pool.plain.test", "A")) == 2
