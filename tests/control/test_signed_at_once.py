@@ -4,9 +4,9 @@ import random
 
 import dns.update
 import pytest
-from twisted.internet.defer import Deferred, ensureDeferred, maybeDeferred
+from twisted.internet.defer import ensureDeferred
 
-from dns_node.cluster.operations.command import Command, new_operation_id
+from dns_node.cluster.operations.command import new_operation_id
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.control.answer import Done, Refused
@@ -22,45 +22,11 @@ from dns_node.dns.wire.rrtypes import ANY, CNAME, NS, TXT, A
 from dns_node.doors.dynamic_update import update
 from tests.control.signed_node import VERIFIERS, SignedNode, are_done, other_node
 from tests.doors.fake_node import ME
+from tests.doors.held_log import HeldLog
 
 ZONE = "z.example"
 
 pytestmark = pytest.mark.needs(*VERIFIERS)
-
-
-class Log:
-    """Holds the commands that are proposed to the replica of *node*, and the requests that its
-    leader is to decide.  *commands* counts those that reach the log."""
-
-    def __init__(self, node):
-        self._replica, self._propose = node.replica, node.replica.propose
-        node.replica.propose, node.replica.access.decide = self._hold_command, self._hold_request
-        self.waiting, self.commands = [], 0
-
-    def _hold_command(self, command, deadline_s, **options):
-        return self._hold_request("", "", 0, lambda view: command, deadline_s)
-
-    def _hold_request(self, node, actor, size_octets, decide, timeout_s):
-        self.waiting.append((decide, outcome := Deferred()))
-        return outcome
-
-    def _apply(self, decide):
-        decision = self._replica.machine.try_out(decide)
-        if not isinstance(decision, Command):
-            return decision
-        self.commands += 1
-        return ensureDeferred(self._propose(decision))
-
-    def commit(self):
-        """Decide and apply all that waits, then tell the outcomes."""
-        entry, self.waiting = self.waiting, []
-        outcomes = [maybeDeferred(self._apply, decide) for decide, _ in entry]
-        for (_, waiting), outcome in zip(entry, outcomes, strict=True):
-            outcome.chainDeferred(waiting)
-
-    def finish(self):
-        while self.waiting:
-            self.commit()
 
 
 @pytest.fixture(params=[False, True], ids=["leader", "older leader"])
@@ -75,7 +41,7 @@ def node(tmp_path, monkeypatch, request):
 
 def sign(node, *orders):
     node.do(*(f"DNSSEC {ZONE} {each}" for each in orders or ["on"]))
-    return Log(node)
+    return HeldLog(node)
 
 
 def name(label):

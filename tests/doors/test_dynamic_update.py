@@ -4,7 +4,7 @@ import asyncio
 
 import dns.update
 import pytest
-from twisted.internet.defer import Deferred, ensureDeferred
+from twisted.internet.defer import ensureDeferred
 
 from dns_node.cluster.operations.records import Add
 from dns_node.cluster.operations.zone_files import Import
@@ -22,6 +22,7 @@ from dns_node.dns.zone.view import SourceKey
 from dns_node.doors.dynamic_update import update
 from dns_node.store.layout import STORE_SCHEMA
 from tests.doors.fake_node import ME, NOW_MS, FakeNode, ask, session_at
+from tests.doors.held_log import HeldLog
 from tests.doors.http.conftest import Client
 from tests.doors.programs import Program, rrset
 from tests.resolver.signed_zone import UnsignedZone
@@ -282,17 +283,10 @@ def test_rfc4343_letter_case_is_kept_and_not_compared(node):
     assert not shown(node, name)
 
 
-def test_rfc2136_3_7_updates_at_the_same_time_are_made_one_after_the_other(node, monkeypatch):
-    propose = node.replica.propose
-
-    async def slowly(*arguments, **more):
-        later = Deferred()
-        waiting.append(later)
-        await later
-        return await propose(*arguments, **more)
-
-    waiting, running = [], []
-    monkeypatch.setattr(node.replica, "propose", slowly)
+@pytest.mark.parametrize("is_older", [False, True], ids=["leader", "older leader"])
+def test_rfc2136_3_7_updates_at_the_same_time_are_made_one_after_the_other(node, is_older):
+    node.replica.access.is_older = is_older
+    log, running = HeldLog(node), []
     for n in range(40):
         message = dns.update.UpdateMessage("example.com")
         message.present("www", "A")
@@ -301,8 +295,7 @@ def test_rfc2136_3_7_updates_at_the_same_time_are_made_one_after_the_other(node,
         octets = message.to_wire()
         made = update(node.store, ME, octets, parse(octets, BULK_LIMITS), "node")
         running.append(ensureDeferred(made))
-    while waiting:
-        waiting.pop(0).callback(None)
+    log.finish()
     assert {each.result.rcode for each in running} == {NOERROR}
     assert values(node, "pc.example.com", A) == values(node, "www.example.com", A)
 
