@@ -11,7 +11,8 @@ class Cluster:
 
     command_timeout_s: int = setting(
         whole(1, 300, "seconds"),
-        "How long a change may take before the answer is `UNKNOWN`.",
+        "How long a change may take before the answer is `UNKNOWN`, and how long a read waits for "
+        "the leader.",
         5,
     )
     log_size_max_mib: int = setting(

@@ -254,8 +254,12 @@ class PanelRouter:
         for apex in sorted(apexes):  # All in one order: nobody waits for one who waits for him.
             await self._turns.setdefault(apex, DeferredLock()).acquire()
         try:
-            before = {apex: self._look(apex) for apex in apexes}
             end_s = time.monotonic() + PATIENCE_S
+            while behind := await self._api.store.refuse_if_behind():
+                if time.monotonic() >= end_s:
+                    raise PanelError(503, "; ".join(behind.reasons))
+                await _pause(PAUSE_S)
+            before = {apex: self._look(apex) for apex in apexes}
             answer = await change(before, False)
             while _is_open(answer) and time.monotonic() < end_s:
                 await _pause(PAUSE_S)

@@ -8,6 +8,7 @@ import pytest
 from twisted.internet.defer import Deferred, ensureDeferred
 
 from dns_node.cluster.operations.command import NotTaken
+from dns_node.cluster.replication.leader_calls import NotServedError
 from dns_node.control.access.accounts import SECRET_OCTETS, make_account
 from dns_node.control.access.passwords import SALT_OCTETS, hash_password
 from dns_node.control.access.rules import TEMPLATES
@@ -119,6 +120,15 @@ def test_zones_of_others_are_not_deleted(node, router):
     status, reply = ask(router, account(node), f"{ADMIN}?action=delete&domain=example.com")
     assert status == 400 and "belongs+to+this+cluster" in reply
     assert node.count_zones() == 1
+
+
+def test_a_node_that_may_be_behind_refuses_no_zone_for_good(node, router, monkeypatch):
+    made(session_at(node))
+    token, target = account(node), f"{ADMIN}?action=rawsave&domain=sub.example.com&hostname=da.test"
+    assert ask(router, token, target)[0] == 400
+    monkeypatch.setattr(module, "PATIENCE_S", 0.0)
+    node.replica.access.outage = NotServedError("no majority")
+    assert ask(router, token, target)[0] == 503
 
 
 def test_the_token_of_a_server_changes_nothing_through_the_http_interface(node):
