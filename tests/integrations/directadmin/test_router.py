@@ -52,7 +52,7 @@ def ask(router, secret, target=TEST, name="panel", address=HERE, method="POST", 
     """Return status and body of a reply."""
     headers = {"authorization": "Basic " + base64.b64encode(f"{name}:{secret}".encode()).decode()}
     headers |= more.pop("headers", {})
-    request = HttpRequest(method, target, headers, b"", address, **more)
+    request = HttpRequest(method, target, headers, more.pop("body", b""), address, **more)
     reply = asyncio.run(router.answer(request))
     return reply.status, reply.octets.decode()
 
@@ -125,10 +125,11 @@ def test_zones_of_others_are_not_deleted(node, router):
 def test_a_node_that_may_be_behind_refuses_no_zone_for_good(node, router, monkeypatch):
     made(session_at(node))
     token, target = account(node), f"{ADMIN}?action=rawsave&domain=sub.example.com&hostname=da.test"
-    assert ask(router, token, target)[0] == 400
+    body = b"@ 60 SOA ns h 1 1 1 1 1\n@ 60 NS ns.test.\n"
+    assert ask(router, token, target, body=body)[0] == 400
     monkeypatch.setattr(module, "PATIENCE_S", 0.0)
     node.replica.access.outage = NotServedError("no majority")
-    assert ask(router, token, target)[0] == 503
+    assert ask(router, token, target, body=body)[0] == 503
 
 
 def test_the_token_of_a_server_changes_nothing_through_the_http_interface(node):
