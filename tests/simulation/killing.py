@@ -12,8 +12,6 @@ from tests.simulation.scripted import SCRIPTED
 from tests.simulation.seeds import run_seed, world
 
 BEGIN, END = "<!-- the table begins -->", "<!-- the table ends -->"
-SEARCHED_BESIDE = 60
-"""How many seeds are tried when a script fails without the rule anyway."""
 SEARCHED_AGAIN = 100
 """How many seeds are tried when the one in the table does not kill any more."""
 
@@ -67,14 +65,13 @@ def describe(name: str, seeds: int) -> str:
     """Return the row of the table."""
     mutation = by_name(name)
     is_scripted = mutation.name in SCRIPTED
-    seed, how = find_seed(name, min(seeds, SEARCHED_BESIDE) if is_scripted else seeds)
+    seed, how = (0, "") if is_scripted else find_seed(name, seeds)
     script = ""
     if is_scripted:
         assert not run_script(mutation, is_on=True), f"{mutation.name}: the script fails by itself"
-        killed = run_script(mutation, is_on=False)
-        assert killed, f"{mutation.name}: its script does not fail"
+        how = run_script(mutation, is_on=False)
+        assert how, f"{mutation.name}: its script does not fail"
         script = f"`{SCRIPTED[mutation.name].__name__}`"
-        how = how or killed
     if not seed and not script:
         script = f"no run; {mutation.unit_test}" if mutation.unit_test else "NOTHING"
     how = re.sub(r"/\S*/dns-node-simulation-[^/]+", "…", re.sub(r"\s+", " ", how))
@@ -91,8 +88,7 @@ def write_table(document: Path, seeds: int) -> int:
             print(row, flush=True)
             rows.append(row)
     head = [
-        f"Searched: seeds 1 to {seeds}, or fewer ({SEARCHED_BESIDE} at most) where there is a "
-        "script.",
+        f"Searched: seeds 1 to {seeds}, unless there is a script.",
         "",
         "| rule | what it says | first seed that fails without it | script | how it fails |",
         "|---|---|---|---|---|",

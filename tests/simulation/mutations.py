@@ -406,9 +406,13 @@ MUTATIONS = (
     Mutation("own apply", "a node answers done after its own apply",
              method(proposer.Proposer, "next_entry", _answer_at_append)),
     Mutation("confirmed reads", "a leader answers a read after a majority has confirmed it",
-             method(ReadIndex, "confirm", _at_once)),
+             method(ReadIndex, "confirm", _at_once),
+             "tests/simulation/test_leader_decides.py "
+             "test_a_leader_that_was_replaced_without_knowing_it_answers_nothing"),
     Mutation("committed reads", "a leader answers a read after applying all committed entries",
-             method(LeaderAccess, "wait_committed", _at_once)),
+             method(LeaderAccess, "wait_committed", _at_once),
+             "tests/simulation/test_leader_decides.py "
+             "test_a_new_leader_answers_no_read_before_it_knows_what_was_committed"),
     Mutation("catching up", "a call returns after the caller has applied what the leader had",
              method(LeaderCalls, "_wait_applied", _at_once)),
 )  # fmt: skip

@@ -9,6 +9,7 @@ from dns_node.cluster.operations.command import Applied
 from dns_node.cluster.operations.conditions import KeyIs
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.replication.leader_calls import NotServedError, OlderLeaderError
+from tests.cluster.replication.manual_executor import ManualExecutor
 from tests.simulation.writing import lead, write
 
 TIMEOUT_S = 5.0
@@ -128,6 +129,26 @@ def test_a_read_goes_to_the_next_leader(cluster):
     cluster.do(leader, PutKey("n", "1"))
     reading = read(cluster, follower, "n")
     cluster.crash(leader)
+    assert finish(cluster, reading) == ["1"]
+
+
+def test_a_new_leader_answers_no_read_before_it_knows_what_was_committed(new_cluster):
+    cluster = new_cluster(3, new_executor=lambda name: ManualExecutor())
+    cluster.on_turn = cluster.run_disks
+    cluster.form()
+    old, *others = lead(cluster)
+    index = cluster.replicas[old].journal.last_index + 1
+    answers = cluster.submit(old, cluster.command(PutKey("n", "1")))
+    cluster.run_until(lambda: all(cluster.replicas[n].journal.last_index == index for n in others))
+    cluster.network.blocked.update({(old, node): cluster.now_s for node in others})
+    assert isinstance(*finish(cluster, answers), Applied)
+    cluster.crash(old)
+    cluster.run_until(cluster.leader)
+    cluster.on_turn = lambda: None  # The disks hang.
+    assert cluster.machines[cluster.leader()].view().value("n") is None
+    reading = read(cluster, cluster.leader(), "n")
+    cluster.run(0.5)
+    cluster.on_turn = cluster.run_disks
     assert finish(cluster, reading) == ["1"]
 
 

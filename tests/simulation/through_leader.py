@@ -12,7 +12,7 @@ from dns_node.cluster.operations.command import (
     parse_outcome,
 )
 from dns_node.cluster.replication.leader_calls import NotServedError
-from dns_node.cluster.replication.proposer import DEADLINE_S
+from dns_node.cluster.replication.proposer import DEADLINE_S, answer_of
 from dns_node.cluster.replication.replica import Replica
 
 METHOD = "command"
@@ -44,6 +44,6 @@ def submit(replica: Replica, command: Command) -> Deferred:
             if error.may_have_effect:
                 return Unknown(command.operation_id, error.why)
             return NotTaken((error.why,))
-        return parse_outcome(found)
+        return answer_of(parse_outcome(found), command.operation_id)
 
     return ensureDeferred(call())
