@@ -197,24 +197,6 @@ class EcdsaKey:
     def __init__(self, private: bytes, public: bytes) -> None: ...
     def sign(self, data: bytes) -> bytes: ...
 
-class UsualSigner:
-    def __init__(
-        self,
-        apex: bytes,
-        keys: Sequence[tuple[bytes, bool, bool, Callable[[bytes], bytes]]],
-        own: dict[int, Any],
-        is_hashed: bool,
-        has_opt_out: bool,
-    ) -> None: ...
-    def sign(
-        self,
-        command: bytes,
-        view: object,
-        zone_id: int,
-        times_s: tuple[int, int, int],
-        limits: tuple[int, int],
-    ) -> bytes | None: ...
-
 def are_sound(encoded: bytes) -> bool: ...
 def compose_rows(
     encoded: bytes, zone_ids: Sequence[int], records_per_type: int, types_per_name: int

@@ -13,7 +13,7 @@ from typing import Any, Final, cast
 import msgspec
 
 from dns_node.cluster.operations.command import Command, Operation, Outcome, Rejected
-from dns_node.cluster.operations.conditions import Precondition, RRsetIs, ZoneIs, find_unmet
+from dns_node.cluster.operations.conditions import Precondition, RRsetIs, ZoneIs
 from dns_node.cluster.operations.effects import ZoneChange
 from dns_node.cluster.operations.judge import judge
 from dns_node.cluster.operations.needs import SIGNING, ZoneFound, secret_name
@@ -323,7 +323,7 @@ def sign_command(
     return msgspec.structs.replace(
         command,
         operations=(*fresh, *others),
-        preconditions=(*without_rrsets(command.preconditions, signed.values()), *conditions),
+        preconditions=(*_without_rrsets(command.preconditions, signed.values()), *conditions),
     )
 
 
@@ -355,11 +355,11 @@ def _leave_to_large(
         rest = operation.beside_signed_rows() if found and found[0] in ahead else operation
         if rest is not None:
             operations.append(rest)
-    conditions = without_rrsets(command.preconditions, ahead)
+    conditions = _without_rrsets(command.preconditions, ahead)
     return Edits(tuple(operations), conditions, command.reason, loss, tuple(large))
 
 
-def without_rrsets(
+def _without_rrsets(
     conditions: Iterable[Precondition], apexes: Collection[WireName]
 ) -> tuple[Precondition, ...]:
     """Return *conditions* without those on records of the zones at *apexes*: signatures differ."""
@@ -487,12 +487,6 @@ def _check_types(
         if found is not None and found[1].zone_id in signed and rrtype in OF_SIGNER:
             what = f"{type_text(rrtype)} records belong to the signer of {name_text(found[0])}."
             raise InputError([Problem("", what, "DNSSEC shows and changes its keys.")])
-
-
-def holds_as_edited(view: StateView, conditions: Sequence[Precondition], apex: WireName) -> bool:
-    """Return whether *conditions* hold, with the signed zone at *apex* as people edit it."""
-    edited = cast(StateView, _EditedView(view, {_version(view, apex)[0]: apex}))
-    return not find_unmet(edited, tuple(_edited_conditions(conditions)))
 
 
 def _edited_conditions(conditions: Sequence[Precondition]) -> list[Precondition]:

@@ -43,7 +43,6 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<recursion::Recursion>()?;
     module.add_class::<records::ZoneRecords>()?;
     module.add_class::<signing::EcdsaKey>()?;
-    module.add_class::<signing::UsualSigner>()?;
     module.add_class::<transfer::ZoneTransfer>()?;
     module.add_function(wrap_pyfunction!(apply::apply_usual, module)?)?;
     module.add_function(wrap_pyfunction!(digest::compose_digested, module)?)?;
