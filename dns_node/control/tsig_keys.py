@@ -74,7 +74,7 @@ def parse_secret(text: str) -> SharedSecret:
     algorithm = ((match and match[1]) or ALGORITHM).lower()
     known = ", ".join(f"hmac-{digest}" for digest in ALGORITHMS.values())
     if match is None or parse_name(f"{algorithm}.") not in ALGORITHMS:
-        what = "is no secret for TSIG: expected ALGORITHM:BASE64, as dig -y takes it."
+        what = "is no secret for TSIG: expected ALGORITHM:BASE64, without the name of the key."
         raise InputError([Problem("the secret", what, f"Algorithms: {known}.")])
     try:
         secret = base64.b64decode(match[2], validate=True)
