@@ -1,5 +1,6 @@
 """Apply log entries to a store: each command exactly once, in log order."""
 
+from collections.abc import Sequence
 from operator import itemgetter
 from typing import Any, Final
 
@@ -47,8 +48,20 @@ def apply_entry(
     elif payload[0] > meta.schema:
         what = f"a log entry of schema {payload[0]} in a cluster at schema {meta.schema}"
         raise UnknownSchemaError(f"{what}: the log can't be trusted here.")
-    answers: list[OperationOutcome] = []
     recorded: list[bytes] = []
+    answers = apply_commands(transaction, index, commands, recorded, native)
+    record(transaction, index, recorded)
+    transaction.put_applied(index, term)
+    return answers
+
+
+def apply_commands(
+    transaction: WriteTransaction, index: int, commands: Sequence[Command], recorded: list[bytes],
+    native: Any = None,
+) -> list[OperationOutcome]:  # fmt: skip
+    """Apply those *commands* of the entry at *index* that were not applied before, and return all
+    outcomes.  Add the ids of the new ones to *recorded*."""
+    answers: list[OperationOutcome] = []
     while commands:
         if native is not None:
             usual = apply_usual(native, transaction, index, commands)
@@ -56,17 +69,14 @@ def apply_entry(
             recorded += map(_ID, usual)
             commands = commands[len(usual) :]
         if commands:
-            answers += apply_once(transaction, index, commands[0], recorded)
+            answers += _apply_once(transaction, index, commands[0], recorded)
             commands = commands[1:]
-    record(transaction, index, recorded)
-    transaction.put_applied(index, term)
     return answers
 
 
-def apply_once(
+def _apply_once(
     transaction: WriteTransaction, index: int, command: Command, recorded: list[bytes]
 ) -> list[OperationOutcome]:
-    """Apply *command* unless that was done before; add the ids of new outcomes to *recorded*."""
     if len(command.operation_id) != OPERATION_ID_OCTETS:
         return apply_command(transaction, command)
     if (known := transaction.operation(command.operation_id)) is not None:

@@ -34,6 +34,8 @@ class StateMachine(Protocol):
 
     concerns_cluster: bool
     """Whether the entries applied last have changed members or settings."""
+    native: Any
+    """The native module with which it applies commands, or None."""
 
     def applied(self) -> tuple[int, int]:
         """Return (index, term) of the last entry applied, (0, 0) for a new store."""
@@ -121,6 +123,11 @@ class Applier:
         self.applied_index = self.durable_index = self._index
         self.applied_term = self._term
         self.revision = machine.revision()
+
+    @property
+    def native(self) -> Any:
+        """The native module with which the store applies commands, or None."""
+        return self._machine.native
 
     @property
     def is_settled(self) -> bool:

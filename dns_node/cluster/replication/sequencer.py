@@ -18,7 +18,7 @@ import msgspec
 from twisted.internet.defer import Deferred
 from twisted.python.failure import Failure
 
-from dns_node.cluster.operations.apply_entry import apply_once
+from dns_node.cluster.operations.apply_entry import apply_commands
 from dns_node.cluster.operations.command import (
     ENTRY_SIZE_OCTETS_MAX,
     Command,
@@ -142,7 +142,7 @@ class Sequencer:
                 octets += request.load_octets
         if requests:
             self._batch = batch = _Batch(requests)
-            applier.try_out(partial(_decide, requests), partial(self._decided, batch))
+            applier.try_out(partial(_decide, requests, applier.native), partial(self._decided, batch))
 
     def _decided(self, batch: _Batch, result: tuple[int, bytes | None]) -> None:
         if batch is not self._batch:
@@ -207,7 +207,7 @@ class Sequencer:
 
 
 def _decide(
-    requests: Sequence[_Request], transaction: WriteTransaction
+    requests: Sequence[_Request], native: Any, transaction: WriteTransaction
 ) -> tuple[int, bytes | None]:
     """Decide *requests* in order until the entry is full.  Return how many were decided, and the
     entry (None: there are no commands)."""
@@ -228,5 +228,5 @@ def _decide(
         size_octets += len(octets)
         if size_octets >= COMMAND_OCTETS_MAX or count == len(requests):
             break  # No later decision depends on this command.
-        apply_once(transaction, meta.applied_index + 1, command, [])
+        apply_commands(transaction, meta.applied_index + 1, (command,), [], native)
     return count, compose_entry(commands, meta.schema) if commands else None
