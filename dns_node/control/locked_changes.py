@@ -13,6 +13,7 @@ from typing import Final, Protocol, TypeVar
 from msgspec import structs
 
 from dns_node.cluster.operations.command import Applied, Command, Outcome, Rejected
+from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.judge import judge
 from dns_node.cluster.replication.proposer import answer_of
 from dns_node.cluster.replication.replica import Replica
@@ -78,14 +79,17 @@ class Store(Protocol):
 
 @dataclass(slots=True)
 class _Change:
-    """One change on its way; *was_refused*: the log has refused an earlier attempt."""
+    """One change on its way.  *was_refused*: the log has refused an earlier attempt.  *failed* are
+    the preconditions of the last plan that this node has refused."""
 
     actor: Actor
     source: Request | Plan
     options: Options
     operation_id: bytes
     was_refused: bool = False
-    is_final: bool = False
+    failed: tuple[Precondition, ...] = ()
+    may_be_overtaken: bool = False
+    """Whether the last refusal may be due to a change that came in between."""
 
 
 class LockedChanges:
@@ -111,10 +115,10 @@ class LockedChanges:
         change gets in between for such a reason, this one is prepared again."""
         change, end_s = _Change(actor, source, options, operation_id), None
         while True:
-            change.is_final = True
+            change.may_be_overtaken = False
             async with AsyncExitStack() as locks:
                 answer = await self._attempt(change, locks, frozenset(resources))
-            if change.is_final or not isinstance(answer, Refused):
+            if not change.may_be_overtaken or not isinstance(answer, Refused):
                 return answer
             end_s = end_s or self._seconds() + self._find_timeout_s()
             if self._seconds() >= end_s:
@@ -134,6 +138,7 @@ class LockedChanges:
         operation_id = self._resolve_id(change)
         if not isinstance(operation_id, bytes):
             return answer_to(answer_of(operation_id, change.operation_id))
+        revision = store.shared_view().revision()
         request: Request | Answer = await source() if callable(source) else source
         if isinstance(request, Update):
             request = resolve_update(store.shared_view(), request)
@@ -142,6 +147,8 @@ class LockedChanges:
         if callable(source) and (more := find_resources(store.shared_view(), request) - held):
             await self._lock(change, locks, more)
         answer = await self._make(change, request, operation_id)
+        if change.may_be_overtaken and store.shared_view().revision() == revision:
+            change.may_be_overtaken = False
         if isinstance(answer, Done) and isinstance(request, Edits) and request.notes:
             return structs.replace(answer, notes=(*answer.notes, *request.notes))
         return answer
@@ -165,7 +172,6 @@ class LockedChanges:
         self, change: _Change, request: Edits | Undo | BringBack, operation_id: bytes
     ) -> Answer | Edits:
         store, options = self._store, change.options
-        revision = store.shared_view().revision()
         try:
             prepared = await self._prepare(change, request, operation_id)
             hidden = await store.find_hidden(change.actor, request, prepared, options)
@@ -175,6 +181,11 @@ class LockedChanges:
             return hidden
         if isinstance(prepared, Done):
             return structs.replace(prepared, consequences=(*prepared.consequences, *hidden))
+        is_planned = request is not change.source
+        if isinstance(prepared, Refused) and is_planned and isinstance(request, Edits):
+            # The plan may be out of date, unless it is the same as the one refused before.
+            change.may_be_overtaken = request.preconditions not in ((), change.failed)
+            change.failed = request.preconditions
         if not isinstance(prepared, Command):
             return prepared
         outcome = await self._replica.propose(prepared, self._find_timeout_s(), is_new=True)
@@ -183,8 +194,7 @@ class LockedChanges:
             return answer_to(outcome, (*consequences, *hidden))
         answer = answer_to(outcome)
         if isinstance(answer, Refused) and not answer.is_temporary:
-            change.was_refused = True
-            change.is_final = store.shared_view().revision() == revision
+            change.was_refused = change.may_be_overtaken = True
         return answer
 
     async def _prepare(

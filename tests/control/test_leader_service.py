@@ -1,11 +1,14 @@
 """No answer comes from a store that may be behind, and a slow change holds up only its zone."""
 
 import asyncio
+import itertools
 
 import pytest
 from twisted.internet.defer import Deferred, ensureDeferred
 
 from dns_node.cluster.operations.command import Applied
+from dns_node.cluster.operations.conditions import KeyIs
+from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.members import PutMember
 from dns_node.cluster.operations.records import Add
 from dns_node.cluster.operations.zones import PutSigned
@@ -130,3 +133,27 @@ def test_a_change_that_was_overtaken_is_prepared_again_even_if_all_is_as_it_was(
     let_others_go_first(node, iter(range(3)))
     node.do("POOL pool.plain.test add 192.0.2.3")
     assert len(node.rdatas("pool.plain.test", "A")) == 2
+
+
+@pytest.mark.parametrize("zone", ["plain.test", "signed.test"])
+def test_a_plan_that_is_out_of_date_before_it_is_prepared_is_made_again(node, zone):
+    seen = []
+
+    async def plan():
+        seen.append(value := node.store.shared_view().value("k"))
+        if len(seen) < 4:  # As if its lock had ended.
+            await node.store.change(ME, Edits((PutKey("k", str(len(seen))),)))
+        return Edits(add(f"a.{zone}").operations, (KeyIs("k", value),))
+
+    assert isinstance(asyncio.run(node.store.change_as_planned(ME, [], plan)), Done)
+    assert seen == [None, "1", "2", "3"]
+
+
+def test_a_plan_that_fails_by_itself_is_refused_for_good_however_busy_the_store_is(node):
+    values = map(str, itertools.count())
+
+    async def plan():
+        await node.store.change(ME, Edits((PutKey("other", next(values)),)))
+        return Edits(add("a.plain.test").operations, (KeyIs("k", "never"),))
+
+    assert not asyncio.run(node.store.change_as_planned(ME, [], plan)).is_temporary

@@ -142,7 +142,9 @@ class Sequencer:
                 octets += request.load_octets
         if requests:
             self._batch = batch = _Batch(requests)
-            applier.try_out(partial(_decide, requests, applier.native), partial(self._decided, batch))
+            applier.try_out(
+                partial(_decide, requests, applier.native), partial(self._decided, batch)
+            )
 
     def _decided(self, batch: _Batch, result: tuple[int, bytes | None]) -> None:
         if batch is not self._batch:
