@@ -13,7 +13,7 @@ from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector, CollectorRegistry
 
 from dns_node.diagnostics.errors import StoreError
-from dns_node.features.monitoring.families import by_label, family, info, single
+from dns_node.diagnostics.metric_families import by_label, family, info, single
 from dns_node.features.monitoring.host_readings import HostReadings, read_host
 from dns_node.features.monitoring.worker_metrics import worker_families
 from dns_node.features.pools.metrics import pool_families

@@ -6,6 +6,7 @@ from typing import Final
 
 from prometheus_client.metrics_core import Metric
 
+from dns_node.diagnostics.metric_families import by_label, family, histogram, single
 from dns_node.diagnostics.metrics import (
     COUNTERS,
     LABELLED,
@@ -13,7 +14,6 @@ from dns_node.diagnostics.metrics import (
     STAGE_BOUNDS_US,
     STAGES,
 )
-from dns_node.features.monitoring.families import by_label, family, histogram, single
 from dns_node.transports.stage_times import stage_rows
 
 _SERIES: Final = re.compile(r'(\w+)(?:{(\w+)="(\w+)"})?')

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from prometheus_client.metrics_core import Metric
 
-from dns_node.features.monitoring.families import by_label, family
+from dns_node.diagnostics.metric_families import by_label, family
 from dns_node.features.pools.state import PoolStates
 from dns_node.features.pools.votes import verdicts_on
 
