@@ -7,12 +7,12 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from dns_node.cluster.members.key_exchange import read_keys, write_keys
+from dns_node.cluster.members.new_cluster_keys import fresh_keys
 from dns_node.cluster.operations.keyring import renew_keyring
 from dns_node.config.cluster_settings import QUIET
 from dns_node.features.backups.as_of import wanted_revision
 from dns_node.features.backups.untrusted_rows import printable_start
 from dns_node.features.backups.untrusted_store import import_rows
-from dns_node.features.members.new_cluster_keys import fresh_keys
 from dns_node.store.backup_file import BackupManifest, copy_out
 from dns_node.store.generation import generation_path
 from dns_node.store.lmdb_snapshot import Tables

@@ -9,6 +9,7 @@ import logging
 from collections.abc import Callable, Mapping
 
 from dns_node.cluster.members.key_exchange import KeyExchange
+from dns_node.cluster.members.new_cluster_keys import fresh_keys
 from dns_node.cluster.operations.keyring import (
     FreshKeys,
     Rewrite,
@@ -17,7 +18,6 @@ from dns_node.cluster.operations.keyring import (
     open_keyring,
     renew_keyring,
 )
-from dns_node.features.members.new_cluster_keys import fresh_keys
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.changes.request import Actor, Edits
