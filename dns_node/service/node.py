@@ -15,6 +15,7 @@ from dns_node.config.cluster_settings import QUIET
 from dns_node.config.launch import Launch
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import StoreError
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.refusals import Refusals
 from dns_node.service.alarms import KEYS_LOST, Alarms
 from dns_node.service.changes.answer import (
@@ -146,10 +147,10 @@ class NodeApi:
         """Create a join token with *limits*. Refused if the same *operation* id already created
         one."""
         if why := await self._members.open_port():
-            return Refused.because(why)
+            return Refused.because(Code.CONFLICT, why)
         token = await self._members.new_token()
         if not token:
-            return Refused.because(NO_KEY)
+            return Refused.because(Code.CONFLICT, NO_KEY)
         expires_at_ms = self.store.now_ms() + limits.ttl_s * 1000 if limits.ttl_s else 0
         put = PutToken(
             token_key(token), expires_at_ms, limits.is_reusable, limits.role, limits.networks
@@ -160,7 +161,7 @@ class NodeApi:
             return answer
         with self.store.snapshot() as snapshot:
             if operation and snapshot.token(put.token) is None:
-                return Refused.because(f"{TOLD_ONCE}.")
+                return Refused.because(Code.CONFLICT, f"{TOLD_ONCE}.")
         return JoinToken(token, expires_at_ms, str(self.launch.node.raft_loc), answer.revision)
 
     async def reserve_member(self, node: str, raft_loc: str, token: str, actor: Actor) -> Answer:

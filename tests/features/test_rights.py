@@ -18,6 +18,7 @@ import pytest
 from msgspec.structs import replace
 from twisted.internet.defer import Deferred
 
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.interfaces.http.router import HttpReply
 from dns_node.processes.node.features import FEATURES
@@ -307,5 +308,5 @@ def test_actions_without_a_route_check_their_right_too(cluster: Cluster, name: s
     else:
         with pytest.raises(ActionError) as refusal:
             run()
-        assert refusal.value.status == 403
+        assert refusal.value.code is Code.FORBIDDEN
     assert cluster.effects() == before

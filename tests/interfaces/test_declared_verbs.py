@@ -5,6 +5,7 @@ import json
 import msgspec
 import pytest
 
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.interfaces.console.conversation import Conversation
 from dns_node.interfaces.console.json_session import JsonSession
 from dns_node.interfaces.console.session import Session
@@ -36,7 +37,7 @@ class Greeter:
     )
     async def greet(self, call: Call) -> Greeting:
         if call.path["name"] == "nobody":
-            raise ActionError.of(404, "Unknown name.")
+            raise ActionError.of(Code.NOT_FOUND, "Unknown name.")
         return Greeting(f"{self._salutation} {call.path['name']}")
 
 

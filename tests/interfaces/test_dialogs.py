@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.history.wording import history_lines
 from dns_node.features.zone_files.report import LoadReport
@@ -327,7 +328,7 @@ def test_load_and_reload_tell_what_the_files_did(node: FakeNode) -> None:
     assert last == "REFUSED RELOAD: only some zones were loaded. The reasons are above."
     files.report = LoadReport()
     assert ask(console, "RELOAD").lines == ("OK nothing to change",)
-    files.report = LoadReport(answers=(Refused.because("no", "never"),))
+    files.report = LoadReport(answers=(Refused.because(Code.CONFLICT, "no", "never"),))
     assert ask(console, "RELOAD").exit_status == 1
 
 

@@ -7,6 +7,7 @@ from hypothesis import strategies as st
 from twisted.internet.defer import Deferred
 
 from dns_node.cluster.operations.records import Add, Remove, Replace
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.interfaces.console.session import Session
 from dns_node.service.actions.options import split_options
 from dns_node.service.changes.answer import Done
@@ -185,7 +186,7 @@ def test_what_is_removed_by_its_data_is_counted(console: Session) -> None:
     fill(console, 150)
     removals = [Remove(owner(n), A, addresses(1, n)) for n in range(140)]
     answer = change(console, *removals)
-    assert answer.needs_force and "140 of the 152" in answer.reasons[0]
+    assert answer.code is Code.NEEDS_FORCE and "140 of the 152" in answer.reasons[0]
     assert isinstance(change(console, *removals, is_forced=True), Done)
 
 
@@ -194,7 +195,7 @@ def test_one_large_rrset_is_guarded_too(console: Session) -> None:
     for rrtype in (A, TXT):
         rdatas = tuple(b"\3" + each[1:] for each in addresses(60))
         assert isinstance(change(console, Add(owner(9), rrtype, 60, rdatas)), Done)
-    assert change(console, Remove(owner(9), ANY)).needs_force
+    assert change(console, Remove(owner(9), ANY)).code is Code.NEEDS_FORCE
     assert isinstance(change(console, Replace(owner(9), A, 60, addresses(100))), Done)
-    assert change(console, Remove(owner(9), A)).needs_force
-    assert change(console, Replace(owner(9), A, 60, addresses(1, 500))).needs_force
+    assert change(console, Remove(owner(9), A)).code is Code.NEEDS_FORCE
+    assert change(console, Replace(owner(9), A, 60, addresses(1, 500))).code is Code.NEEDS_FORCE

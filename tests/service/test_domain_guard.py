@@ -10,6 +10,7 @@ from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import Secondary, compose_owner
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.service.changes.answer import Done, Refused
@@ -72,7 +73,11 @@ def add(name, rrtype=A, rdata=ADDRESS):
 @pytest.mark.parametrize("name", [".", "com.", "co.uk."])
 def test_a_zone_for_everybodys_domains_has_to_be_forced_once(node, name):
     answer = change(node, new_zone(name))
-    assert isinstance(answer, Refused) and answer.needs_force and name in answer.reasons[0]
+    assert (
+        isinstance(answer, Refused)
+        and answer.code is Code.NEEDS_FORCE
+        and name in answer.reasons[0]
+    )
     assert change(node, new_zone(name), is_dry_run=True) == answer
     assert not zones(node)
     assert isinstance(change(node, new_zone(name), is_forced=True), Done)
@@ -97,7 +102,7 @@ def test_a_new_name_does_not_hide_the_domain_that_it_lies_in(node):
     for edit in (add("printer.corp.example."), Replace(PRINTER, A, 60, (ADDRESS,))):
         for is_dry_run in (False, True):
             answer = change(node, edit, is_dry_run=is_dry_run)
-            assert isinstance(answer, Refused) and answer.needs_force
+            assert isinstance(answer, Refused) and answer.code is Code.NEEDS_FORCE
             assert "corp.example." in answer.reasons[0]
             assert [way.option for way in answer.ways] == [NAME_ONLY, FORCE]
     assert not zones(node)

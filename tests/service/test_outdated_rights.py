@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from dns_node.cluster.operations.conditions import IsInZone, find_unmet
 from dns_node.cluster.operations.secrets import PutAccount
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.accounts import NewAccount, find_actor, make_account
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import NO_OPTIONS, Edits, Options
@@ -79,7 +80,7 @@ def test_an_account_that_lost_its_rights_meanwhile_changes_nothing(node, fields)
     node.others = deleted if fields is None else (*deleted, replaced(node, **fields))
     answer = node.change(actor, add("www.example.com A 192.0.2.2"))
     assert isinstance(answer, Refused)
-    assert answer.is_forbidden
+    assert answer.code is Code.FORBIDDEN
 
 
 def test_other_changes_of_an_account_do_not_disturb_it(node):
@@ -99,7 +100,7 @@ def test_a_record_does_not_get_into_a_zone_that_was_made_for_somebody_else(node)
     node.others = (load("www.example.com", is_signed=False),)
     answer = node.change(actor, add("a.www.example.com A 192.0.2.2"))
     assert isinstance(answer, Refused)
-    assert answer.is_forbidden
+    assert answer.code is Code.FORBIDDEN
 
 
 def test_a_record_does_not_get_into_the_zone_above_one_that_was_dropped(node):
@@ -108,7 +109,7 @@ def test_a_record_does_not_get_into_the_zone_above_one_that_was_dropped(node):
     node.others = (drop("www.example.com"),)
     answer = node.change(actor, add("a.www.example.com A 192.0.2.2"))
     assert isinstance(answer, Refused)
-    assert answer.is_forbidden
+    assert answer.code is Code.FORBIDDEN
 
 
 def test_force_does_not_end_the_signatures_of_a_zone_that_came_meanwhile(node):
@@ -116,7 +117,7 @@ def test_force_does_not_end_the_signatures_of_a_zone_that_came_meanwhile(node):
     node.others = (load("zone.example"),)
     answer = node.change(actor, add("www.zone.example A 192.0.2.2"), FORCED)
     assert isinstance(answer, Refused)
-    assert answer.is_forbidden
+    assert answer.code is Code.FORBIDDEN
 
 
 def test_by_force_it_matters_whether_the_zone_is_signed(node):

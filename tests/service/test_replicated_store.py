@@ -8,6 +8,7 @@ from dns_node.cluster.operations.command import NotTaken
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.records import Add
 from dns_node.cluster.operations.zones import DropZone
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.changes.answer import Done, Refused, Unknown, Visibility
 from dns_node.service.changes.consequences import LocalNameServer, NamesReleased
 from dns_node.service.changes.preparation import EDITS_MAX
@@ -59,7 +60,7 @@ def test_refused_names_the_place_of_every_problem(node):
     before = revision(node)
     cname = Add(WWW, CNAME, 60, (parse_name("elsewhere.net."),))
     answer = change(node, PutKey("k", "v"), ADD_WWW, cname, PutKey("", "v"))
-    assert isinstance(answer, Refused) and not answer.needs_force
+    assert isinstance(answer, Refused) and answer.code is not Code.NEEDS_FORCE
     assert {problem.where for problem in answer.problems} >= {"change 4"}
     assert revision(node) == before
 
@@ -126,7 +127,7 @@ def test_a_change_that_nobody_has_judged_may_be_taken_later(node):
 
     assert not change(node, PutKey("", "v")).is_temporary
     node.replica.propose = take_nothing
-    assert change(node, ADD_WWW) == Refused.because("no leader for 3 s", is_temporary=True)
+    assert change(node, ADD_WWW) == Refused.because(Code.UNAVAILABLE, "no leader for 3 s")
 
 
 def test_a_change_is_not_so_large_that_all_others_wait(node):

@@ -8,6 +8,7 @@ import pytest
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.service.access.rules import parse_rule
 from dns_node.service.changes.answer import Done, Refused
@@ -58,7 +59,7 @@ def change(node, *operations, rules=None, forced=False):
 
 def is_forbidden(node, *operations, rules, **options):
     answer = change(node, *operations, rules=rules, **options)
-    return isinstance(answer, Refused) and answer.is_forbidden
+    return isinstance(answer, Refused) and answer.code is Code.FORBIDDEN
 
 
 def test_one_forbidden_operation_stops_the_whole_change(node):

@@ -10,6 +10,7 @@ import pytest
 import dns_node
 from dns_node.cluster.operations.conditions import KeyIs
 from dns_node.cluster.operations.key_values import PutKey
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.processes.node.features import FEATURES
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.replicated_store import ReplicatedStore
@@ -18,8 +19,8 @@ from dns_node.service.changes.validation import Stage, Validation, guard
 from dns_node.service.features import Feature
 from tests.interfaces.fake_node import ME, FakeNode
 
-FROZEN = Refused.because("the key is frozen.")
-RESERVED = Refused.because("the key is reserved.")
+FROZEN = Refused.because(Code.CONFLICT, "the key is frozen.")
+RESERVED = Refused.because(Code.CONFLICT, "the key is reserved.")
 
 
 @guard(Stage.EVERY_CHANGE)
@@ -51,7 +52,7 @@ def test_the_guard_with_the_lowest_order_refuses_first(put):
 
 
 def test_an_actor_without_the_right_learns_nothing_from_guards(put):
-    assert put("reserved", Actor("test", rules=())).is_forbidden
+    assert put("reserved", Actor("test", rules=())).code is Code.FORBIDDEN
 
 
 def test_the_precondition_of_a_guard_must_hold_when_the_change_is_applied(put):

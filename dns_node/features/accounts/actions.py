@@ -9,6 +9,7 @@ from msgspec import Meta, Struct
 from dns_node.cluster.operations.conditions import AccountIs
 from dns_node.cluster.operations.secrets import TSIG_SECRETS
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.logins import Logins
 from dns_node.service.access import accounts
 from dns_node.service.access.rules import Need
@@ -135,7 +136,7 @@ class AccountActions:
                 call.operation, is_new=call.is_new_only,
             )  # fmt: skip
         except InputError as error:
-            raise ActionError(422, *items_of(error.problems, "/rules")) from error
+            raise ActionError(Code.INVALID, *items_of(error.problems, "/rules")) from error
         if not isinstance(made, accounts.NewAccount):
             assert not isinstance(made, Done), "success is reported as a NewAccount"
             raise from_answer(made)
@@ -152,7 +153,7 @@ async def _share_key(call: Call, name: str, rules: list[str], text: str) -> Acco
             call.api.store, call.actor, name, rules, shared, is_new=call.is_new_only
         )
     except InputError as error:
-        raise ActionError(422, *items_of(error.problems, "/rules")) from error
+        raise ActionError(Code.INVALID, *items_of(error.problems, "/rules")) from error
     if not isinstance(made, Done):
         raise from_answer(made)
     credentials = messages.Credentials(name, None, rules, shared.option(name))
@@ -168,10 +169,10 @@ async def delete_account(call: Call) -> Answer:
 
 def _existing_account(call: Call) -> tuple[str, AccountRow]:
     """Return the name and the stored row of the account named in the request path. Raises
-    ActionError (404) if there is no such account."""
+    ActionError if there is no such account."""
     name = spell_key(call.path["name"])
     with call.api.store.snapshot() as snapshot:
         row = snapshot.account(name)
     if row is None:
-        raise ActionError.of(404, f"There is no account {name[:63]}.")
+        raise ActionError.of(Code.NOT_FOUND, f"There is no account {name[:63]}.")
     return name, row

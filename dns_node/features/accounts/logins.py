@@ -22,6 +22,7 @@ from twisted.internet.defer import DeferredLock
 from dns_node.cluster.operations.sealing import NONCE_SIZE_OCTETS, seal, unseal
 from dns_node.cluster.operations.secrets import SESSIONS_MAX, PutSecret
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.login_limits import LoginLimits, network_of
 from dns_node.features.accounts.login_queue import LoginQueue
 from dns_node.features.accounts.passwords import (
@@ -387,7 +388,9 @@ class Logins:
         # Edges don't have this key, because they often run in exposed places.
         key = None if keyring is None else self._store.keys().get(keyring.voters)
         if key is None:
-            return Refused.because("this node does not have the cluster key; do it on a voter")
+            return Refused.because(
+                Code.CONFLICT, "this node does not have the cluster key; do it on a voter"
+            )
         sealed = seal(secret, totp_secret(name), key, os.urandom(NONCE_SIZE_OCTETS))
         return await change_account(
             self._store,

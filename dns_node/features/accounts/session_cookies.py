@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 from urllib.parse import urlsplit
 
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.logins import SESSION_S
 from dns_node.service.access.accounts import require_cluster
 from dns_node.service.actions.errors import ActionError
@@ -63,7 +64,7 @@ def refuse_other_sites(method: str, headers: Mapping[str, str]) -> None:
         return
     what = "The change comes from a page of another site."
     if site not in (None, "none"):
-        raise ActionError.of(403, what, "Programs use a token instead of a session.")
+        raise ActionError.of(Code.FORBIDDEN, what, "Programs use a token instead of a session.")
     # For another site's page to set X-Forwarded-Host, we would have to allow that (CORS).
     host, before = headers.get("host", ""), headers.get("x-forwarded-host", "").partition(",")[0]
     if _is_foreign(origin, host) and (not before or _is_foreign(origin, before.strip())):
@@ -71,7 +72,7 @@ def refuse_other_sites(method: str, headers: Mapping[str, str]) -> None:
             f'Its Origin is "{(origin or "")[:255]}", but its Host is "{host[:255]}". A proxy has '
             "to pass on the Host header with its port; in nginx: proxy_set_header Host $http_host;"
         )
-        raise ActionError.of(403, what, hint)
+        raise ActionError.of(Code.FORBIDDEN, what, hint)
 
 
 def has_rewritten_host(headers: Mapping[str, str]) -> bool:

@@ -9,6 +9,7 @@ from typing import Annotated
 
 from msgspec import Meta, Struct
 
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.logins import LINK_S, Logins, NoLogin, OpenSession
 from dns_node.features.accounts.passwords import (
     LENGTH_MAX,
@@ -30,7 +31,7 @@ from dns_node.wire.key_names import spell_key
 
 Password = Annotated[str, Meta(max_length=LENGTH_MAX)]
 NewPassword = Annotated[str, Meta(min_length=LENGTH_MIN, max_length=LENGTH_MAX)]
-Code = Annotated[str, Meta(max_length=20, description="a one-time password: six digits")]
+OneTimeCode = Annotated[str, Meta(max_length=20, description="a one-time password: six digits")]
 
 _ISSUER = "dns-node"
 
@@ -40,7 +41,7 @@ class Login(Struct, forbid_unknown_fields=True):
 
     name: Annotated[str, Meta(max_length=63)]
     password: Password
-    code: Code = ""
+    code: OneTimeCode = ""
 
 
 class Link(Struct, forbid_unknown_fields=True):
@@ -94,13 +95,13 @@ class TotpBegin(Struct, forbid_unknown_fields=True):
     """The offered secret, and a one-time password generated from it as confirmation."""
 
     secret: Annotated[str, Meta(max_length=64)]
-    code: Code
+    code: OneTimeCode
 
 
 class TotpEnd(Struct, forbid_unknown_fields=True):
     """A current one-time password, to confirm turning them off."""
 
-    code: Code = ""
+    code: OneTimeCode = ""
 
 
 def reply_with_session(call: Call, found: OpenSession | NoLogin) -> WithHeaders:
@@ -116,17 +117,17 @@ def reply_with_session(call: Call, found: OpenSession | NoLogin) -> WithHeaders:
 
 
 def _refusal(refusal: NoLogin) -> ActionError:
-    status = 429 if refusal.wait_s else 401
+    code = Code.RATE_LIMITED if refusal.wait_s else Code.UNAUTHENTICATED
     retry_after_s = math.ceil(refusal.wait_s) or None
     item = ProblemItem(refusal.why)
-    return ActionError(status, item, retry_after_s=retry_after_s, who=refusal.name)
+    return ActionError(code, item, retry_after_s=retry_after_s, who=refusal.name)
 
 
 def _me(call: Call, name: str) -> Me:
     with call.api.store.snapshot() as snapshot:
         row = snapshot.account(name)
     if row is None:
-        raise ActionError.of(401, f"There is no account {name} any more.")
+        raise ActionError.of(Code.UNAUTHENTICATED, f"There is no account {name} any more.")
     actor = actor_of(name, row, "http", call.actor.address)
     reads_all = actor.may(Need("read"), call.api.store.now_ms())
     return Me(
@@ -145,7 +146,9 @@ def _session_only(call: Call) -> list[Need]:
     """Require a browser session, but no particular right.  Tokens are rejected, because a token
     must not be able to create a login that outlives it."""
     if not call.session:
-        raise ActionError.of(403, "This is for people who have logged in, not for tokens.")
+        raise ActionError.of(
+            Code.FORBIDDEN, "This is for people who have logged in, not for tokens."
+        )
     return []
 
 
@@ -183,7 +186,7 @@ class SessionActions:
         name = spell_key(call.path["name"])
         with call.api.store.snapshot() as snapshot:
             if snapshot.account(name) is None:
-                raise ActionError.of(404, f"There is no account {name[:63]}.")
+                raise ActionError.of(Code.NOT_FOUND, f"There is no account {name[:63]}.")
         return LoginLink(self._logins.make_link(name), LINK_S)
 
     @action("DELETE /v1/session", Me, right=_session_only)
@@ -191,7 +194,9 @@ class SessionActions:
         """End the session."""
         if not await self._logins.log_out(call.session):
             what = "You are logged out at this node, but the others can't be told at the moment."
-            raise ActionError.of(503, what, "Log out again later, or change your password.")
+            raise ActionError.of(
+                Code.UNAVAILABLE, what, "Log out again later, or change your password."
+            )
         with call.api.store.snapshot() as snapshot:
             return WithHeaders(
                 _me(call, call.actor.name), (compose_cookie(snapshot, "", call.is_secure),)
@@ -215,7 +220,7 @@ class SessionActions:
             secret = b""
         if len(secret) < TOTP_SECRET_OCTETS:
             raise ActionError(
-                422, ProblemItem("This is not the secret that was offered.", "/secret")
+                Code.INVALID, ProblemItem("This is not the secret that was offered.", "/secret")
             )
         return changed(await self._logins.begin_totp(call.actor.name, secret, asked.code))
 

@@ -4,6 +4,7 @@ only administrators may download one."""
 from msgspec import Struct
 
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.backups.kept_backups import KeptBackup, KeptBackups
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
@@ -63,7 +64,7 @@ class BackupActions:
         try:
             return self._shown(call, await self._backups.make(call.progress))
         except InputError as error:
-            raise ActionError(409, *items_of(error.problems)) from None
+            raise ActionError(Code.CONFLICT, *items_of(error.problems)) from None
 
     @action("GET /v1/backups", BackupList, right=Need("read"))
     async def list_backups(self, call: Call) -> BackupList:
@@ -93,4 +94,4 @@ class BackupActions:
 
 
 def _unknown(call: Call) -> ActionError:
-    return ActionError.of(404, f"This node has no backup {call.path['name'][:80]}.")
+    return ActionError.of(Code.NOT_FOUND, f"This node has no backup {call.path['name'][:80]}.")

@@ -16,6 +16,7 @@ from dns_node.config.cluster_settings import parse_setting, shown_value
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import find_setting, is_in_file
 from dns_node.diagnostics.printable import counted
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import BlockList, belonging, owner_of
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.zone_files.actions import ZoneUploads
@@ -103,7 +104,7 @@ class BlockLists:
             hint = "It may be a hosts file, a list of names, or ad filters."
             if left_out.count:
                 hint = f"{counted(left_out.count, 'line')} left out, such as {left_out.example}."
-            raise ActionError.of(422, what, hint)
+            raise ActionError.of(Code.INVALID, what, hint)
         made = await self._load(call, apex, f"{start}{rules}", conditions)
         if left_out.count:
             note = f"{counted(left_out.count, 'name')} left out, such as {left_out.example}"
@@ -153,7 +154,7 @@ def _require_in_file(settings: Settings, apex: WireName, view_name: str) -> None
     if not _is_among(apex, lists or ()):
         what = "The configuration file of this node has the views, and an upload can't change it."
         hint = f"Add {name_text(apex)[:-1]} to the block_lists of the view {view_name[:63]} there."
-        raise ActionError.of(409, what, hint)
+        raise ActionError.of(Code.CONFLICT, what, hint)
 
 
 def _plan(snapshot: LmdbReader, apex: WireName, call: Call) -> Edits:
@@ -163,7 +164,7 @@ def _plan(snapshot: LmdbReader, apex: WireName, call: Call) -> Edits:
     above = snapshot.enclosing_zone(apex)
     if above is not None and above[0] != apex:
         what = f"{name} belongs to your zone {name_text(above[0])}, whose records it would hide."
-        raise ActionError.of(409, what, "Choose a name of its own, such as blocked.rpz.")
+        raise ActionError.of(Code.CONFLICT, what, "Choose a name of its own, such as blocked.rpz.")
     settings, view_name = call.api.settings, call.query.view
     if view_name is not None and is_in_file(settings, VIEWS):
         return Edits((), (_condition(snapshot.zone(apex), apex, is_listed=True),))
@@ -188,7 +189,7 @@ def _lists_of(views: list[dict[str, Any]], view_name: str, settings: Settings) -
     if found is None:
         names = ", ".join(one["name"] for one in views) or "none"
         what = f"There is no view {view_name[:63]!r}."
-        raise ActionError.of(422, what, f"The setting views has {names}.")
+        raise ActionError.of(Code.INVALID, what, f"The setting views has {names}.")
     if found.get("block_lists") is None:
         found["block_lists"] = list(settings.recursion.policy.block_lists)
     lists: list[str] = found["block_lists"]
@@ -206,7 +207,7 @@ def _condition(zone: ZoneHeader | None, apex: WireName, *, is_listed: bool) -> P
         return ZoneIs(apex, zone.zone_id)  # Earlier releases did not note what was uploaded.
     name, records = name_text(apex), counted(zone.records, "record")
     raise ActionError.of(
-        409,
+        Code.CONFLICT,
         f"{belonging(apex, owner_of(zone))} It has {records}, and was not uploaded as a block "
         "list.",
         f"Choose another name, such as {name}rpz, or DROP {name} first.",
@@ -219,8 +220,8 @@ def _read_rules(file: BinaryIO, apex: WireName, left_out: SkippedRules) -> str:
     too large or is a web page."""
     octets = file.read(OCTETS_MAX + 1)
     if len(octets) > OCTETS_MAX:
-        raise ActionError.of(413, f"The list is larger than {OCTETS_MAX >> 20} MiB.")
+        raise ActionError.of(Code.TOO_LARGE, f"The list is larger than {OCTETS_MAX >> 20} MiB.")
     text = decode_list(octets)
     if is_web_page(text):
-        raise ActionError.of(422, "This is a web page, not a list.")
+        raise ActionError.of(Code.INVALID, "This is a web page, not a list.")
     return "".join(compose_list(apex, text, left_out))

@@ -11,6 +11,7 @@ from msgspec import Struct
 
 from dns_node.cluster.operations.needs import plain
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.signing import ALGORITHMS, KSK, ZSK, SigningKey, read_key
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.signing_state import SigningState, describe_signing
@@ -150,7 +151,7 @@ async def show_signing(call: Call) -> SigningReport:
     try:
         return report_signing(call)
     except InputError as error:
-        raise ActionError.of(404, str(error)) from error
+        raise ActionError.of(Code.NOT_FOUND, str(error)) from error
 
 
 def report_signing(call: Call) -> SigningReport:

@@ -10,6 +10,7 @@ from msgspec import structs
 from twisted.internet.threads import deferToThread
 
 from dns_node.diagnostics.errors import InputError, StoreError
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.dnssec.delegation_steps import plan_off
 from dns_node.features.dnssec.signed_by_us import (
     plan_denial,
@@ -81,8 +82,9 @@ async def change_signing(
     elif order == "step":
         if not options.is_forced and (outdated := find_outdated(api.members())):
             return Refused.because(
+                Code.CONFLICT,
                 f"these members must come back or be removed first: {', '.join(outdated)}; they "
-                "answer with the keys of a step before"
+                "answer with the keys of a step before",
             )
         above = await _find_parent_set(api, apex, is_forced=options.is_forced)
         plan = partial(plan_ordered_step, apex=apex, keys=keys, now_s=now_s, parent=above)
@@ -94,7 +96,7 @@ async def change_signing(
     try:
         answer = await change_zone(store, actor, apex, plan, options, note_progress)
     except InputError as error:
-        return Refused(error.problems)
+        return Refused(Code.CONFLICT, error.problems)
     if order == "on" and isinstance(answer, Done):
         with suppress(StoreError):
             warnings = await store.plan(actor.name, partial(_warn_of_children, apex=apex))

@@ -14,6 +14,7 @@ from dns_node.cluster.operations.note_keys import PREFIX
 from dns_node.cluster.operations.settings import ANCHOR, FLUSH, ORDERS
 from dns_node.cluster.operations.undo import can_undo
 from dns_node.config.setting_changes import describe_setting_change
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.history.search import AUTOMATIC_INTERFACES, HistoryFilter, search_history
 from dns_node.features.history.wording import history_lines
 from dns_node.service.actions.action import Access, action
@@ -220,7 +221,7 @@ async def show_reach(call: Call) -> Reach:
     revision = _find_revision(call)
     with call.api.store.snapshot() as snapshot:
         if snapshot.history(revision) is None:
-            raise ActionError.of(404, f"The history has no revision {revision}.")
+            raise ActionError.of(Code.NOT_FOUND, f"The history has no revision {revision}.")
     found = await call.api.store.wait_visible(revision, "all")
     assert found is not None
     return Reach(list(found.on), list(found.not_on), list(found.unreachable))
@@ -231,11 +232,11 @@ def _find_revision(call: Call) -> int:
     the account may not see that revision."""
     revision = call.path["revision"]
     if not revision.isascii() or not revision.isdigit() or len(revision) > 18:
-        raise ActionError.of(404, f"{revision[:40]} is not a revision.")
+        raise ActionError.of(Code.NOT_FOUND, f"{revision[:40]} is not a revision.")
     with call.api.store.snapshot() as snapshot:
         row = snapshot.history(int(revision))
     if row is not None and not call.may_see(row):
         raise ActionError.of(
-            403, f"{call.actor.name} may not see what revision {revision} changed."
+            Code.FORBIDDEN, f"{call.actor.name} may not see what revision {revision} changed."
         )
     return int(revision)

@@ -11,6 +11,7 @@ from dns_node.cluster.operations.needs import Need, plain
 from dns_node.cluster.operations.undo import comments_as_at
 from dns_node.cluster.operations.zones import RestoreZone
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.comment_lines import comment_lines
 from dns_node.dns.zone.node_row import owner_key
 from dns_node.dns.zone.overlay import OverlayReader
@@ -274,7 +275,7 @@ async def _find_revision(snapshot: LmdbReader, parameter: str, text: str | None)
     try:
         moment = parse_moment(text, parameter)
     except InputError as error:
-        raise ActionError(400, *items_of(error.problems)) from None
+        raise ActionError(Code.MALFORMED, *items_of(error.problems)) from None
     try:
         if isinstance(moment, int):
             revision = moment
@@ -287,7 +288,8 @@ async def _find_revision(snapshot: LmdbReader, parameter: str, text: str | None)
         return revision
     except InputError as error:
         is_to_come = isinstance(moment, int) and moment > last
-        raise ActionError(404 if is_to_come else 410, *items_of(error.problems)) from None
+        code = Code.NOT_FOUND if is_to_come else Code.COMPACTED
+        raise ActionError(code, *items_of(error.problems)) from None
 
 
 async def _find_past(snapshot: LmdbReader, apex: WireName, revision: int) -> PastZone:
@@ -300,15 +302,15 @@ async def _find_past(snapshot: LmdbReader, apex: WireName, revision: int) -> Pas
             zone.take_back(change)
     if not zone.is_kept:
         what = f"The contents of {name_text(apex)} at revision {revision} are not kept any more."
-        raise ActionError.of(410, what)
+        raise ActionError.of(Code.COMPACTED, what)
     return zone
 
 
 def _missing(apex: WireName, snapshot: LmdbReader, revision: int) -> ActionError:
     name = name_text(apex)
     if revision == snapshot.revision():
-        return ActionError.of(404, f"There is no zone {name}")
-    return ActionError.of(404, f"At revision {revision}, there was no zone {name}")
+        return ActionError.of(Code.NOT_FOUND, f"There is no zone {name}")
+    return ActionError.of(Code.NOT_FOUND, f"At revision {revision}, there was no zone {name}")
 
 
 @action(
@@ -382,11 +384,13 @@ async def restore_zone(call: Call) -> Changed:
         return await make(call, BringBack(apex, revision), call.query)
     with call.api.store.snapshot() as snapshot:
         if snapshot.zone(apex) is not None:
-            raise ActionError.of(409, f"The zone {name_text(apex)} exists.")
+            raise ActionError.of(Code.ALREADY_EXISTS, f"The zone {name_text(apex)} exists.")
         deleted = (await _find_deleted(snapshot)).get(apex)
         comments = tuple(comments_as_at(snapshot, apex, deleted[1].revision - 1)) if deleted else ()
     if deleted is None:
         what = f"The history has no deleted zone {name_text(apex)}"
-        raise ActionError.of(404, what, "/v1/deleted-zones lists those that can be restored.")
+        raise ActionError.of(
+            Code.NOT_FOUND, what, "/v1/deleted-zones lists those that can be restored."
+        )
     edits = Edits((RestoreZone(apex, deleted[0]), *comments), (ZoneIs(apex, None),))
     return await make(call, edits, call.query)

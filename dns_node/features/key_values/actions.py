@@ -4,6 +4,7 @@ from msgspec import Struct
 
 from dns_node.cluster.operations.conditions import KeyIs
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
 from dns_node.service.actions.action import Access, action
@@ -33,7 +34,7 @@ async def show_key(call: Call) -> Key:
     with call.api.store.snapshot() as snapshot:
         value = snapshot.value(key)
     if value is None:
-        raise ActionError.of(404, "There is no such key.")
+        raise ActionError.of(Code.NOT_FOUND, "There is no such key.")
     return Key(key, value)
 
 

@@ -8,6 +8,7 @@ from msgspec import Meta, Struct
 from dns_node.cluster.operations.join_tokens import TokenLimits, read_limits
 from dns_node.cluster.operations.members import DropTokens
 from dns_node.cluster.operations.secrets import NoteExport
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
 from dns_node.service.actions.action import Access, action
@@ -107,7 +108,7 @@ async def delete_member(call: Call) -> Answer:
     node = call.path["id"]
     with call.api.store.snapshot() as snapshot:
         if snapshot.member(node) is None:
-            raise ActionError.of(404, f"There is no member {node}.")
+            raise ActionError.of(Code.NOT_FOUND, f"There is no member {node}.")
     return await call.api.remove_member(node, call.actor)
 
 
@@ -115,7 +116,7 @@ async def delete_member(call: Call) -> Answer:
 async def move_leader(call: Call) -> Leader:
     """Transfer leadership to another voter, for example before maintenance."""
     if why := await call.api.move_leader(call.body.id):
-        raise ActionError.of(409, f"{why[0].upper()}{why[1:]}.")
+        raise ActionError.of(Code.CONFLICT, f"{why[0].upper()}{why[1:]}.")
     return Leader(call.api.status().replica.leader)
 
 
@@ -126,7 +127,7 @@ async def make_join_token(call: Call) -> TokenMade:
     try:
         limits = read_limits(asked.valid_s, asked.reusable, asked.role, asked.networks)
     except ValueError as error:
-        raise ActionError.of(422, f"{error}.") from None
+        raise ActionError.of(Code.INVALID, f"{error}.") from None
     made = await call.api.make_join_token(limits, call.actor, call.operation)
     if not isinstance(made, JoinToken):
         raise from_answer(made)

@@ -8,6 +8,7 @@ from dns_node.cluster.members.join_options import TOKEN
 from dns_node.cluster.operations.join_tokens import TokenLimits, read_limits
 from dns_node.config.address import parse_address
 from dns_node.config.consistency import advise_voters
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.record_line import parse_ttl
 from dns_node.features.members import actions
 from dns_node.features.monitoring.status_lines import describe_member
@@ -156,7 +157,7 @@ def _render_removal(answer: Answer, call: Call) -> VerbReply:
 
 
 def _explain_removal(error: Exception, call: Call) -> VerbReply | None:
-    if not isinstance(error, ActionError) or error.status != 404:
+    if not isinstance(error, ActionError) or error.code is not Code.NOT_FOUND:
         return None
     with call.api.store.snapshot() as snapshot:
         known = ", ".join(member.node for member in snapshot.members())

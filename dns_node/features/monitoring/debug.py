@@ -12,6 +12,7 @@ from twisted.internet.defer import DeferredLock
 from twisted.internet.task import deferLater
 from twisted.internet.threads import deferToThread
 
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call, Text
@@ -39,7 +40,9 @@ async def profile(call: Call) -> Text:
     """Return where the node process spends its processor time (`cpu`), or what it allocates and
     keeps (`memory`).  The node is somewhat slower meanwhile; its workers are not."""
     if _profiling.locked:
-        raise ActionError.of(409, "Another profile is being made.", "Try again when it is done.")
+        raise ActionError.of(
+            Code.CONFLICT, "Another profile is being made.", "Try again when it is done."
+        )
     await _profiling.acquire()
     try:
         make = _profile_cpu if call.query.kind == "cpu" else _profile_memory

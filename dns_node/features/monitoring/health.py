@@ -5,6 +5,7 @@ from collections import defaultdict
 import msgspec
 from twisted.internet.threads import deferToThread
 
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.pools.state import PoolStates
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.accepted import prefers_openmetrics
@@ -73,7 +74,7 @@ async def ready(call: Call) -> Text:
     """Readiness check: succeeds if this node answers DNS queries, regardless of other nodes."""
     if call.api.is_answering():
         return OK
-    raise ActionError.of(503, "No worker answers DNS.")
+    raise ActionError.of(Code.UNAVAILABLE, "No worker answers DNS.")
 
 
 @action("GET /health/write", Text, right=Access.ANYBODY)
@@ -81,5 +82,5 @@ async def write(call: Call) -> Text:
     """Write check: succeeds if a change would be accepted, which requires a leader and a
     majority."""
     if why := call.api.find_obstacle():
-        raise ActionError.of(503, why)
+        raise ActionError.of(Code.UNAVAILABLE, why)
     return OK

@@ -6,6 +6,7 @@ from msgspec import Meta, Struct
 from msgspec.structs import replace
 
 from dns_node.cluster.operations.needs import Need, plain
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.pool import Pool
 from dns_node.dns.zone.pool_choices import MEMBERS_MAX
 from dns_node.features.pools import state
@@ -77,7 +78,7 @@ class PoolActions:
         with call.api.store.snapshot() as snapshot:
             stored = find_pool(snapshot, owner)
         if stored is None:
-            raise ActionError.of(404, f"There is no pool at {plain(owner)}.")
+            raise ActionError.of(Code.NOT_FOUND, f"There is no pool at {plain(owner)}.")
         return (await self._pools.describe([stored]))[0]
 
     @action(
@@ -94,7 +95,9 @@ class PoolActions:
         def edit(before: Pool | None) -> Pool:
             if before is not None and call.is_new_only:
                 hint = "Choose another name, or edit the existing one."
-                raise ActionError.of(412, f"The pool {call.path['name']} exists already.", hint)
+                raise ActionError.of(
+                    Code.PRECONDITION_FAILED, f"The pool {call.path['name']} exists already.", hint
+                )
             pool: Pool = call.body
             return pool
 
@@ -140,4 +143,4 @@ class PoolActions:
         try:
             return changed(await self.apply_edit(replace(call, body=edit)))
         except NoPoolError as error:
-            raise ActionError(404, *items_of(error.problems)) from None
+            raise ActionError(Code.NOT_FOUND, *items_of(error.problems)) from None

@@ -11,6 +11,7 @@ from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import OverlayHas
 from dns_node.cluster.operations.needs import CHECKS, Need, plain
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.answer.visibility import PUBLIC
 from dns_node.dns.zone.pool import (
     Pool,
@@ -148,7 +149,7 @@ async def _plan(
         published = address_operations(apex, owner, pool, chosen, node, view_nodes, before)
         operations = put_pool(apex, owner, pool), *published
         if stored and not options.is_forced and (risk := _risk(stored, pool, pools.verdicts)):
-            return Refused((risk,), needs_force=True)
+            return Refused(Code.NEEDS_FORCE, (risk,))
         notes = list(_tell_of_change(before, pool) if before else _tell_of_start(pool, node))
         notes += _tell_of_views(pool, before, view_nodes)
     condition = OverlayHas(apex, POOLS, owner, POOL, stored.rrset if stored else None)
@@ -156,7 +157,7 @@ async def _plan(
 
 
 def _forbidden(what: str, hint: str = "") -> Refused:
-    return Refused((Problem("", what, hint),), is_forbidden=True)
+    return Refused(Code.FORBIDDEN, (Problem("", what, hint),))
 
 
 def _risk(stored: StoredPool, pool: Pool, verdicts: Mapping[str, Verdict]) -> Problem | None:

@@ -9,6 +9,7 @@ from msgspec import UNSET, Meta
 
 from dns_node.cluster.operations.needs import plain
 from dns_node.config.views_section import ViewSection
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.answer.visibility import ZoneVisibility
 from dns_node.dns.zone.node_row import parse_owner_key
 from dns_node.features.records.display import add_display
@@ -260,7 +261,9 @@ async def show_records(call: Call) -> RecordSet:
     """Return the records of one type at a name; with `view`, as served to that view's clients."""
     owner, rrtype, view_name = call.name("name"), call.rrtype(), call.query.view or ""
     if is_meta_type(rrtype):
-        raise ActionError.of(400, f"{type_text(rrtype)} is not a type that a zone can hold.")
+        raise ActionError.of(
+            Code.MALFORMED, f"{type_text(rrtype)} is not a type that a zone can hold."
+        )
     named = read_parameter("zone", parse_name, call.query.zone)
     hint = ""
     with call.api.store.snapshot() as snapshot:
@@ -281,5 +284,5 @@ async def show_records(call: Call) -> RecordSet:
             if not view_name and (views := zone.find_differing(owner, rrtype)):
                 hint = f"These views differ here: {', '.join(views)}."
     raise ActionError.of(
-        404, f"There are no {type_text(rrtype)} records at {name_text(owner)}", hint
+        Code.NOT_FOUND, f"There are no {type_text(rrtype)} records at {name_text(owner)}", hint
     )

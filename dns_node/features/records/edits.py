@@ -35,6 +35,7 @@ from dns_node.config.cluster_settings import VIEWS, VIEWS_TEXT_MAX, parse_settin
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.differences import HIDDEN, hidden_types
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.service.access.rights import PROBLEMS_MAX
@@ -81,14 +82,14 @@ class EditReader:
             if len(self.problems) >= PROBLEMS_MAX:
                 break
         if self.problems:
-            raise ActionError(422, *self.problems)
+            raise ActionError(Code.INVALID, *self.problems)
         return tuple(found)
 
     def operation(self, edit: messages.Edit) -> Operation:
         """Return the operation for a single *edit*. Raises ActionError listing all problems."""
         made = self._placed(edit, "/0")
         if made is None or self.problems:
-            raise ActionError(422, *self.problems)
+            raise ActionError(Code.INVALID, *self.problems)
         return made
 
     def _placed(self, edit: messages.Edit, at: str) -> Operation | None:
@@ -217,9 +218,9 @@ class EditReader:
                 continue
             found += self._records_condition(snapshot, settings, condition, check, at, unmet)
         if self.problems:
-            raise ActionError(422, *self.problems)
+            raise ActionError(Code.INVALID, *self.problems)
         if unmet:
-            raise ActionError(409, *unmet)
+            raise ActionError(Code.CONFLICT, *unmet)
         return tuple(dict.fromkeys(found))
 
     def _records_condition(

@@ -12,6 +12,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.operations.needs import Need, plain
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.entered_names import (
     Context,
     Warn,
@@ -246,7 +247,7 @@ def _sentence(reason: str) -> str:
 def _check_size(texts: Iterable[str]) -> None:
     sizes = list(map(len, texts))
     if len(sizes) > LIMITS.records or sum(sizes) > CHARACTERS_MAX:
-        raise ActionError.of(413, *_TOO_MUCH)
+        raise ActionError.of(Code.TOO_LARGE, *_TOO_MUCH)
 
 
 @action(
@@ -292,7 +293,7 @@ async def read_entered_set(call: Call) -> ReadSet:
 
 def _text_of(value: EnteredValue) -> str:
     if [value.text, value.fields, value.data].count(UNSET) != 2:
-        raise ActionError.of(422, "Each value needs exactly one of text, fields and data.")
+        raise ActionError.of(Code.INVALID, "Each value needs exactly one of text, fields and data.")
     return value.text or value.data or "".join(value.fields or ())
 
 
@@ -352,11 +353,11 @@ async def read_pasted_lines(call: Call) -> ReadLines:
     apex, notes = call.name("zone"), _Notes()
     body: PastedLines = call.body
     if len(body.text) > CHARACTERS_MAX or body.text.count("\n") > 2 * LIMITS.records:
-        raise ActionError.of(413, *_TOO_MUCH)
+        raise ActionError.of(Code.TOO_LARGE, *_TOO_MUCH)
     try:
         pasted = await deferToThread(lambda: read_pasted(body.text, apex, _allowance()))
     except TooLongError:
-        raise ActionError.of(413, *_TOO_MUCH) from None
+        raise ActionError.of(Code.TOO_LARGE, *_TOO_MUCH) from None
     for line, reason in pasted.problems:
         _add_note(notes.problems, _sentence(reason), line=line)
     for line, text in pasted.warnings:
@@ -432,7 +433,7 @@ async def read_replacement(call: Call) -> Replaced:
     try:
         return await deferToThread(_replace_all, body)
     except TooLongError:
-        raise ActionError.of(413, *_TOO_MUCH) from None
+        raise ActionError.of(Code.TOO_LARGE, *_TOO_MUCH) from None
 
 
 def _replace_all(body: Replacement) -> Replaced:

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from itertools import chain
 
 from dns_node.config.schema import Settings
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.comment_lines import comment_lines
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.overlay import OverlayReader
@@ -197,7 +198,9 @@ async def list_shown(call: Call) -> messages.RecordSets:
             assert zone is not None
             rrsets.append(describe_records(zone, owner, marked, records_of(marked.rrset)))
     if not rrsets and not (zone and wanted.is_differences_only):
-        raise ActionError.of(404, f"There are no such records at {name_text(wanted.owner)}")
+        raise ActionError.of(
+            Code.NOT_FOUND, f"There are no such records at {name_text(wanted.owner)}"
+        )
     return messages.RecordSets(rrsets)
 
 

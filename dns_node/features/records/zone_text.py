@@ -6,6 +6,7 @@ from msgspec import Struct
 from twisted.internet.threads import deferToThread
 
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.comment_lines import read_comments
 from dns_node.dns.zone.master_file import read_records
 from dns_node.dns.zone.reading_limits import Allowance, FileLimits
@@ -60,7 +61,7 @@ async def read_text(call: Call) -> WrittenSets:
         return await deferToThread(_read, call.body.text, apex)
     except InputError as error:
         items = (ProblemItem(_placed(f"{p.where}: {p.what}"), "/text") for p in error.problems[:20])
-        raise ActionError(422, *items) from None
+        raise ActionError(Code.INVALID, *items) from None
 
 
 def _read(text: str, apex: WireName) -> WrittenSets:

@@ -8,6 +8,7 @@ import msgspec
 from msgspec import UNSET, Meta
 
 from dns_node.cluster.operations.needs import plain
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import File, Owner, Panel, compose_owner, owner_of
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.signed import is_signed
@@ -192,7 +193,7 @@ def find_zone(call: Call, snapshot: LmdbReader) -> _Found:
     apex = call.name("zone")
     header = snapshot.zone(apex)
     if header is None:
-        raise ActionError.of(404, f"There is no zone {name_text(apex)}")
+        raise ActionError.of(Code.NOT_FOUND, f"There is no zone {name_text(apex)}")
     return apex, header
 
 

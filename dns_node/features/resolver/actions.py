@@ -11,6 +11,7 @@ from typing import Annotated, Any, Literal
 from msgspec import Meta, Struct, field
 
 from dns_node.config.views_section import all_block_lists
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.resolver.order_rows import Order
 from dns_node.features.resolver.orders import ResolverOrders
 from dns_node.features.statistics.query_log import failure_text
@@ -167,7 +168,7 @@ class Policy(Struct):
 
 
 class WorkersError(ActionError):
-    """The workers did not reply (status 503), or could not carry out the request."""
+    """The workers did not reply (`UNAVAILABLE`), or could not carry out the request."""
 
 
 class RecursionOffError(WorkersError):
@@ -275,7 +276,9 @@ def _explain_request(call: Call) -> Explain:
     question: Question = call.query
     name, rrtype = _name(question.name), _type(question.type)
     if question.address is not None and question.view is not None:
-        raise ActionError.of(422, "Give from or view, not both: the address decides the view.")
+        raise ActionError.of(
+            Code.INVALID, "Give from or view, not both: the address decides the view."
+        )
     address = None if question.address is None else _address(question.address)
     return Explain(name, rrtype, question.fresh, address, question.view)
 
@@ -285,7 +288,7 @@ def _flush_request(call: Call) -> FlushCache:
     given = [key for key in ("name", "type") if getattr(wanted, key) is not None]
     if given != {"all": [], "type": ["type"]}.get(wanted.what, ["name"]):
         what = "name and subtree need only a name, type needs only a type, all needs neither."
-        raise ActionError.of(422, what)
+        raise ActionError.of(Code.INVALID, what)
     name = "" if wanted.name is None else _name(wanted.name)
     return FlushCache(wanted.what, name, None if wanted.type is None else _type(wanted.type))
 
@@ -417,7 +420,7 @@ class OrderActions:
         name = _anchor(call)
         replies, why_alone = await self._order(call, ManageAnchors("remove", name))
         if all(reply.get("is_unknown") for reply in replies.values()):
-            raise ActionError.of(404, f"There is no negative trust anchor at {name}")
+            raise ActionError.of(Code.NOT_FOUND, f"There is no negative trust anchor at {name}")
         return AnchorRemoved(await call.api.ask_workers(ManageAnchors("list")), why_alone)
 
     async def _order(self, call: Call, order: Order) -> tuple[Replies, str]:
@@ -429,13 +432,13 @@ class OrderActions:
 
 def _checked(replies: Replies) -> Replies:
     if not replies:
-        raise WorkersError.of(503, "No worker has replied.")
+        raise WorkersError.of(Code.UNAVAILABLE, "No worker has replied.")
     if all(reply.get("is_off") for reply in replies.values()):
         raise RecursionOffError.of(
-            409, "This node resolves no names: nobody is in access.recursion."
+            Code.CONFLICT, "This node resolves no names: nobody is in access.recursion."
         )
     if errors := sorted({reply["error"] for reply in replies.values() if "error" in reply}):
-        raise WorkersError.of(409, f"{'; '.join(errors)}.")
+        raise WorkersError.of(Code.CONFLICT, f"{'; '.join(errors)}.")
     return replies
 
 
@@ -443,21 +446,21 @@ def _name(text: str) -> str:
     try:
         return name_text(parse_name(text))
     except BadText as error:
-        raise ActionError.of(422, f"{error}.") from None
+        raise ActionError.of(Code.INVALID, f"{error}.") from None
 
 
 def _address(text: str) -> str:
     try:
         return client_address(text)
     except BadText as error:
-        raise ActionError.of(422, f"{error}.") from None
+        raise ActionError.of(Code.INVALID, f"{error}.") from None
 
 
 def _type(text: str) -> int:
     try:
         return parse_type(text)
     except BadText as error:
-        raise ActionError.of(422, f"{error}.") from None
+        raise ActionError.of(Code.INVALID, f"{error}.") from None
 
 
 def client_address(text: str) -> str:

@@ -8,6 +8,7 @@ from dns_node.config.recursion import RecursionSection
 from dns_node.config.section import read_section
 from dns_node.config.typed_values import Reading
 from dns_node.config.upstream import Upstream
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.resolver.service.own_addresses import OwnAddresses
 from dns_node.resolver.service.server_trial import Candidate, Verdict, try_servers
 from dns_node.resolver.service.settings import resolver_settings
@@ -76,7 +77,7 @@ def _read(trial: Trial, now: RecursionSection) -> list[Candidate]:
     given = {name: getattr(trial, name) for name in Trial.__struct_fields__}
     section = read_section(RecursionSection, given, "recursion", reading)
     if reading.problems:
-        raise ActionError.of(422, " ".join(map(str, reading.problems[:5])))
+        raise ActionError.of(Code.INVALID, " ".join(map(str, reading.problems[:5])))
     settings = resolver_settings(section)
     is_root_validated = now.validation and now.trust_anchors is None
     is_root_validated &= "." not in now.negative_trust_anchors
@@ -93,7 +94,7 @@ def _read(trial: Trial, now: RecursionSection) -> list[Candidate]:
         for server in route.servers
     ]
     if len(found) > SERVERS_MAX:
-        raise ActionError.of(422, f"At most {SERVERS_MAX} servers can be tried at once.")
+        raise ActionError.of(Code.INVALID, f"At most {SERVERS_MAX} servers can be tried at once.")
     return list(dict.fromkeys(found))
 
 

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import Any
 
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.record_line import parse_ttl
 from dns_node.features.resolver import actions
 from dns_node.service.actions.endpoint import Call
@@ -28,12 +29,12 @@ def _explain(name: str, error: Exception, call: Call) -> VerbReply | None:
     the negative trust anchor does not exist. Return None for any other error."""
     if not isinstance(error, ActionError):
         return None
-    if error.status == 404:
+    if error.code is Code.NOT_FOUND:
         subject = f"NTA {call.path['name']}"
         return refused(subject, "there is no negative trust anchor at this name.")
     if not isinstance(error, actions.WorkersError):
         return None
-    if error.status == 503:
+    if error.code is Code.UNAVAILABLE:
         return VerbReply((f"UNKNOWN {name}: no worker has replied; try again.",), UNKNOWN)
     why = error.problems[0].detail
     if isinstance(error, actions.RecursionOffError):

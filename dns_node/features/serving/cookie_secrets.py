@@ -14,6 +14,7 @@ from dns_node.cluster.members.key_exchange import KeyExchange
 from dns_node.cluster.operations.conditions import SecretIs
 from dns_node.cluster.operations.sealing import NONCE_SIZE_OCTETS, seal, unseal
 from dns_node.cluster.operations.secrets import PutSecret
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.answer.block_layout import SECRETS_MAX
 from dns_node.dns.answer.cookies import AGE_S_MAX, FUTURE_S_MAX, SECRET_SIZE_OCTETS
 from dns_node.dns.answer.shared_block import TimedSecret
@@ -167,7 +168,7 @@ class CookieSecretKeeper:
         sealed, key = self._look()
         if key is None or (sealed is not None and not self._open(sealed)):
             why = "this node can't read the secrets in force yet; try again, or on another node"
-            return Refused.because(why)
+            return Refused.because(Code.CONFLICT, why)
         return await self._propose(self.secrets if sealed else (), sealed, key, is_at_once)
 
     async def _propose(
@@ -179,7 +180,9 @@ class CookieSecretKeeper:
     ) -> Answer:
         following = rolled(secrets, self._now_s(), os.urandom(SECRET_SIZE_OCTETS), is_at_once)
         if following is None:
-            return Refused.because("a roll-over is under way; `now` does not wait for it")
+            return Refused.because(
+                Code.CONFLICT, "a roll-over is under way; `now` does not wait for it"
+            )
         fresh = seal(compose_secrets(following), NAME, key, os.urandom(NONCE_SIZE_OCTETS))
         edits = Edits((PutSecret(NAME, fresh),), (SecretIs(NAME, sealed),))
         answer = await self._store.change(self._actor, edits)

@@ -12,6 +12,7 @@ from dns_node.config import schema
 from dns_node.config.cluster_settings import PRIVATE, VIEWS, parse_setting, shown_value
 from dns_node.config.shared_settings import find_setting, is_in_file
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.records.edits import EditReader
 from dns_node.features.settings.list_edits import (
     FOLLOWED,
@@ -139,7 +140,7 @@ async def edit_setting(call: Call) -> Answer:
         try:
             after, notes = _edited(snapshot, call.api.settings, name, call.body)
         except InputError as error:
-            return Refused(error.problems)
+            return Refused(Code.CONFLICT, error.problems)
         change = PutSetting(name, parse_setting(setting, json.dumps(after)))
         return Edits((change,), (SettingIs(name, snapshot.setting(name)),), notes=tuple(notes))
 

@@ -4,6 +4,7 @@ from typing import Any
 
 from msgspec import Struct
 
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.statistics.cluster_statistics import NO_ANSWER, MemberReadings
 from dns_node.features.statistics.history import SpanName
 from dns_node.features.statistics.messages import Question
@@ -125,7 +126,9 @@ class StatisticsActions:
         }
         if wanted is not None:
             if wanted not in members:
-                raise ActionError.of(404, f"There is no node {wanted[:64]!r} in this cluster.")
+                raise ActionError.of(
+                    Code.NOT_FOUND, f"There is no node {wanted[:64]!r} in this cluster."
+                )
             members = {wanted: members[wanted]}
         present = await self.show_statistics(call)
         question = Question(call.query.span, api.store.now_ms() // 1000)

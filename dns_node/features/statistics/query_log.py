@@ -11,6 +11,7 @@ from twisted.internet.threads import deferToThread
 
 from dns_node.config.typed_values import for_node
 from dns_node.config.views_section import all_block_lists
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.resolver.service.policy_settings import list_name
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
@@ -86,7 +87,7 @@ async def list_queries(call: Call) -> Queries:
     request = SampleQueries(**msgspec.structs.asdict(wanted), seconds=SAMPLED_S)
     replies = await call.api.ask_workers(request, TIMEOUT_S)
     if not replies:
-        raise ActionError.of(503, "No worker has replied.")
+        raise ActionError.of(Code.UNAVAILABLE, "No worker has replied.")
     rows = [msgspec.convert(row, LoggedQuery) for one in replies.values() for row in one["queries"]]
     rows.sort(key=lambda row: row.time, reverse=True)
     return Queries(_with_reasons(call, rows), call.api.node_id)
@@ -98,12 +99,12 @@ async def _search(call: Call, search: Search) -> Queries:
     path = call.api.settings.logging.query_log
     hint = "To look back in time, set logging.query_log to a file in its configuration."
     if not path:
-        raise ActionError.of(409, f"Node {search.node} keeps no past queries.", hint)
+        raise ActionError.of(Code.CONFLICT, f"Node {search.node} keeps no past queries.", hint)
     try:
         found = await deferToThread(search_log, for_node(path, call.api.node_id), search)
     except (NoFile, OSError) as error:
         what = f"Node {search.node} can't read its query log: {error}."
-        raise ActionError.of(409, what, hint) from None
+        raise ActionError.of(Code.CONFLICT, what, hint) from None
     queries = _with_reasons(call, found.queries)
     return Queries(queries, search.node, found.oldest, found.reached, found.next)
 
@@ -150,7 +151,9 @@ def _network(text: str | None) -> str | None:
         return str(ipaddress.ip_network(text.strip(), strict=False)) if text else None
     except ValueError:
         hint = "Enter an address like 192.0.2.7, or a network like 192.0.2.0/24."
-        raise ActionError.of(422, "The client is not an address or a network.", hint) from None
+        raise ActionError.of(
+            Code.INVALID, "The client is not an address or a network.", hint
+        ) from None
 
 
 def _result(text: str | None) -> str | None:
@@ -160,7 +163,7 @@ def _result(text: str | None) -> str | None:
         return BLOCKED
     if text.upper() not in _RCODES:
         hint = f"Use {BLOCKED}, or one of {', '.join(_RCODES).lower()}."
-        raise ActionError.of(422, "There is no such result.", hint)
+        raise ActionError.of(Code.INVALID, "There is no such result.", hint)
     return text.upper()
 
 
@@ -173,4 +176,6 @@ def _time(text: str | None) -> datetime | None:
             return time
     except ValueError:
         pass
-    raise ActionError.of(422, f"{text[:40]} is not a time.", "Write it like 2027-01-31T18:00:00Z.")
+    raise ActionError.of(
+        Code.INVALID, f"{text[:40]} is not a time.", "Write it like 2027-01-31T18:00:00Z."
+    )

@@ -3,6 +3,7 @@
 from msgspec import Struct
 
 from dns_node.cluster.operations.needs import plain
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.service.access.rules import Need
@@ -121,7 +122,7 @@ class SecondaryZoneActions:
         lower."""
         apex = call.name("zone")
         if why := await self._zones.retransfer(apex):
-            raise ActionError.of(409, f"{why[0].upper()}{why[1:]}.")
+            raise ActionError.of(Code.CONFLICT, f"{why[0].upper()}{why[1:]}.")
         with call.api.store.snapshot() as snapshot:
             zone = snapshot.zone(apex)
         return Transferred(name_text(apex), zone.serial if zone else None)

@@ -1,5 +1,6 @@
 """Applies dynamic updates (RFC 2136) serializably, and each at most once."""
 
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.transfers.processes.messages import ExchangeOutcome
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
 from dns_node.service.changes.consequences import RecordsUnanswered, WildcardHidden
@@ -11,6 +12,9 @@ from dns_node.wire.codes import NOERROR, REFUSED, SERVFAIL
 from dns_node.wire.edns_codes import OTHER_ERROR, PROHIBITED
 from dns_node.wire.messages import Message
 from dns_node.wire.names import ROOT
+
+_RCODES = {Code.UNAVAILABLE: (SERVFAIL, OTHER_ERROR), Code.FORBIDDEN: (REFUSED, PROHIBITED)}
+"""The response code and Extended DNS Error of each code that is not simply REFUSED."""
 
 
 async def update(
@@ -46,13 +50,9 @@ def _outcome_of(answer: Answer, view_name: str) -> ExchangeOutcome:
             )
             # An Extended DNS Error has room for one sentence; the log has the rest.
             return ExchangeOutcome(NOERROR, next(warnings, "").partition(". ")[0])
-        case Refused() if answer.rcode:
-            return ExchangeOutcome(answer.rcode, " ".join(answer.reasons))
-        case Refused(is_temporary=True):
-            return ExchangeOutcome(SERVFAIL, " ".join(answer.reasons))
         case Refused():
-            info = PROHIBITED if answer.is_forbidden else OTHER_ERROR
-            return ExchangeOutcome(REFUSED, " ".join(answer.reasons), info)
+            rcode, info = _RCODES.get(answer.code, (REFUSED, OTHER_ERROR))
+            return ExchangeOutcome(answer.rcode or rcode, " ".join(answer.reasons), info)
         case Unknown():
             why = "it is not known whether the update was made; send the same message again"
             return ExchangeOutcome(SERVFAIL, why)

@@ -15,6 +15,7 @@ from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.cluster.operations.zone_files import Import, hand_over
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.diagnostics.errors import StoreError
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import RELEASED, Owner, Secondary, is_listed_as, owner_of
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.transfers.processes.handover import OUTDATED, Handover, read_handover
@@ -74,7 +75,7 @@ class CopyLog:
     ) -> Answer:  # fmt: skip
         """Stage the rows of a large zone in batches, then publish them."""
         stage = secrets.token_bytes(OPERATION_ID_OCTETS)
-        answer: Answer = Refused.because("there are no rows")
+        answer: Answer = Refused.because(Code.CONFLICT, "there are no rows")
         while (rows := await deferToThread(next, slices, None)) is not None:
             answer = await self._change((StageRows(stage, rows),))
             if not isinstance(answer, Done):

@@ -9,6 +9,7 @@ from dns_node.cluster.operations.key_values import DeleteKey
 from dns_node.cluster.operations.needs import Need, plain
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.views.contents import Nodes, empty_view, fill_view
 from dns_node.service.changes.answer import Answer, Refused
 from dns_node.service.changes.preparation import EDITS_MAX
@@ -72,12 +73,12 @@ async def _change(
     # The plan reveals which names exist, so the right to change only some of them is not enough.
     need = Need("update", None if apex is None else plain(apex))
     if not actor.may(need, store.now_ms()):
-        refused = Refused.because(f"{actor.name} has no right to update {need.zone or 'all zones'}")
-        return Refused(refused.problems, is_forbidden=True)
+        why = f"{actor.name} has no right to update {need.zone or 'all zones'}"
+        return Refused.because(Code.FORBIDDEN, why)
     zones = () if apex is None else (Resource.zone(apex),)
     try:
         return await store.change_as_planned(
             actor, zones, partial(store.plan, actor.name, plan), options
         )
     except InputError as error:
-        return Refused(error.problems)
+        return Refused(Code.CONFLICT, error.problems)

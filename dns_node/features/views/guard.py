@@ -23,6 +23,7 @@ from dns_node.config.stored_views import (
     view_names,
 )
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
 from dns_node.service.access.rules import known_rules
 from dns_node.service.changes.answer import Refused
@@ -85,7 +86,7 @@ def check_exposure(change: PendingChange) -> Refused | Precondition | None:
     if VIEWS not in changed or change.options.is_forced:
         return None
     if problems := tuple(_find_exposure(change.snapshot, changed[VIEWS], change.edits.operations)):
-        return Refused(problems, needs_force=True)
+        return Refused(Code.NEEDS_FORCE, problems)
     return SettingIs(VIEWS, change.snapshot.setting(VIEWS))
 
 

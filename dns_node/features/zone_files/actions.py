@@ -7,6 +7,7 @@ from msgspec import structs
 
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.needs import plain
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import describe_owner, owner_of
 from dns_node.features.records.edits import EditReader
 from dns_node.features.zone_files.managed_files import ManagedFiles
@@ -39,7 +40,7 @@ def _read_names(body: NewZone) -> tuple[WireName, tuple[str, ...]]:
     apex = reader.name(body.name.strip(), "/name")
     named = [reader.name(each, f"/name_servers/{n}") for n, each in enumerate(body.name_servers)]
     if apex is None or reader.problems:
-        raise ActionError(422, *reader.problems)
+        raise ActionError(Code.INVALID, *reader.problems)
     return apex, tuple(name_text(each) for each in dict.fromkeys(named) if each)
 
 
@@ -69,11 +70,13 @@ class ZoneUploads:
             item = ProblemItem(
                 "A zone is made from a file or from a template, not both.", "/template"
             )
-            raise ActionError(422, item)
+            raise ActionError(Code.INVALID, item)
         with call.api.store.snapshot() as snapshot:
             if (zone := snapshot.zone(apex)) is not None:
                 owner = f"It belongs to {describe_owner(owner_of(zone))}."
-                raise ActionError.of(409, f"The zone {name_text(apex)} exists already. {owner}")
+                raise ActionError.of(
+                    Code.ALREADY_EXISTS, f"The zone {name_text(apex)} exists already. {owner}"
+                )
         text, notes = _fill_template(call, apex, servers) if body.file is None else (body.file, [])
         pointer = "/template" if body.file is None else "/file"
         # Another client may create the zone concurrently.
@@ -101,7 +104,9 @@ class ZoneUploads:
         apex = call.name("zone")
         if call.query.view is not None:
             if call.is_new_only:
-                raise ActionError.of(412, "A view only differs from a zone that exists already.")
+                raise ActionError.of(
+                    Code.PRECONDITION_FAILED, "A view only differs from a zone that exists already."
+                )
             return await self.load_zone(call, apex, call.body, "", view_name=call.query.view)
         with only_new(call, f"The zone {name_text(apex)}", ZoneIs(apex, None)) as conditions:
             return await self.load_zone(call, apex, call.body, "", beside=Edits((), conditions))
@@ -114,7 +119,7 @@ class ZoneUploads:
         options = structs.replace(options_of(call, call.query), is_measured=True)
         report = await self._files.load_text(apex, text, options, call.actor, call.progress, **more)
         if report.problems:
-            raise ActionError(409, *items_of(report.problems, pointer))
+            raise ActionError(Code.CONFLICT, *items_of(report.problems, pointer))
         if not report.answers:
             with call.api.store.snapshot() as snapshot:
                 return Changed(snapshot.revision(), False)
@@ -134,7 +139,7 @@ def _fill_template(call: Call, apex: WireName, servers: tuple[str, ...]) -> tupl
     if name not in templates:
         what = f"There is no template {name[:80]}."
         item = ProblemItem(what, "/template", f"Known are: {', '.join(templates)}.")
-        raise ActionError(422, item)
+        raise ActionError(Code.INVALID, item)
     store, may_ask = call.api.store, not is_local(apex, settings)
     own = find_own_servers(apex, templates[name], settings)
     with store.snapshot() as snapshot:

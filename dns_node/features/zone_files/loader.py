@@ -24,6 +24,7 @@ from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.nodes import ZoneFile
 from dns_node.diagnostics.errors import NeedsForce, Problem
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.zone_files.found_files import WaitingFile, find_files
 from dns_node.features.zone_files.grouping import group_zones
 from dns_node.features.zone_files.import_plan import STAGED_NAMES_MIN
@@ -211,7 +212,7 @@ class Loader:
         for at in range(0, len(plan.operations), FORGOTTEN_AT_ONCE):
             operations = plan.operations[at : at + FORGOTTEN_AT_ONCE]
             answer = await propose(Edits(operations, reason="no longer in zone_files", loss=loss))
-            if isinstance(answer, Refused) and answer.needs_force:
+            if isinstance(answer, Refused) and answer.code is Code.NEEDS_FORCE:
                 what = f"files were taken out: {answer.problems[0].what}"
                 hint = "Nothing was dropped; RELOAD force drops them."
                 report.add_problems("zone_files", Problem("zone_files", what, hint))
@@ -299,7 +300,7 @@ class Loader:
                 answer = await self._propose_import(
                     read, read.plan.operation, propose, load.note_progress
                 )
-                if isinstance(answer, Refused) and answer.needs_force:
+                if isinstance(answer, Refused) and answer.code is Code.NEEDS_FORCE:
                     guarded = _guarded(read, read.plan.operation, answer.problems[0])
                     report.add_problems(path, guarded)
                     return

@@ -23,6 +23,7 @@ from dns_node.config.schema import Settings
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import NeedsForce, Problem
 from dns_node.diagnostics.printable import counted
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import File, Owner, Panel
 from dns_node.dns.zone.reading_limits import FileLimits
 from dns_node.features.zone_files.load_run import Sending
@@ -128,7 +129,7 @@ class ManagedFiles:
                 snapshot, actor, origin, self._store.now_ms(), is_forced=options.is_forced
             )
         if forbidden:
-            return LoadReport(answers=(Refused(forbidden, is_forbidden=True),))
+            return LoadReport(answers=(Refused(Code.FORBIDDEN, forbidden),))
         data_dir = Path(self._settings().node(self._node_id).data_dir)
         # Keep the temporary path out of the history.
         options = structs.replace(options, reason=options.reason or "zone file")

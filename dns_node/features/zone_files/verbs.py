@@ -9,6 +9,7 @@ from functools import partial
 import msgspec
 from msgspec import structs
 
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.features.zone_files.report import LoadReport
 from dns_node.service.access.rules import Need
@@ -69,15 +70,16 @@ class LoadResult(Result):
         """Return the API result. Raises ActionError if there were problems and nothing was
         loaded."""
         report = self.report
-        changes, problems, status = [], items_of(report.problems), 409
+        changes, problems, codes = [], items_of(report.problems), set()
         for answer in report.answers:
             try:
                 changes.append(changed(answer))
             except ActionError as error:
                 problems += error.problems
-                status = max(status, error.status)
+                codes.add(error.code)
         if problems and not changes:
-            raise ActionError(status, *problems)
+            retryable = (code for code in (Code.OUTCOME_UNKNOWN, Code.UNAVAILABLE) if code in codes)
+            raise ActionError(next(retryable, Code.CONFLICT), *problems)
         notes = [*report.settings, *map(str, report.warnings)]
         return Loaded(changes, notes, problems, results.describe_extent(report.extent))
 

@@ -21,6 +21,7 @@ from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.diagnostics.errors import DnsNodeError, StoreError
 from dns_node.diagnostics.printable import printable
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import DIRECTADMIN, Panel
 from dns_node.features.accounts.logins import Logins, NoLogin
 from dns_node.features.accounts.session_cookies import refuse_other_sites
@@ -39,6 +40,7 @@ from dns_node.integrations.directadmin.requests import (
     parse_request,
 )
 from dns_node.interfaces.http.router import HttpReply, HttpRequest
+from dns_node.interfaces.problems import STATUSES
 from dns_node.service.access.accounts import find_actor
 from dns_node.service.access.rules import PLAIN_HTTP, Need
 from dns_node.service.actions.errors import ActionError
@@ -57,6 +59,8 @@ TOGETHER_MAX: Final = 200
 """Maximum number of zones deleted in one change."""
 SHORT_OCTETS: Final = 64 * 1024
 """Request bodies larger than this are parsed in a thread."""
+_STATUSES = STATUSES | {Code.ALREADY_EXISTS: 400, Code.CONFLICT: 400, Code.NEEDS_FORCE: 400}
+"""The HTTP status of each code, as panels expect it."""
 _CHALLENGE: Final = ("WWW-Authenticate", 'Basic realm="dns-node"')
 
 Version = tuple[int, int]
@@ -93,8 +97,8 @@ class PanelRouter:
                 asked, why = (printable(text[:LOGGED_MAX]) for text in (request.target, error.why))
                 _log.warning("%s %s failed: %s", request.address, asked, why)
         except ActionError as error:
-            self._api.refusals.note("DirectAdmin", "", request.address, error.document().detail)
-            status, body = error.status, replies.refusal(error.document().detail)
+            self._api.refusals.note("DirectAdmin", "", request.address, error.summary)
+            status, body = _STATUSES[error.code], replies.refusal(error.summary)
         except DnsNodeError as error:
             status, body = 503, replies.refusal(str(error))
         except Exception as error:
@@ -201,7 +205,7 @@ class PanelRouter:
                 with self._api.store.snapshot() as snapshot:
                     objection = find_objection(snapshot, wanted.apex, actor.name)
                 if objection:
-                    return Refused.because(objection)
+                    return Refused.because(Code.CONFLICT, objection)
             report = await self._files.load_text(
                 wanted.apex,
                 BytesIO(wanted.text),
@@ -210,9 +214,9 @@ class PanelRouter:
                 sending=Sending(panel, before),
             )
             if report.problems:
-                return report.refusal or Refused(report.problems)
+                return report.refusal or Refused(Code.CONFLICT, report.problems)
             if not report.answers:
-                return Refused.because("this node is stopping; ask another one")
+                return Refused.because(Code.CONFLICT, "this node is stopping; ask another one")
             return report.answers[0]
 
         await self._make((wanted.apex,), save)
@@ -282,8 +286,7 @@ class PanelRouter:
         if isinstance(answer, Unknown):
             raise PanelError(503, f"{answer.why}; whether it was made is not known: send it again")
         if isinstance(answer, Refused):
-            status = 403 if answer.is_forbidden else 503 if answer.is_temporary else 400
-            raise PanelError(status, "; ".join(answer.reasons))
+            raise PanelError(_STATUSES[answer.code], "; ".join(answer.reasons))
 
 
 def _is_open(answer: Answer) -> bool:

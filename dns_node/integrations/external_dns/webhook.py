@@ -16,6 +16,7 @@ from twisted.internet.threads import deferToThread
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.diagnostics.printable import printable
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.integrations.external_dns.endpoints import (
     TYPES,
@@ -28,9 +29,10 @@ from dns_node.integrations.external_dns.endpoints import (
 )
 from dns_node.integrations.powerdns.lookup import edited_records
 from dns_node.interfaces.http.router import REFUSED, HttpReply
+from dns_node.interfaces.problems import CONTENT_TYPE
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
-from dns_node.service.actions.errors import CONTENT_TYPE, ActionError
+from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import ProblemItem
 from dns_node.service.actions.retries import change_with_retries
 from dns_node.service.changes.answer import Answer, Refused, Unknown
@@ -63,7 +65,7 @@ async def negotiate(call: Call) -> HttpReply:
     with call.api.store.snapshot() as snapshot:
         zones = [plain(apex) async for apex, _ in _search_zones(call, snapshot)]
     if not zones:
-        raise ActionError.of(403, f"{call.actor.name} may change no zone that is there.")
+        raise ActionError.of(Code.FORBIDDEN, f"{call.actor.name} may change no zone that is there.")
     return _reply(DomainFilter(zones))
 
 
@@ -143,7 +145,7 @@ async def change_records(call: Call) -> HttpReply:
     for batch in _batches(names):
         faults += await _make(call, batch)
     if faults:
-        raise ActionError(500, *map(ProblemItem, faults), title="Some names were refused")
+        raise ActionError(Code.INTERNAL, *map(ProblemItem, faults), title="Some names were refused")
     return HttpReply(204, b"", "")
 
 
@@ -167,15 +169,21 @@ async def _make(call: Call, names: Sequence[Name]) -> list[str]:
     refusals."""
     answer = await _change(call, names)
     faults: list[str] = []
-    if isinstance(answer, Refused) and not answer.is_temporary and not answer.needs_force:
+    if (
+        isinstance(answer, Refused)
+        and not answer.is_temporary
+        and answer.code is not Code.NEEDS_FORCE
+    ):
         good, faults = await _evaluate(call, names)
         if not good:
             return faults
         answer = await _change(call, good)
     if isinstance(answer, Unknown):
-        raise ActionError.of(504, f"{answer.why}; whether it was made is not known.")
+        raise ActionError.of(
+            Code.OUTCOME_UNKNOWN, f"{answer.why}; whether it was made is not known."
+        )
     if isinstance(answer, Refused) and answer.is_temporary:
-        raise ActionError.of(503, "; ".join(answer.reasons))
+        raise ActionError.of(Code.UNAVAILABLE, "; ".join(answer.reasons))
     return [*faults, *answer.reasons] if isinstance(answer, Refused) else faults
 
 
@@ -190,7 +198,7 @@ async def _evaluate(call: Call, names: Sequence[Name]) -> tuple[list[Name], list
     """Return the *names* that can be changed, and the reasons why the others can't. Bisects with
     dry runs, to find a few bad names among thousands quickly."""
     answer = await call.api.store.change(call.actor, _edits(names), Options(is_dry_run=True))
-    if not isinstance(answer, Refused) or answer.needs_force:
+    if not isinstance(answer, Refused) or answer.code is Code.NEEDS_FORCE:
         return list(names), []
     if len(names) == 1:
         problems = (structs.replace(problem, where="") for problem in answer.problems)

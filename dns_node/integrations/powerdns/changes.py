@@ -13,6 +13,7 @@ from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.record_notes import RecordNote, read_record_note, write
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.integrations.powerdns.rrsets import RRsetEdit
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError, items_of
@@ -84,7 +85,7 @@ def check_soa(snapshot: LmdbReader, apex: WireName, edits: Sequence[RRsetEdit]) 
         given = with_serial(RRset(SOA, 0, edit.rdatas or ()), 0) if is_one else None
         if soa is None or given is None or given.rdatas != with_serial(soa, 0).rdatas:
             what = f"A variant has the SOA of its zone; change that of {name_text(apex)}"
-            raise ActionError.of(422, what)
+            raise ActionError.of(Code.INVALID, what)
 
 
 def _has_alias(snapshot: LmdbReader, owner: WireName) -> bool:
@@ -102,7 +103,7 @@ def write_note(
         yield from write(snapshot, key, note)
     except BadText as error:
         what = f"RRset {name_text(subject[0])} IN {type_text(subject[1])}: {error}"
-        raise ActionError.of(422, what) from None
+        raise ActionError.of(Code.INVALID, what) from None
 
 
 def note_after(edit: RRsetEdit, before: RecordNote) -> RecordNote:
@@ -133,7 +134,7 @@ def _operation(edit: RRsetEdit, apex: WireName | None) -> Add | Remove | Replace
     if apex is not None:
         if edit.change in ("EXTEND", "PRUNE") or (rdatas and rrtype in (CNAME, DNAME)):
             where = f"RRset {name_text(owner)} IN {type_text(rrtype)}"
-            raise ActionError.of(422, f"{where}: the name belongs to a zone of its own")
+            raise ActionError.of(Code.INVALID, f"{where}: the name belongs to a zone of its own")
         return Replace.of(*written, apex=apex)
     match edit.change:
         case "EXTEND" if rdatas:
@@ -169,7 +170,7 @@ async def make_planned(
     try:
         return answered(await change_with_retries(change, options_of(call)))
     except InputError as error:
-        raise ActionError(422, *items_of(error.problems)) from None
+        raise ActionError(Code.INVALID, *items_of(error.problems)) from None
 
 
 def options_of(call: Call) -> Options:
@@ -184,9 +185,12 @@ def answered(answer: Answer) -> Done:
         case Done():
             return answer
         case Unknown(why=why):
-            raise ActionError.of(504, f"{why}; whether it was made is not known.", "Send it again.")
-        case Refused(needs_force=True):
+            raise ActionError.of(
+                Code.OUTCOME_UNKNOWN, f"{why}; whether it was made is not known.", "Send it again."
+            )
+        case Refused(Code.NEEDS_FORCE):
             items = [ProblemItem(each.what, cure=_HOW_TO_FORCE) for each in answer.problems]
-            raise ActionError(422, *items)
-    status = 403 if answer.is_forbidden else 503 if answer.is_temporary else 422
-    raise ActionError(status, *items_of(answer.problems))
+            raise ActionError(Code.INVALID, *items)
+    # PowerDNS reports a conflict only for a zone that exists already.
+    code = Code.INVALID if answer.code is Code.CONFLICT else answer.code
+    raise ActionError(code, *items_of(answer.problems))

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from dns_node.cluster.operations.needs import plain
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.keys import digest_of
 from dns_node.dns.dnssec.records import key_tag
 from dns_node.dns.dnssec.signing import ALGORITHMS, CSK, FLAGS, KSK, ZSK
@@ -70,7 +71,7 @@ def _find_key(call: Call) -> dict[str, Any]:
         for key in _search_keys(call, snapshot, *find_zone(call, snapshot)):
             if str(key["id"]) == call.path["key"]:
                 return key
-    raise ActionError.of(404, "Not Found")
+    raise ActionError.of(Code.NOT_FOUND, "Not Found")
 
 
 async def add_key(call: Call) -> HttpReply:
@@ -78,7 +79,7 @@ async def add_key(call: Call) -> HttpReply:
     given = call.body.get("algorithm") if isinstance(call.body, dict) else None
     name = next((name for name, number in ALGORITHMS.items() if given == number), given or "")
     if not isinstance(name, str) or name.upper() not in ("", *ALGORITHMS):
-        raise ActionError.of(422, f"The algorithm can be {', '.join(ALGORITHMS)}")
+        raise ActionError.of(Code.INVALID, f"The algorithm can be {', '.join(ALGORITHMS)}")
     await order_signing(call, "on", name.upper())
     with call.api.store.snapshot() as snapshot:
         (key, *_) = _search_keys(call, snapshot, *find_zone(call, snapshot))

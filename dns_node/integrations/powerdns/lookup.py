@@ -8,6 +8,7 @@ import msgspec
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.note_keys import split_variant
 from dns_node.cluster.operations.record_notes import RecordNote, search_record_notes
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.dns.zone.pool_choices import POOLS
@@ -55,7 +56,9 @@ def parse_variant(text: str) -> tuple[WireName, str]:
     try:
         return parse_name(name), view_name
     except BadText as error:
-        raise ActionError.of(422, f"Unable to parse DNS Name '{text[:300]}': {error}") from None
+        raise ActionError.of(
+            Code.INVALID, f"Unable to parse DNS Name '{text[:300]}': {error}"
+        ) from None
 
 
 def find_zone(
@@ -72,12 +75,14 @@ def find_variant(call: Call, snapshot: LmdbReader, text: str | None = None) -> V
     it."""
     apex, view_name = parse_variant(replies.parse_id(call.path["zone"]) if text is None else text)
     if not may_see(call, apex):
-        raise ActionError.of(403, f"{call.actor.name} has no right to read {plain(apex)}.")
+        raise ActionError.of(
+            Code.FORBIDDEN, f"{call.actor.name} has no right to read {plain(apex)}."
+        )
     header = snapshot.zone(apex)
     if header is None or (
         view_name and view_name not in find_variant_names(snapshot, apex, header)
     ):
-        raise ActionError.of(404, "Not Found")
+        raise ActionError.of(Code.NOT_FOUND, "Not Found")
     return Variant(apex, header, view_name)
 
 
@@ -100,14 +105,14 @@ def check_view(call: Call, snapshot: LmdbReader, view_name: str) -> None:
         hint = (
             "Give it a network first: a view needs clients, and a variant is named like its view."
         )
-        raise ActionError.of(422, f"There is no view {view_name[:80]}.", hint)
+        raise ActionError.of(Code.INVALID, f"There is no view {view_name[:80]}.", hint)
 
 
 def refuse_signing(apex: WireName) -> NoReturn:
     """Raise the ActionError that refuses to change a variant's keys: a variant uses the keys of the
     zone at *apex*."""
     raise ActionError.of(
-        422, f"A variant has the keys of its zone; change those of {name_text(apex)}"
+        Code.INVALID, f"A variant has the keys of its zone; change those of {name_text(apex)}"
     )
 
 

@@ -6,6 +6,7 @@ from typing import Any, Final
 from msgspec.structs import replace as with_members
 
 from dns_node.cluster.operations.note_keys import split_variant
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.check import check_node
 from dns_node.dns.zone.record_template import ZoneTemplate
 from dns_node.integrations.powerdns.notes import ZoneNote
@@ -43,14 +44,16 @@ class ZoneBody:
             text_in(body, "kind")
             self._servers = tuple(map(_server, self._list("nameservers")))
         except BadText as error:
-            raise ActionError.of(422, str(error)) from None
+            raise ActionError.of(Code.INVALID, str(error)) from None
         self.rrsets = self._list("rrsets")
         if self.members.get("zone"):
             what = "A zone file can't be sent in 'zone'"
-            raise ActionError.of(422, f"{what}; send RRsets, or use PUT /v1/zones/NAME/file")
+            raise ActionError.of(
+                Code.INVALID, f"{what}; send RRsets, or use PUT /v1/zones/NAME/file"
+            )
         if self._servers and any(map(self._is_apex_ns, self.rrsets)):
             what = "Nameservers list MUST NOT be mixed with zone-level NS in rrsets"
-            raise ActionError.of(422, what)
+            raise ActionError.of(Code.INVALID, what)
 
     def _list(self, name: str) -> list[Any]:
         found = self.members.get(name)
@@ -100,7 +103,7 @@ def note_of(members: Mapping[str, Any], before: ZoneNote | None = None) -> ZoneN
         kind = _KINDS.get(members["kind"].lower(), "Native")
         if kind in _ELSEWHERE and kind != note.kind:
             what = f"Zones of the kind {kind} can't be made through this interface"
-            raise ActionError.of(422, f"{what}; every node has all zones")
+            raise ActionError.of(Code.INVALID, f"{what}; every node has all zones")
         note = with_members(note, kind=kind)
     return note
 
@@ -133,5 +136,5 @@ async def compose_contents(
                 where = f"RRset {name_text(owner)} IN {type_text(finding.rrtype)}"
                 problems.append(f"{where}: Conflicts with another RRset: {finding.text}")
     if problems:
-        raise ActionError(422, *map(ProblemItem, problems[:PROBLEMS_MAX]))
+        raise ActionError(Code.INVALID, *map(ProblemItem, problems[:PROBLEMS_MAX]))
     return tuple((owner, rrset) for owner, node in nodes.items() for rrset in node.values())

@@ -14,8 +14,8 @@ import msgspec
 from dns_node.cluster.operations.record_notes import RecordNote, disabled_records
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.integrations.powerdns.notes import ZoneNote
+from dns_node.interfaces import problems
 from dns_node.interfaces.http.router import JSON, HttpReply
-from dns_node.service.actions import errors as problems
 from dns_node.service.actions.messages import ProblemDocument
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import rdata_text, type_text

@@ -10,6 +10,7 @@ from functools import partial
 from typing import Any, Final, Literal, TypeVar, cast
 
 from dns_node.cluster.operations.comments import COMMENTS_MAX, Comment
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.record_line import TTL_S_MAX
 from dns_node.service.access.rights import PROBLEMS_MAX
 from dns_node.service.actions.errors import ActionError
@@ -111,7 +112,7 @@ async def read_rrsets(
         if len(problems) >= PROBLEMS_MAX:
             break
     if problems:
-        raise ActionError(422, *map(ProblemItem, problems))
+        raise ActionError(Code.INVALID, *map(ProblemItem, problems))
     return found
 
 

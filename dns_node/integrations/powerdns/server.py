@@ -9,6 +9,7 @@ from msgspec import Meta, Struct
 
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.note_keys import variant_text
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.lookup import AnyQuery, find_variant, find_zone, search_variants
 from dns_node.integrations.powerdns.notes import read_zone_note
@@ -78,7 +79,7 @@ async def list_settings(call: Call) -> HttpReply:
 async def show_setting(call: Call) -> HttpReply:
     """Return one PowerDNS setting."""
     if call.path["name"] not in _SETTINGS:
-        raise ActionError.of(404, "Not Found")
+        raise ActionError.of(Code.NOT_FOUND, "Not Found")
     return replies.reply(_setting(call.path["name"]))
 
 
@@ -101,7 +102,7 @@ async def search(call: Call) -> HttpReply:
     because this API can't indicate a partial result."""
     query: SearchQuery = call.query
     if not query.q:
-        raise ActionError.of(422, "Query q can't be blank")
+        raise ActionError.of(Code.INVALID, "Query q can't be blank")
     pattern, found, slices = compile_pattern(query.q), [], Slices()
     with call.api.store.snapshot() as snapshot:
         for each in _search(call, snapshot, pattern):
@@ -186,7 +187,7 @@ async def retrieve(call: Call) -> HttpReply:
     with call.api.store.snapshot() as snapshot:
         apex, _ = find_zone(call, snapshot)
     what = f"Domain '{name_text(apex)}' is not a slave domain (or has no master defined)"
-    raise ActionError.of(422, what)
+    raise ActionError.of(Code.INVALID, what)
 
 
 async def list_metadata(call: Call) -> HttpReply:
@@ -210,7 +211,7 @@ async def refuse_metadata(call: Call) -> HttpReply:
     """Refuse to change metadata, which would have no effect."""
     with call.api.store.snapshot() as snapshot:
         find_zone(call, snapshot)
-    raise ActionError.of(422, "dns-node has no metadata of this kind")
+    raise ActionError.of(Code.INVALID, "dns-node has no metadata of this kind")
 
 
 _ZONE: Final = f"{replies.ZONES}/{{zone}}"

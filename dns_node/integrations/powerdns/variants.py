@@ -9,6 +9,7 @@ from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.key_values import DeleteKey
 from dns_node.cluster.operations.note_keys import record_key, zone_key
 from dns_node.cluster.operations.record_notes import RecordNote, write
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.views.contents import empty_view, fill_view
 from dns_node.integrations.powerdns.changes import (
@@ -71,14 +72,14 @@ def _check_new(call: Call, snapshot: LmdbReader, body: ZoneBody) -> dict[int, RR
     try:
         apex, header = find_zone(call, snapshot, name)
     except ActionError as error:
-        if error.status != 404:
+        if error.code is not Code.NOT_FOUND:
             raise
         hint = "Create it first; list it in the view's `zones` if no other client may ask it."
         raise ActionError.of(
-            422, f"A variant differs from the zone {name}, which is missing.", hint
+            Code.INVALID, f"A variant differs from the zone {name}, which is missing.", hint
         ) from None
     if body.view_name in find_variant_names(snapshot, apex, header):
-        raise ActionError.of(409, "Conflict")
+        raise ActionError.of(Code.ALREADY_EXISTS, "Conflict")
     check_view(call, snapshot, body.view_name)
     node = dict(snapshot.node(header.zone_id, apex) or {})
     if body.members.get("dnssec") is True and not is_signed(node):

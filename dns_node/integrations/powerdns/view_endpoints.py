@@ -13,6 +13,7 @@ from dns_node.cluster.operations.record_notes import write
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.cluster_settings import VIEWS, parse_setting
 from dns_node.config.shared_settings import find_setting, is_in_file
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.answer.views import Views
 from dns_node.features.transfers.processes.current_views import views_in_force
 from dns_node.integrations.powerdns import replies
@@ -55,7 +56,7 @@ async def show_view(call: Call) -> HttpReply:
     with call.api.store.snapshot() as snapshot:
         views = views_in_force(snapshot, call.api.settings)
         if views.section(view_name) is None:
-            raise ActionError.of(404, "Not Found")
+            raise ActionError.of(Code.NOT_FOUND, "Not Found")
         private = views.private_zones_of(view_name)
         for apex, header in snapshot.zones():
             await slices.rest()
@@ -71,27 +72,31 @@ async def add_zone(call: Call) -> HttpReply:
     succeeds only if the view's clients already get that zone or variant."""
     given = call.body.get("name") if isinstance(call.body, dict) else None
     if not isinstance(given, str):
-        raise ActionError.of(422, "Key 'name' not present or not a String")
+        raise ActionError.of(Code.INVALID, "Key 'name' not present or not a String")
     view_name, (apex, variant) = call.path["view"], parse_variant(given)
     with call.api.store.snapshot() as snapshot:
         check_view(call, snapshot, view_name)
         own = variant_text(apex, view_name)
         if variant not in ("", view_name):
-            raise ActionError.of(422, f"A variant belongs to the view of its name; use {own}")
+            raise ActionError.of(
+                Code.INVALID, f"A variant belongs to the view of its name; use {own}"
+            )
         try:
             _, header = find_zone(call, snapshot, given)
         except ActionError as error:
-            if error.status != 404:
+            if error.code is not Code.NOT_FOUND:
                 raise
-            raise ActionError.of(422, f"Create the zone {given} first") from None
+            raise ActionError.of(Code.INVALID, f"Create the zone {given} first") from None
         if variant:
             return replies.NO_CONTENT
         if view_name in find_variant_names(snapshot, apex, header):
-            raise ActionError.of(422, f"The view has a variant of this zone; delete {own} first")
+            raise ActionError.of(
+                Code.INVALID, f"The view has a variant of this zone; delete {own} first"
+            )
         if not views_in_force(snapshot, call.api.settings).is_visible(apex, view_name):
             what = f"Only other views may ask {name_text(apex)}"
             raise ActionError.of(
-                422, f"{what}; list it in this view's `zones` in the setting views"
+                Code.INVALID, f"{what}; list it in this view's `zones` in the setting views"
             )
         operations = tuple(write(snapshot, zone_key(apex, view_name), ZoneNote(in_view="base")))
     if operations:
@@ -110,11 +115,15 @@ async def remove_zone(call: Call) -> HttpReply:
         _, header = find_zone(call, snapshot, name_text(apex))
         if view_name in find_variant_names(snapshot, apex, header):
             what = "A variant is served for as long as it exists"
-            raise ActionError.of(422, f"{what}; delete the zone {variant_text(apex, view_name)}")
+            raise ActionError.of(
+                Code.INVALID, f"{what}; delete the zone {variant_text(apex, view_name)}"
+            )
         views = views_in_force(snapshot, call.api.settings)
         if apex in views.private_zones_of(view_name):
             what = f"{name_text(apex)} is private to this view"
-            raise ActionError.of(422, f"{what}; change the view's `zones` in the setting views")
+            raise ActionError.of(
+                Code.INVALID, f"{what}; change the view's `zones` in the setting views"
+            )
         operations = tuple(write(snapshot, zone_key(apex, view_name), ZoneNote()))
     if operations:
         await make(call, operations)
@@ -135,7 +144,9 @@ def _network_in(call: Call) -> str:
     try:
         return str(ipaddress.ip_network(text, strict=False))
     except ValueError:
-        raise ActionError.of(422, f"Unable to convert '{text[:100]}' to a netmask") from None
+        raise ActionError.of(
+            Code.INVALID, f"Unable to convert '{text[:100]}' to a netmask"
+        ) from None
 
 
 async def list_networks(call: Call) -> HttpReply:
@@ -149,7 +160,7 @@ async def show_network(call: Call) -> HttpReply:
     for found in _find_networks(call):
         if found["network"] == network:
             return replies.reply(found)
-    raise ActionError.of(404, "Not Found")
+    raise ActionError.of(Code.NOT_FOUND, "Not Found")
 
 
 async def put_network(call: Call) -> HttpReply:
@@ -158,9 +169,11 @@ async def put_network(call: Call) -> HttpReply:
     network = _network_in(call)
     view_name = call.body.get("view") if isinstance(call.body, dict) else None
     if not isinstance(view_name, str):
-        raise ActionError.of(422, "Key 'view' not present or not a String")
+        raise ActionError.of(Code.INVALID, "Key 'view' not present or not a String")
     if is_in_file(call.api.settings, VIEWS):
-        raise ActionError.of(422, "The views are in the configuration file; change them there")
+        raise ActionError.of(
+            Code.INVALID, "The views are in the configuration file; change them there"
+        )
 
     def plan(snapshot: LmdbReader) -> Edits:
         stored = snapshot.setting(VIEWS)

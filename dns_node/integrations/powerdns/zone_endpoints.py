@@ -18,6 +18,7 @@ from dns_node.cluster.operations.note_keys import need_of, record_key, variant_t
 from dns_node.cluster.operations.record_notes import RecordNote, write
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import SourceKey, ZoneHeader
@@ -109,7 +110,7 @@ def _list_one(call: Call) -> list[dict[str, Any]]:
         try:
             apex, header, view_name = find_variant(call, snapshot, call.query.zone)
         except ActionError as error:
-            if error.status != 404:
+            if error.code is not Code.NOT_FOUND:
                 raise
             return []
         return _describe(snapshot, apex, header, [view_name])
@@ -194,7 +195,7 @@ async def change_records(call: Call) -> HttpReply:
         apex, header, view_name = find_variant(call, snapshot)
     rrsets = call.body.get("rrsets") if isinstance(call.body, dict) else None
     if not isinstance(rrsets, list):
-        raise ActionError.of(422, "No rrsets given in update request")
+        raise ActionError.of(Code.INVALID, "No rrsets given in update request")
     edits = await read_rrsets(rrsets, apex, call.api.store.now_ms() // 1000)
 
     async def plan(snapshot: LmdbReader) -> Edits:
@@ -233,7 +234,7 @@ async def _create(files: ManagedFiles, call: Call, body: ZoneBody) -> None:
     call.require(Need("create", plain(apex)))
     with call.api.store.snapshot() as snapshot:
         if snapshot.zone(apex) is not None:
-            raise ActionError.of(409, "Conflict")
+            raise ActionError.of(Code.ALREADY_EXISTS, "Conflict")
     edits = await read_rrsets(body.rrsets, apex, call.api.store.now_ms() // 1000, is_new=True)
     if servers := body.find_servers(edits):
         chosen = dataclasses.replace(settings.auto_zones, name_servers=servers)
@@ -280,7 +281,7 @@ async def _load(
     beside = Edits((), (ZoneIs(apex, None),))  # It may be created concurrently.
     report = await files.load_text(apex, f"{text}\n", options, call.actor, beside=beside)
     if report.problems:
-        raise ActionError(422, *items_of(report.problems))
+        raise ActionError(Code.INVALID, *items_of(report.problems))
     for answer in report.answers:
         answered(answer)
 
@@ -315,7 +316,9 @@ async def delete_zone(call: Call) -> HttpReply:
         return replies.NO_CONTENT
     if variants and not call.query.force:
         what = f"The variants of this zone would go with it: {', '.join(variants)}."
-        raise ActionError.of(422, what, "Delete them first, or add force=true to the query.")
+        raise ActionError.of(
+            Code.INVALID, what, "Delete them first, or add force=true to the query."
+        )
     await make(call, (DropZone(apex), *keys))
     while len(keys) == NOTES_AT_ONCE:
         with call.api.store.snapshot() as snapshot:

@@ -6,13 +6,18 @@ from typing import Any
 import msgspec
 from msgspec.structs import replace
 
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.interfaces.console.conversation import Conversation
 from dns_node.interfaces.console.session import Session
 from dns_node.interfaces.console.verb_table import Request
+from dns_node.interfaces.problems import problem_document
 from dns_node.service.actions.errors import ActionError, from_exception
 from dns_node.service.actions.replies import DONE, REFUSED, UNKNOWN, VerbReply
 from dns_node.service.actions.results import document_of
 from dns_node.service.slices import Slices
+
+_EXIT_STATUSES = {Code.OUTCOME_UNKNOWN: UNKNOWN, Code.INTERNAL: UNKNOWN}
+"""The exit status of each code that is not simply REFUSED."""
 
 
 class VerbText(msgspec.Struct):
@@ -34,7 +39,7 @@ class JsonSession(Session):
         try:
             document = await self._document(request)
         except ActionError as error:
-            is_unknown = error.status == 503 and request.verb.asks_workers
+            is_unknown = error.code is Code.UNAVAILABLE and request.verb.asks_workers
             return await _refusal(error, UNKNOWN if is_unknown else None)
         if document is None:
             return VerbReply()
@@ -57,8 +62,8 @@ class JsonSession(Session):
 
 async def _refusal(error: ActionError, exit_status: int | None = None) -> VerbReply:
     if exit_status is None:
-        exit_status = UNKNOWN if error.status in (500, 504) else REFUSED
-    return VerbReply(await _compose(error.document()), exit_status)
+        exit_status = _EXIT_STATUSES.get(error.code, REFUSED)
+    return VerbReply(await _compose(problem_document(error)), exit_status)
 
 
 async def _compose(document: msgspec.Struct) -> tuple[str, ...]:
@@ -91,6 +96,6 @@ def _quote(reply: VerbReply) -> msgspec.Struct | None:
     """Wrap the text lines of *reply* in a `VerbText`, or return None if it has none. Raises
     ActionError if *reply* reports a refusal or an unknown outcome."""
     if reply.exit_status != DONE:
-        status = 504 if reply.exit_status == UNKNOWN else 409
-        raise ActionError.of(status, " ".join(reply.lines))
+        code = Code.OUTCOME_UNKNOWN if reply.exit_status == UNKNOWN else Code.CONFLICT
+        raise ActionError.of(code, " ".join(reply.lines))
     return VerbText(list(reply.lines)) if reply.lines else None

@@ -15,6 +15,7 @@ from dns_node.cluster.operations.records import Add, Replace
 from dns_node.config.cluster_settings import VIEWS_TEXT_MAX
 from dns_node.diagnostics.errors import DnsNodeError, InputError, StoreError
 from dns_node.diagnostics.printable import printable
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.interfaces.console.conversation import Conversation, Transaction
 from dns_node.interfaces.console.transaction_lines import is_meant_as_begin
 from dns_node.interfaces.console.verb_table import Request, verb_table
@@ -283,7 +284,9 @@ class Session:
         transaction has errors, or none is open, the invocation returns a refusal instead."""
         transaction, self.talk.transaction = self.talk.transaction, None
         if transaction is None or transaction.problems:
-            refusal = Refused.because(*(transaction.problems if transaction else [_NO_TRANSACTION]))
+            refusal = Refused.because(
+                Code.CONFLICT, *(transaction.problems if transaction else [_NO_TRANSACTION])
+            )
             subject = "the transaction" if transaction else "COMMIT"
             return Invocation(
                 _return_body, body=refusal, render=lambda *_: reply_to(refusal, subject)

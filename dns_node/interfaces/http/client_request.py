@@ -9,11 +9,13 @@ from typing import Any, Final, Protocol
 import msgspec
 from twisted.internet import reactor as _reactor
 
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.login_limits import network_of
 from dns_node.features.accounts.session_cookies import KEY_HEADER, has_rewritten_host
 from dns_node.interfaces.http.openapi import UPLOADED
 from dns_node.interfaces.http.shares import Shared
-from dns_node.service.actions.errors import CONTENT_TYPE, ActionError
+from dns_node.interfaces.problems import CONTENT_TYPE, problem_document
+from dns_node.service.actions.errors import ActionError
 from dns_node.transports.clients import HttpClient, has_forwarding_fields, is_http_1_0
 from dns_node.transports.http.messages import HttpResponse, Refusal
 
@@ -36,7 +38,7 @@ _SIZE_LIMITS: Final = (
 _TOO_LARGE: Final = HttpResponse(
     413,
     ((b"Content-Type", CONTENT_TYPE.encode()),),
-    msgspec.json.encode(ActionError.of(413, _SIZE_LIMITS).document()),
+    msgspec.json.encode(problem_document(ActionError.of(Code.TOO_LARGE, _SIZE_LIMITS))),
 )
 _LATIN_1: Final = repeat("latin-1")
 _TOO_SLOW: Final = HttpResponse(408, ())

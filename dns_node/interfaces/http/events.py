@@ -8,6 +8,7 @@ import msgspec
 from twisted.internet.task import deferLater
 
 from dns_node.diagnostics.metrics import latency_quantile_us
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.history.actions import revision_of
 from dns_node.features.statistics.readings import COUNTED, OwnStatistics
@@ -66,7 +67,9 @@ class EventStream:
         """
         own = _followers[call.actor.name]
         if own >= FOLLOWERS_OF_ONE_MAX or _followers.total() >= FOLLOWERS_MAX:
-            raise ActionError.of(429, "Too many clients follow the events.", "Close some of them.")
+            raise ActionError.of(
+                Code.RATE_LIMITED, "Too many clients follow the events.", "Close some of them."
+            )
         # Without this header, nginx holds events back until its buffer is full.
         return WithHeaders(
             Stream(self._counted(call), CONTENT_TYPE), (("X-Accel-Buffering", "no"),)

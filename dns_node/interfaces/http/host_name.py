@@ -8,6 +8,7 @@ import ipaddress
 import socket
 from urllib.parse import urlsplit
 
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.actions.errors import ActionError
 
 
@@ -17,7 +18,7 @@ def check_host(header: str) -> None:
     try:
         name = (urlsplit(f"//{header}").hostname or "").removesuffix(".")
     except ValueError:
-        raise ActionError.of(400, "The Host header is malformed.") from None
+        raise ActionError.of(Code.MALFORMED, "The Host header is malformed.") from None
     own = socket.gethostname().lower()
     if name in ("", "localhost", own, own.partition(".")[0]):
         return
@@ -26,4 +27,4 @@ def check_host(header: str) -> None:
     except ValueError:
         what = f'Requests to a loopback address can\'t use the host name "{name[:255]}".'
         hint = "Use the address or localhost. If a proxy sent this, list it in http.proxies."
-        raise ActionError.of(421, what, hint) from None
+        raise ActionError.of(Code.MISDIRECTED, what, hint) from None

@@ -5,6 +5,7 @@ from typing import Any, Literal
 import msgspec
 from msgspec import Struct
 
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service import jobs
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
@@ -79,5 +80,5 @@ async def show_job(call: Call) -> Job:
         if job.number == call.path["id"]:
             return describe_job(job)
     raise ActionError.of(
-        404, "This node has no such job.", "It knows the last ones since its start."
+        Code.NOT_FOUND, "This node has no such job.", "It knows the last ones since its start."
     )

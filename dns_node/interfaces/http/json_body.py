@@ -6,6 +6,7 @@ from typing import Any
 import msgspec
 
 from dns_node.config.repeated_keys import find_repeated_key
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.actions.errors import ActionError, from_validation
 
 
@@ -19,7 +20,7 @@ def parse_body(octets: bytes, kind: Any) -> Any:
         raise from_validation(error) from None
     if _may_repeat_keys(octets) and (key := find_repeated_key(text)) is not None:
         what = f"The key {json.dumps(key[:80])} appears twice in one object."
-        raise ActionError.of(400, what, "Remove one of them.")
+        raise ActionError.of(Code.MALFORMED, what, "Remove one of them.")
     return body
 
 

@@ -10,6 +10,7 @@ from typing import Final
 
 import msgspec
 
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.openid.actions import RETURN_PATH
 from dns_node.service.actions.accepted import prefers_gzip
 from dns_node.service.actions.action import Access, action
@@ -99,7 +100,7 @@ async def program(call: Call) -> WithHeaders:
     forever."""
     page = _find()
     if page is None:
-        raise ActionError.of(404, "The web page is not built yet.")
+        raise ActionError.of(Code.NOT_FOUND, "The web page is not built yet.")
     headers = (_FOR_EVER,) if call.query.build == page.build else ()
     return _as_accepted(call, page.program, _SCRIPT, *headers)
 

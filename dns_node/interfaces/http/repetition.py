@@ -5,6 +5,7 @@ from hashlib import sha256
 from typing import BinaryIO, Final
 
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS, Outcome
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.interfaces.http.openapi import ONCE
 from dns_node.service.actions.endpoint import Endpoint
 from dns_node.service.actions.errors import ActionError
@@ -52,7 +53,7 @@ def find_operation(snapshot: LmdbReader, account: str, key: str, digest: bytes) 
     operation = (start + digest)[:OPERATION_ID_OCTETS]
     for known, _ in snapshot.rows_of("operations", start):
         if known.startswith(start) and known != operation:
-            raise ActionError.of(422, "This Idempotency-Key was used for another request.")
+            raise ActionError.of(Code.INVALID, "This Idempotency-Key was used for another request.")
         break
     return operation
 
@@ -66,4 +67,6 @@ def repeat_reply(endpoint: Endpoint, outcome: Outcome) -> Changed | None:
     again = changed(answer_to(outcome))
     if endpoint.reply is Changed:
         return again
-    raise ActionError.of(409, f"{TOLD_ONCE}.", "Send the request with another Idempotency-Key.")
+    raise ActionError.of(
+        Code.CONFLICT, f"{TOLD_ONCE}.", "Send the request with another Idempotency-Key."
+    )

@@ -13,6 +13,7 @@ import msgspec
 from msgspec.structs import replace
 
 from dns_node.diagnostics.errors import DnsNodeError
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.accounts.session_cookies import KEY_HEADER, find_secrets, refuse_other_sites
 from dns_node.interfaces.http import jobs, repetition
@@ -20,9 +21,9 @@ from dns_node.interfaces.http.host_name import check_host
 from dns_node.interfaces.http.json_body import parse_body
 from dns_node.interfaces.http.openapi import ONCE, STALE_HEADER, UPLOADED
 from dns_node.interfaces.http.searches import Searches
+from dns_node.interfaces.problems import CONTENT_TYPE, problem_document
 from dns_node.service.access.accounts import find_account, find_actor, is_token_of
 from dns_node.service.access.local_user import Place
-from dns_node.service.actions import errors as problems
 from dns_node.service.actions.action import Action
 from dns_node.service.actions.endpoint import (
     FIXED_PARTS,
@@ -33,7 +34,12 @@ from dns_node.service.actions.endpoint import (
     Upload,
     WithHeaders,
 )
-from dns_node.service.actions.errors import ActionError
+from dns_node.service.actions.errors import (
+    ActionError,
+    from_answer,
+    from_exception,
+    from_validation,
+)
 from dns_node.service.actions.messages import ProblemItem
 from dns_node.service.actions.retries import retrying
 from dns_node.service.alarms import REMOVAL
@@ -45,7 +51,7 @@ from dns_node.service.node import NodeApi
 from dns_node.store.reader import LmdbReader
 
 JSON = "application/json"
-REFUSED = (401, 403, 429)
+REFUSED = (Code.UNAUTHENTICATED, Code.FORBIDDEN, Code.RATE_LIMITED)
 """The status codes for failed authentication or missing permissions."""
 _encoder = msgspec.json.Encoder()
 
@@ -131,22 +137,22 @@ class Router:
 
     def _refuse(self, request: HttpRequest, error: Exception) -> HttpReply:
         """Return the error reply for a request that raised *error*."""
-        answer = problems.from_exception(error)
+        answer = from_exception(error)
         self._tell(request, answer)
         return _refusal(answer)
 
     def _tell(self, request: HttpRequest, error: ActionError) -> None:
         """Log and count *error* if it is an authentication or permission failure."""
-        if error.status not in REFUSED:
+        if error.code not in REFUSED:
             return
         headers, path = request.headers, request.target.partition("?")[0]
         token = _token(headers.get("authorization", ""))
         is_visit = (request.method, path) == ("GET", "/v1/session")
         is_browser = is_visit or bool(headers.get(KEY_HEADER))
-        if error.status == 401 and is_browser and not token and not error.who:
+        if error.code is Code.UNAUTHENTICATED and is_browser and not token and not error.who:
             return  # A browser without a session is simply shown the login page.
         who = error.who or self.find_account(headers) or self._find_claimed(token)
-        why = f"{request.method} {path}: {error.document().detail}"
+        why = f"{request.method} {path}: {error.summary}"
         self._api.refusals.note(self._interface, who, request.address, why)
 
     def _find_claimed(self, token: str) -> str:
@@ -177,13 +183,13 @@ class Router:
                 if again is not None:
                     return again
         if isinstance(behind, Refused):
-            raise problems.from_answer(behind)
+            raise from_answer(behind)
         body = None
         if endpoint.body is Upload:
             body = request.file
             if body is None:
                 what = f"The body is a file: send it with Content-Type: {UPLOADED}"
-                raise ActionError.of(422, what)
+                raise ActionError.of(Code.INVALID, what)
         elif endpoint.body is not None:
             body = parse_body(request.body, endpoint.body)
         # A proxy may not report that the browser uses HTTPS, but the session cookie should then
@@ -224,7 +230,9 @@ class Router:
         job = None if key is None else known.find_by_key(key)
         if job is None:
             if not known.has_room():
-                raise ActionError.of(503, "Too many jobs are running.", "Try again later.")
+                raise ActionError.of(
+                    Code.UNAVAILABLE, "Too many jobs are running.", "Try again later."
+                )
             if endpoint.body is Upload:
                 # The server closes the file with the request, which ends before the job.
                 call = replace(call, body=os.fdopen(os.dup(call.body.fileno()), "rb"))
@@ -255,7 +263,9 @@ class Router:
         """Raise ActionError if this node was removed from its cluster, since it would then not
         learn about deleted accounts."""
         if self._api.alarms.is_on(REMOVAL):
-            raise ActionError.of(503, "This node was removed from its cluster; ask another one.")
+            raise ActionError.of(
+                Code.UNAVAILABLE, "This node was removed from its cluster; ask another one."
+            )
 
     def _authenticate(self, snapshot: LmdbReader, request: HttpRequest) -> tuple[Actor, str]:
         """Return the request's actor and its session secret ('' if it used a token). Raises
@@ -270,7 +280,9 @@ class Router:
                 refuse_other_sites(request.method, request.headers)
                 return actor, secret
         what = "The token is not valid." if token else "There is no token, and no open session."
-        raise ActionError.of(401, what, "Send a token as: Authorization: Bearer TOKEN")
+        raise ActionError.of(
+            Code.UNAUTHENTICATED, what, "Send a token as: Authorization: Bearer TOKEN"
+        )
 
     def find_account(self, headers: Mapping[str, str]) -> str:
         """Return the account whose token, or whose session's cookie, is in *headers*; '' if there
@@ -309,13 +321,15 @@ def _find(
 ) -> tuple[Endpoint, dict[str, str]]:
     """Return the endpoint for a request and the variable parts of its path."""
     if not path.isascii():
-        raise ActionError.of(400, "The path has octets beyond ASCII.", "Escape them, as in %C3%BC.")
+        raise ActionError.of(
+            Code.MALFORMED, "The path has octets beyond ASCII.", "Escape them, as in %C3%BC."
+        )
     try:
         parts = path.split("/")
         if "%" in path:
             parts = [unquote(part, errors="strict") for part in parts]
     except UnicodeDecodeError:
-        raise ActionError.of(400, "The path is not UTF-8.") from None
+        raise ActionError.of(Code.MALFORMED, "The path is not UTF-8.") from None
     wanted = "GET" if method == "HEAD" else method
     alike = endpoints.get(tuple(parts[:FIXED_PARTS]), ())
     for endpoint in alike:
@@ -324,8 +338,10 @@ def _find(
     methods = [each.method for each in alike if each.match(parts) is not None]
     if methods:
         what = f"{path[:80]} supports only {', '.join(methods)}."
-        raise ActionError(405, ProblemItem(what), allowed=methods)
-    raise ActionError.of(404, f"There is nothing at {path[:80]}.", "See /v1/openapi.json.")
+        raise ActionError(Code.METHOD_NOT_ALLOWED, ProblemItem(what), allowed=methods)
+    raise ActionError.of(
+        Code.NOT_FOUND, f"There is nothing at {path[:80]}.", "See /v1/openapi.json."
+    )
 
 
 def _token(authorization: str) -> str:
@@ -346,24 +362,25 @@ def _parameters(endpoint: Endpoint, query: str) -> Any:
             pairs = parse_qsl(query, keep_blank_values=True, errors="strict", max_num_fields=50)
             found = dict(pairs)
             if len(found) < len(pairs):
-                raise ActionError.of(400, "A parameter is there twice.")
+                raise ActionError.of(Code.MALFORMED, "A parameter is there twice.")
         return msgspec.convert(found, endpoint.query, strict=False)
     except msgspec.ValidationError as error:
-        raise problems.from_validation(error) from None
+        raise from_validation(error) from None
     except ValueError:
-        raise ActionError.of(400, "The parameters are malformed.") from None
+        raise ActionError.of(Code.MALFORMED, "The parameters are malformed.") from None
 
 
 def _refusal(error: ActionError) -> HttpReply:
     headers: tuple[tuple[str, str], ...] = ()
-    if error.status == 401:
+    if error.code is Code.UNAUTHENTICATED:
         headers = (("WWW-Authenticate", 'Bearer realm="dns-node"'),)
-    if error.status == 405:
-        headers = (("Allow", error.allow),)
+    if error.code is Code.METHOD_NOT_ALLOWED:
+        methods = (*error.allowed, "HEAD") if "GET" in error.allowed else error.allowed
+        headers = (("Allow", ", ".join(dict.fromkeys(methods))),)  # RFC 9110 section 15.5.6
     if error.retry_after_s is not None:
         headers = (("Retry-After", str(error.retry_after_s)),)
-    octets = _encoder.encode(error.document())
-    return HttpReply(error.status, octets, problems.CONTENT_TYPE, headers)
+    document = problem_document(error)
+    return HttpReply(document.status, _encoder.encode(document), CONTENT_TYPE, headers)
 
 
 def endpoints_of(features: Features) -> list[Endpoint]:

@@ -6,6 +6,7 @@ from typing import Any, Final
 
 from twisted.internet.defer import DeferredSemaphore
 
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.actions.errors import ActionError
 
 AT_ONCE: Final = 4
@@ -25,7 +26,9 @@ class Searches:
         self._turns.move_to_end(account)
         if len(turns.waiting) >= WAITING_MAX:
             what = "Too many such requests of this account wait for their turn."
-            raise ActionError.of(429, what, "Send the next one when another is answered.")
+            raise ActionError.of(
+                Code.RATE_LIMITED, what, "Send the next one when another is answered."
+            )
         await turns.acquire()
         try:
             return await search()

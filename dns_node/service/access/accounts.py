@@ -18,6 +18,7 @@ from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import AccountIs
 from dns_node.cluster.operations.secrets import ACCOUNT_OCTETS_MAX, PutAccount
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.rule_warnings import check_new_rules
 from dns_node.service.access.rules import parse_rule
 from dns_node.service.changes.answer import TOLD_ONCE, Answer, Done, Refused
@@ -130,7 +131,7 @@ async def make_account(
     with store.snapshot() as snapshot:
         row = snapshot.account(name)
     if operation and token and (row is None or row.token_hash != hash_of(token)):
-        return Refused.because(f"{TOLD_ONCE}.")
+        return Refused.because(Code.CONFLICT, f"{TOLD_ONCE}.")
     return NewAccount(name, token, answer)
 
 

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from dns_node.cluster.operations.conditions import Precondition, find_unmet
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 
@@ -16,7 +17,7 @@ def only_new(
     otherwise none. *conditions* must assert that the object named *what* does not exist.
 
     Preconditions are evaluated when the change is applied, so if two clients create the same object
-    concurrently, one is rejected. That rejection is converted to an ActionError with status 412.
+    concurrently, one is rejected. That rejection is converted to `PRECONDITION_FAILED`.
     """
     if not call.is_new_only:
         yield ()
@@ -25,9 +26,11 @@ def only_new(
         yield conditions
     except ActionError as error:
         # Only on a conflict: an unauthorized caller must not learn what exists.
-        if error.status == 409:
+        if error.code in (Code.CONFLICT, Code.ALREADY_EXISTS, Code.NEEDS_FORCE):
             with call.api.store.snapshot() as snapshot:
                 if find_unmet(snapshot, conditions):
                     hint = "Choose another name, or edit the existing one."
-                    raise ActionError.of(412, f"{what} exists already.", hint) from None
+                    raise ActionError.of(
+                        Code.PRECONDITION_FAILED, f"{what} exists already.", hint
+                    ) from None
         raise

@@ -8,6 +8,7 @@ import msgspec
 
 from dns_node.cluster.operations.comments import zone_of, zones_of
 from dns_node.cluster.operations.needs import plain
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.local_user import THIS_MACHINE, Place, find_user
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.errors import ActionError
@@ -97,11 +98,11 @@ class Call(msgspec.Struct, frozen=True):
         return self.actor.address if user is None else f"{THIS_MACHINE}, user {user}"
 
     def require(self, need: Need) -> None:
-        """Raise ActionError (403) unless the actor has this right."""
+        """Raise ActionError unless the actor has this right."""
         if not self.may(need):
             what = f"{need.verb} {need.name or need.zone or ''}".strip()
             what = "do this: it takes the rule `allow all`" if need.verb == "all" else what
-            raise ActionError.of(403, f"{self.actor.name} has no right to {what}.")
+            raise ActionError.of(Code.FORBIDDEN, f"{self.actor.name} has no right to {what}.")
 
     def may(self, need: Need) -> bool:
         """Return whether the actor has this right."""
@@ -119,7 +120,7 @@ class Call(msgspec.Struct, frozen=True):
         try:
             return parse_name(self.path[part])
         except BadText as error:
-            raise ActionError.of(400, f"{error}.") from None
+            raise ActionError.of(Code.MALFORMED, f"{error}.") from None
 
     def rrtype(self, part: str = "type") -> int:
         """Return the record type in the path variable *part*; raises ActionError if it is
@@ -127,7 +128,7 @@ class Call(msgspec.Struct, frozen=True):
         try:
             return parse_type(self.path[part])
         except BadText as error:
-            raise ActionError.of(400, f"{error}.") from None
+            raise ActionError.of(Code.MALFORMED, f"{error}.") from None
 
 
 @dataclass(frozen=True, slots=True)

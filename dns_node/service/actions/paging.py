@@ -4,6 +4,7 @@ import re
 from collections.abc import Callable
 from typing import TypeVar
 
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.node_row import owner_key
 from dns_node.service.actions.errors import ActionError
 from dns_node.wire.names import BadText, name_text, parse_name
@@ -18,11 +19,11 @@ Place = tuple[int, bytes]
 
 def read_parameter(name: str, read: Callable[[str], T], text: str | None) -> T | None:
     """Parse *text*, the value of the query parameter *name*, with *read*; return None if *text* is
-    None. Raises ActionError (400) if *read* rejects the text with BadText."""
+    None. Raises ActionError if *read* rejects the text with BadText."""
     try:
         return None if text is None else read(text)
     except BadText as error:
-        raise ActionError.of(400, f"{name}: {error}.") from None
+        raise ActionError.of(Code.MALFORMED, f"{name}: {error}.") from None
 
 
 def read_name(after: str | None) -> WireName | None:

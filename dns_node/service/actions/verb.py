@@ -11,6 +11,7 @@ from typing import Any, Final, TypeVar
 import msgspec
 
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.replies import REFUSED, VerbReply, parse_error
@@ -112,10 +113,10 @@ def verb(declaration: Verb) -> Callable[[Reader], Reader]:
 
 
 def if_missing(line: str) -> Explain:
-    """Return an `Explain` that prints *line* for status 404."""
+    """Return an `Explain` that prints *line* for `NOT_FOUND`."""
 
     def explain(error: Exception, call: Call) -> VerbReply | None:
-        is_missing = isinstance(error, ActionError) and error.status == 404
+        is_missing = isinstance(error, ActionError) and error.code is Code.NOT_FOUND
         return VerbReply((line,), REFUSED) if is_missing else None
 
     return explain

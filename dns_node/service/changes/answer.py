@@ -9,6 +9,7 @@ from dns_node.cluster.operations import command
 from dns_node.cluster.operations.command import Unknown
 from dns_node.cluster.operations.reasons import AboutChange, compose_place, parse_reason
 from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.changes.consequences import Consequence
 from dns_node.service.changes.extent import Extent
 from dns_node.wire.rrset import WireName
@@ -65,26 +66,26 @@ class Way:
 
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """Nothing was changed; *problems* holds every reason.
+    """Nothing was changed. *code* says why, and *problems* holds every reason.
 
-    *needs_force*: the change is destructive and is only applied if forced; if there are several
-    ways to proceed, *ways* lists them. *is_temporary*: the same request may succeed later, for
-    example once there is a leader. *is_forbidden*: the actor lacks permission. *rcode* is the
-    response code if RFC 2136 prescribes one, and otherwise 0.
+    If the code is `NEEDS_FORCE` and there are several ways to proceed, *ways* lists them. *rcode*
+    is the response code if RFC 2136 prescribes one, and otherwise 0.
     """
 
+    code: Code
     problems: tuple[Problem, ...]
-    needs_force: bool = False
-    is_temporary: bool = False
-    is_forbidden: bool = False
     ways: tuple[Way, ...] = ()
     rcode: int = 0
 
     @classmethod
-    def because(cls, *reasons: str, is_temporary: bool = False) -> "Refused":
+    def because(cls, code: Code, *reasons: str) -> "Refused":
         """Return the refusal for *reasons*, each a sentence."""
-        problems = tuple(Problem("", reason) for reason in reasons)
-        return cls(problems, is_temporary=is_temporary)
+        return cls(code, tuple(Problem("", reason) for reason in reasons))
+
+    @property
+    def is_temporary(self) -> bool:
+        """Whether the same request may succeed later."""
+        return self.code is Code.UNAVAILABLE
 
     @property
     def reasons(self) -> tuple[str, ...]:
@@ -123,8 +124,8 @@ def answer_to(
         case command.Applied(revision, has_changed, zones, notes):
             return Done(revision, has_changed, zones, notes, consequences, visibility)
         case command.Rejected(reasons):
-            is_temporary = isinstance(outcome, command.NotTaken)
-            return Refused(tuple(map(_problem, reasons)), is_temporary=is_temporary)
+            code = Code.UNAVAILABLE if isinstance(outcome, command.NotTaken) else Code.CONFLICT
+            return Refused(code, tuple(map(_problem, reasons)))
         case Unknown():
             return outcome
 

@@ -15,6 +15,7 @@ from dns_node.cluster.operations.command import Command, Operation
 from dns_node.cluster.operations.operation import NewZone
 from dns_node.cluster.operations.records import Add, Replace, find_additions
 from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.apex import candidate_apex, describe_public_domain
 from dns_node.dns.zone.owner import Secondary, owner_of
 from dns_node.dns.zone.snapshot import ZoneSnapshot
@@ -133,7 +134,7 @@ def refuse_hiding(new: NewZones, known: Known, operations: Sequence[Operation]) 
     what = name_text(apex).removesuffix(".") if len(hidden) == 1 else "these domains"
     effect = f"take over all of {what}"
     ways.append(Way(FORCE, effect, _line(change, FORCE) if is_alone else ""))
-    return Refused(problems, needs_force=True, ways=tuple(ways))
+    return Refused(Code.NEEDS_FORCE, problems, ways=tuple(ways))
 
 
 def _why(apex: WireName) -> str:

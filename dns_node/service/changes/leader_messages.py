@@ -6,8 +6,10 @@ import msgspec
 
 from dns_node.cluster.operations.command import Applied, Operation, Unknown
 from dns_node.cluster.operations.conditions import Precondition
+from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.rules import known_rules
-from dns_node.service.changes.answer import Refused
+from dns_node.service.changes.answer import Refused, Way
 from dns_node.service.changes.mass_removal import Loss
 from dns_node.service.changes.request import Actor, Edits, Options, Update
 from dns_node.service.changes.resources import Resource
@@ -17,9 +19,9 @@ CHANGE, LOCK, RENEW, UNLOCK = "change", "lock", "renew", "unlock"
 a list of lock keys."""
 
 LOCKED: Final = Refused.because(
+    Code.UNAVAILABLE,
     "TOO BUSY: the change waited too long for a large one of the same zone or setting. It was not "
     "made; try again.",
-    is_temporary=True,
 )
 
 
@@ -82,10 +84,51 @@ class Submission(msgspec.Struct, frozen=True, array_like=True):
         )
 
 
+class _Refusal(msgspec.Struct, frozen=True):
+    """A `Refused` on the wire. Older releases send and read only the flags, not the *code*."""
+
+    problems: tuple[Problem, ...]
+    needs_force: bool = False
+    is_temporary: bool = False
+    is_forbidden: bool = False
+    ways: tuple[Way, ...] = ()
+    rcode: int = 0
+    code: str = ""
+
+    def to_code(self) -> Code:
+        """Return the code, or derive it from the flags if it is absent or unknown."""
+        if self.code in Code.__members__:
+            return Code[self.code]
+        if self.is_forbidden:
+            return Code.FORBIDDEN
+        if self.is_temporary:
+            return Code.UNAVAILABLE
+        return Code.NEEDS_FORCE if self.needs_force else Code.CONFLICT
+
+
 class Denied(msgspec.Struct, frozen=True, array_like=True, tag="denied"):
     """The leader has refused the request."""
 
-    refused: Refused
+    refusal: _Refusal
+
+    @classmethod
+    def of(cls, refused: Refused) -> "Denied":
+        """Return the message for *refused*."""
+        refusal = _Refusal(
+            refused.problems,
+            needs_force=refused.code is Code.NEEDS_FORCE,
+            is_temporary=refused.is_temporary,
+            is_forbidden=refused.code is Code.FORBIDDEN,
+            ways=refused.ways,
+            rcode=refused.rcode,
+            code=refused.code.name,
+        )
+        return cls(refusal)
+
+    def to_refused(self) -> Refused:
+        """Return the leader's refusal."""
+        refusal, code = self.refusal, self.refusal.to_code()
+        return Refused(code, refusal.problems, refusal.ways, refusal.rcode)
 
 
 class Delegated(msgspec.Struct, frozen=True, array_like=True, tag="delegated"):

@@ -21,6 +21,7 @@ from dns_node.cluster.replication.proposer import answer_of
 from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.sequencer import TooLargeError
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.signing import BadSignatureError
 from dns_node.service.changes import leader_messages as messages
 from dns_node.service.changes.answer import Answer, Done, Refused, answer_to
@@ -101,13 +102,13 @@ class LeaderService:
                 if not isinstance(found, _Blocked):
                     return _to_decision(found, submission.operation_id)
                 if not await self._locks.acquire(key, actor, found.resources, is_shared=True):
-                    return Denied(messages.LOCKED)
+                    return Denied.of(messages.LOCKED)
         except TooLargeError:
             return Delegated()
         except InputError as error:
-            return Denied(Refused(error.problems))
+            return Denied.of(Refused(Code.CONFLICT, error.problems))
         except BadSignatureError as error:
-            return Denied(Refused.because(str(error), is_temporary=True))
+            return Denied.of(Refused.because(Code.UNAVAILABLE, str(error)))
         finally:
             self._locks.release(key)
 
@@ -170,7 +171,7 @@ def _to_decision(found: Outcome | Answer | Delegated, operation_id: bytes) -> De
         found = answer_to(answer_of(found, operation_id))
     if isinstance(found, Done):
         return Applied(found.revision, found.has_changed, found.zones, found.notes)
-    return Denied(found) if isinstance(found, Refused) else found
+    return Denied.of(found) if isinstance(found, Refused) else found
 
 
 def _may_sign(snapshot: LmdbSnapshot, node: str) -> bool:

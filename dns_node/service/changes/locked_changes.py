@@ -18,6 +18,7 @@ from dns_node.cluster.operations.evaluate import evaluate
 from dns_node.cluster.replication.proposer import answer_of
 from dns_node.cluster.replication.replica import Replica
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown, answer_to
 from dns_node.service.changes.consequences import Consequence
 from dns_node.service.changes.leader_client import LeaderClient
@@ -36,7 +37,8 @@ edits must carry preconditions on the data that was read. The plan is run again 
 the lock."""
 
 _OVERTAKEN: Final = Refused.because(
-    "TOO BUSY: other changes came first again and again. This one was not made; try again."
+    Code.CONFLICT,
+    "TOO BUSY: other changes came first again and again. This one was not made; try again.",
 )
 
 _Result = TypeVar("_Result")
@@ -129,7 +131,7 @@ class LockedChanges:
                 return answer
             end_s = end_s or self._seconds() + self._find_timeout_s()
             if self._seconds() >= end_s:
-                return Refused((*_OVERTAKEN.problems, *answer.problems), is_temporary=True)
+                return Refused(Code.UNAVAILABLE, (*_OVERTAKEN.problems, *answer.problems))
             change.operation_id = options.operation or self._store.new_id()
 
     async def _attempt(
@@ -189,7 +191,7 @@ class LockedChanges:
             prepared = await self._prepare(change, request, operation_id)
             hidden = await store.find_hidden(change.actor, request, prepared, options)
         except InputError as error:
-            return Refused(error.problems)
+            return Refused(Code.CONFLICT, error.problems)
         if isinstance(hidden, Refused):
             return hidden
         if isinstance(prepared, Done):

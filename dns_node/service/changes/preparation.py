@@ -21,6 +21,7 @@ from dns_node.cluster.operations.records import ZONE_SINCE, Add, Remove, Replace
 from dns_node.cluster.operations.undo import bring_back_parts, undo_command_parts
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.rights import authorize
 from dns_node.service.access.rules import known_rules
 from dns_node.service.changes.answer import Answer, Done, Refused, answer_to
@@ -129,7 +130,7 @@ def prepare(
         is_forced=options.is_forced, is_name_only=options.is_name_only,
     )  # fmt: skip
     if rights.problems:
-        return Refused(rights.problems, is_forbidden=True)
+        return Refused(Code.FORBIDDEN, rights.problems)
     if edits.operations and not rights.operations:
         return _answer_without_effect(change, validation)
     if rights.operations is not edits.operations:
@@ -157,7 +158,7 @@ def prepare(
         return answer
     if not meta.cluster_uuid:
         # The first command of all fixes the cluster and its members.
-        return Refused.because(NO_CLUSTER, is_temporary=True)
+        return Refused.because(Code.UNAVAILABLE, NO_CLUSTER)
     return command
 
 
@@ -271,7 +272,7 @@ def _without_zones(snapshot: LmdbSnapshot, operations: Sequence[Operation]) -> I
 
 
 def _unforced(problem: Problem) -> Refused:
-    return Refused((problem,), needs_force=True)
+    return Refused(Code.NEEDS_FORCE, (problem,))
 
 
 def _as_it_is_now(snapshot: LmdbSnapshot, actor: Actor) -> tuple[Actor, tuple[Precondition, ...]]:

@@ -30,6 +30,7 @@ from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.errors import StoreError
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.signing import BadSignatureError
 from dns_node.dns.zone.pool_choices import POOL_INTERFACE
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown, Visibility, answer_to
@@ -124,8 +125,8 @@ def _not_made(error: Exception) -> Refused:
     """Return the refusal for a change that did not reach the log because of *error*."""
     if isinstance(error, NotServedError):
         text = f"{error.why} The change was not made. {error.hint}"
-        return Refused.because(text, is_temporary=True)
-    return Refused.because(str(error), is_temporary=True)
+        return Refused.because(Code.UNAVAILABLE, text)
+    return Refused.because(Code.UNAVAILABLE, str(error))
 
 
 def _without_unreadable(answer: Answer, may_read: Callable[[WireName], bool]) -> Answer:
@@ -335,8 +336,8 @@ class ReplicatedStore:
         if isinstance(request, Edits) and not is_small(request, options):
             return None
         match await self._leader.submit(Submission.of(operation_id, actor, request, options)):
-            case Denied(refused):
-                return refused
+            case Denied() as denied:
+                return denied.to_refused()
             case Unknown() as unknown:
                 return unknown
             case Delegated():
@@ -423,11 +424,11 @@ class ReplicatedStore:
     async def _explain_undo(self, actor: Actor, revision: int, answer: Refused) -> Refused:
         """Return *answer*, replacing its conflicts with a clear message if *revision* is already
         undone."""
-        if answer.is_forbidden or answer.is_temporary:
+        if answer.code in (Code.FORBIDDEN, Code.UNAVAILABLE):
             return answer
         with suppress(StoreError):
             if await self.plan(actor.name, lambda snapshot: is_undone(snapshot, revision)):
-                return Refused.because(f"revision {revision} is undone already.")
+                return Refused.because(Code.CONFLICT, f"revision {revision} is undone already.")
         return answer
 
     async def _measure(self, actor: Actor, answer: Done) -> Done:

@@ -13,6 +13,7 @@ from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.well_formed import TTL_S_MAX
 from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.check import BESIDE_CNAME
 from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.dns.zone.owner import Secondary, describe_owner, owner_of
@@ -65,7 +66,7 @@ def resolve_update(snapshot: StoreSnapshot, update: Update) -> Edits | Done | Re
     try:
         edits = read_update(snapshot, parse(update.octets, BULK_LIMITS), update.view_name)
     except NotDoneError as error:
-        return Refused((Problem("", str(error)),), rcode=error.rcode)
+        return Refused(Code.CONFLICT, (Problem("", str(error)),), rcode=error.rcode)
     return edits if edits.operations else Done(snapshot.revision(), has_changed=False)
 
 

@@ -24,6 +24,7 @@ from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
 from dns_node.cluster.operations.members import Trim
 from dns_node.cluster.operations.staging import StageRows
 from dns_node.diagnostics.errors import InputError, StoreError
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.node_row import compose_node
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
 from dns_node.service.changes.large_work import Turns
@@ -135,14 +136,15 @@ class LargeSigning:
             if zone.is_followed and zone.apex in self.under_way:
                 name = name_text(zone.apex)
                 why = f"{name} is being signed; DNSSEC {name} shows how far it is"
-                return Refused.because(why, is_temporary=zone.edited is not None)
+                code = Code.CONFLICT if zone.edited is None else Code.UNAVAILABLE
+                return Refused.because(code, why)
         try:
             async with self._turns.take(actor.name):
                 return await self._change_under_lock(actor, edits, options, note_progress)
         except InputError as error:
-            return Refused(error.problems)
+            return Refused(Code.CONFLICT, error.problems)
         except StoreError as error:
-            return Refused.because(str(error), is_temporary=True)
+            return Refused.because(Code.UNAVAILABLE, str(error))
 
     async def _change_under_lock(
         self, actor: Actor, edits: Edits, options: Options, note_progress: NoteProgress
@@ -159,7 +161,7 @@ class LargeSigning:
                     return answer
                 except ReplacedError:
                     pass
-            return Refused.because("the zone is replaced all the time; try again")
+            return Refused.because(Code.CONFLICT, "the zone is replaced all the time; try again")
         finally:
             self.under_way = {}
             if not isinstance(answer, Done):

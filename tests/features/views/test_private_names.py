@@ -10,6 +10,7 @@ import pytest
 from dns_node.cluster.operations.records import Add
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.shared_settings import in_force
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.service.access.rules import known_rules
 from dns_node.service.changes.answer import Done, Refused
@@ -90,7 +91,7 @@ def test_requests_that_name_the_public_zone_are_refused(node):
 def test_the_record_is_refused_if_its_zone_may_not_be_created(node):
     list_private(node, PRIVATE)
     actor = Actor("http", "web", known_rules((f"allow update on {PARENT}",)))
-    assert change(node, Edits((add(f"{DB} A 10.0.0.5"),)), actor).is_forbidden
+    assert change(node, Edits((add(f"{DB} A 10.0.0.5"),)), actor).code is Code.FORBIDDEN
     node.settings = in_force(node.settings, {"auto_zones.enabled": "false"})
     assert node.say(f"ADD: {DB} A 10.0.0.5 force").exit_status == 1
     assert not holders(node, DB)

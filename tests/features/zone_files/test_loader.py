@@ -12,6 +12,7 @@ from dns_node.cluster.operations.records import Add
 from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.nodes import ZoneFile
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.zone_files import loader, reader
 from dns_node.features.zone_files.grouping import ZONES_AT_ONCE
 from dns_node.features.zone_files.loader import SLICES_AHEAD, STAGED_NAMES_MIN
@@ -44,7 +45,7 @@ class LargeFileTest(FileCase):
         await deferLater(reactor, 0)
         self.in_flight -= 1
         if number == self.refused_at:
-            return Refused.because("no")
+            return Refused.because(Code.CONFLICT, "no")
         return await super().propose(edits)
 
     def test_some_slices_are_under_way_at_once_and_all_are_there_before_they_are_published(self):
@@ -277,7 +278,7 @@ class ManyFilesTest(FileCase):
         async def story() -> None:
             async def refuse(edits):
                 self.changes += 1
-                return Refused.because("no leader", is_temporary=True)
+                return Refused.because(Code.UNAVAILABLE, "no leader")
 
             files = [ZoneFile(f"{self.folder}/*.zone", None)]
             report = await self.loader.load(files, None, None, refuse, listed=files)

@@ -9,6 +9,7 @@ from twisted.internet.defer import Deferred, gatherResults
 from twisted.internet.task import deferLater
 
 from dns_node.cluster.operations.staging import PublishRows
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import Panel, owner_of
 from dns_node.features.zone_files.load_run import Sending
 from dns_node.features.zone_files.loader import STAGED_NAMES_MIN
@@ -62,7 +63,7 @@ class UploadTest(FileCase):
                 Deferred.fromCoroutine(self.send(LARGE, actor)) for actor in (VIEWER, ME)
             ]  # fmt: skip
             refused, loaded = await gatherResults(asked)
-            assert refused.answers[0].is_forbidden
+            assert refused.answers[0].code is Code.FORBIDDEN
             assert isinstance(loaded.answers[0], Done), loaded
             assert {each.actor for each in self.node.replica.commands} == {ME.name}
 

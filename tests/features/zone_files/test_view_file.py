@@ -7,6 +7,7 @@ import pytest
 from twisted.internet.defer import Deferred
 
 from dns_node.config.shared_settings import in_force
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.request import Options
@@ -43,7 +44,7 @@ class ViewFileTest(FileCase):
     def test_a_file_that_hides_most_of_the_zone_has_to_be_forced(self):
         async def story() -> None:
             await self.send(zone_text(300), "")
-            assert (await self.send(zone_text(10))).answers[0].needs_force
+            assert (await self.send(zone_text(10))).answers[0].code is Code.NEEDS_FORCE
             assert self.differing() == 0
             assert isinstance((await self.send(zone_text(290))).answers[0], Done)
             assert self.differing() == 10

@@ -5,6 +5,7 @@ from hashlib import sha256
 import msgspec
 
 from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.integrations.importing.loading import parse_problem
 from dns_node.integrations.importing.plan_lines import difference_digest
 from dns_node.service.actions.errors import from_answer
@@ -20,12 +21,14 @@ def hints(refusal):
 
 
 def test_a_refusal_that_force_overrides_names_the_option_of_the_importer():
-    refusal = Refused((Problem("", "It removes much.", HINT),), needs_force=True)
+    refusal = Refused(Code.NEEDS_FORCE, (Problem("", "It removes much.", HINT),))
     assert ["--force" in hint for hint in hints(refusal)] == [True, True]
 
 
 def test_other_hints_stay():
-    assert hints(Refused((Problem("", "It is odd.", "Look at it."),))) == ["Look at it."]
+    assert hints(Refused(Code.CONFLICT, (Problem("", "It is odd.", "Look at it."),))) == [
+        "Look at it."
+    ]
 
 
 def test_the_digest_of_a_difference_is_that_of_earlier_releases():

@@ -7,6 +7,7 @@ from tempfile import SpooledTemporaryFile
 from msgspec.structs import replace
 from twisted.internet.defer import Deferred
 
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.key_values.actions import Key
 from dns_node.service.actions.endpoint import Endpoint, Upload
 from dns_node.service.actions.errors import ActionError
@@ -23,7 +24,7 @@ def router_with(client, waits):
         """Work."""
         call.progress(3, 9)
         if call.actor.name == "nobody":
-            raise ActionError.of(403, "No.")
+            raise ActionError.of(Code.FORBIDDEN, "No.")
         return Key("found", await waits)
 
     endpoint = Endpoint("POST", "/v1/work", work, Key, is_long=True)
@@ -47,7 +48,7 @@ def test_a_job_that_fails_keeps_its_problem(client):
     waits = Deferred()
     client.router = router_with(client, waits)
     _, job = client.ask("POST", "/v1/work", **ASYNC)
-    waits.errback(ActionError.of(409, "It is taken."))
+    waits.errback(ActionError.of(Code.CONFLICT, "It is taken."))
     (job,) = client.ask("GET", "/v1/jobs")[1]["jobs"]
     assert (job["state"], job["problem"]["status"]) == ("failed", 409)
 

@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.interfaces.http.searches import AT_ONCE, WAITING_MAX, Searches
 from dns_node.service.actions.errors import ActionError
 
@@ -25,7 +26,7 @@ def test_an_account_searches_a_few_times_at_once_and_others_are_not_kept_waiting
     assert running == ["anna"] * AT_ONCE
     with pytest.raises(ActionError) as refused:
         begin("anna")
-    assert refused.value.status == 429
+    assert refused.value.code is Code.RATE_LIMITED
     begin("berta")
     assert running[-1] == "berta"
     for search in ended:

@@ -6,6 +6,7 @@ from urllib.parse import urlsplit
 from msgspec import Meta, Struct
 
 from dns_node.config.openid_section import Provider
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.logins import NoLogin
 from dns_node.features.accounts.openid.flow import ProviderLogins
 from dns_node.features.accounts.sessions import Me, reply_with_session
@@ -76,12 +77,14 @@ class ProviderActions:
             _provider(call), asked.ticket, asked.state, asked.code, call.origin()
         )
         if isinstance(found, NoLogin):
-            raise ActionError(403, ProblemItem(found.why), who=found.name)
+            raise ActionError(Code.FORBIDDEN, ProblemItem(found.why), who=found.name)
         return reply_with_session(call, found)
 
 
 def _provider(call: Call) -> Provider:
     provider = call.api.settings.openid.provider
     if provider is None:
-        raise ActionError.of(404, "There is no identity provider.", "Set openid.provider.")
+        raise ActionError.of(
+            Code.NOT_FOUND, "There is no identity provider.", "Set openid.provider."
+        )
     return provider
