@@ -56,7 +56,7 @@ class Alarms:
             _log.warning("ALARM: %s", text)
             self.on_begin(self._alarms[subject])
         elif before is not None and not text:
-            ended = ended or f"{subject}: well again"
+            ended = ended or f"{subject}: recovered"
             _log.info("%s", ended)
             self.on_end(before, ended)
 
@@ -72,9 +72,9 @@ class Alarms:
         if subject not in self._alarms and self.is_on("disk") and _may_lack_space(error):
             return  # The alarm about the disk names the cause.
         if subject not in self._alarms and not isinstance(error, DnsNodeError):
-            _log.error("a fault in the program", exc_info=error)
+            _log.error("internal error", exc_info=error)
         why = str(error) or repr(error)
-        self.note(subject, f"{task} fails: {why} It is tried again; the log has more if it lasts.")
+        self.note(subject, f"{task} fails: {why} Retrying; see the log if this persists.")
 
     def texts(self) -> list[str]:
         """Return the texts of the active alarms, most important first."""

@@ -74,7 +74,7 @@ def check_view(
     known = [each.name for each in sections]
     left = [overlay.name for overlay in view_overlays(header)] if header else []
     if view_name not in (*known, *left):
-        hint = f"There are: {', '.join(known)}." if known else "The setting views names them."
+        hint = f"There are: {', '.join(known)}." if known else "Define it in the setting views."
         raise InputError([Problem("", f"there is no view {view_name[:80]}.", hint)])
 
 

@@ -11,7 +11,7 @@ def test_an_alarm_is_logged_when_it_begins_and_when_it_ends(caplog):
     alarms = Alarms()
     for text in ("", "disk: 9 MiB left", "disk: 8 MiB left", "", ""):
         alarms.note("disk", text)
-    assert caplog.messages == ["ALARM: disk: 9 MiB left", "disk: well again"]
+    assert caplog.messages == ["ALARM: disk: 9 MiB left", "disk: recovered"]
     assert alarms.texts() == []
 
 
@@ -46,8 +46,7 @@ def test_a_duty_that_fails_is_told_once_and_a_fault_has_its_traceback(caplog):
     for error in (None, StoreError("it is closed."), StoreError("it is closed."), None):
         alarms.note_task("trimming the history", error)
     assert caplog.messages == [
-        "ALARM: trimming the history fails: it is closed. It is tried again; the log has more if "
-        "it lasts.",
+        "ALARM: trimming the history fails: it is closed. Retrying; see the log if this persists.",
         "trimming the history works again",
     ]
     alarms.note_task("watching the disk", ZeroDivisionError("by chance"))

@@ -93,11 +93,11 @@ class CorednsTables(Target):
         a leader change, and TargetError if the database belongs to another cluster.
         """
         if not found:
-            raise TargetError(f"somebody has deleted the first row of {OWN_TABLE}.")
+            raise TargetError(f"the row that names the cluster was deleted from {OWN_TABLE}.")
         cluster, last = found[0]
         if cluster != self._cluster:
             raise TargetError(
-                f"the database belongs to the cluster {cluster}. To have this one take it over: "
+                f"the database belongs to the cluster {cluster}. To take it over: "
                 f"DELETE FROM {OWN_TABLE} WHERE zone_name = '';"
             )
         if revision is not None and revision < int(last):

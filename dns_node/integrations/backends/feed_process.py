@@ -108,7 +108,7 @@ def main() -> int:
     try:
         _run(start, socket.socket(fileno=start["channel"]))
     except Exception:
-        _log.exception("a fault in the program")
+        _log.exception("internal error")
     return 1
 
 

@@ -135,7 +135,7 @@ class Feeder:
         if found.damaged:
             self._repaired += len(found.damaged)
             _log.warning(
-                "backend %s: somebody else has changed %s; this is repaired: %s",
+                "backend %s: somebody else has changed %s; repairing: %s",
                 self._about.name, counted(len(found.damaged), "zone"), _shown(found.damaged),
             )  # fmt: skip
         for name in found.others if self._removes_others else ():

@@ -126,13 +126,12 @@ class BackendFeeds:
         found |= {f"backend {one.name}": describe_delay(one, now_ms) for one in self.states()}
         for name in self._processes.failing():
             found[f"backend {name}"] = (
-                f"the backend {name} is not fed: the process for it ends again and again. The log "
-                "says why."
+                f"the backend {name} is not fed: its process keeps exiting. The log says why."
             )
         for name in self._locked:
             found[f"backend {name}"] = (
                 f"the backend {name} is not fed: this node can't read its password. Only voters "
-                "can; set the password again if this lasts."
+                "can; set the password again if this persists."
             )
         return found
 

@@ -103,7 +103,7 @@ class ZoneDirectory:
     def _check_owner(self, owner: WrittenZone | None) -> None:
         if owner is not None and owner.version != self._cluster:
             raise TargetError(
-                f"{self.path} belongs to the cluster {owner.version}. To have this one take it "
+                f"{self.path} belongs to the cluster {owner.version}. To take it "
                 f"over, delete {self.path / LOG}."
             )
 

@@ -73,7 +73,7 @@ class PanelComparison:
         is_asking = self._is_leading() and not self._api.find_silence()
         servers = settings.servers if is_asking else ()
         for gone in self._watched.keys() - set(servers):
-            ended = f"this node no longer asks {gone.hostname} as before"
+            ended = f"this node no longer polls {gone.hostname} with the previous settings"
             self._api.alarms.note(_subject(gone), "", ended)
         self._watched = {server: self._watched.get(server) or _Watched() for server in servers}
         now_s = self._reactor.seconds()
@@ -91,10 +91,10 @@ class PanelComparison:
         if isinstance(result, Failure):
             text = str(result.value)
             if not result.check(DnsNodeError):
-                _log.error("a fault in the program", exc_info=result.value)
+                _log.error("internal error", exc_info=result.value)
         about = f"the zones of {server.hostname} can't be compared with its domains"
         text = text and f"{about}: {text}. Nothing is removed."
-        self._api.alarms.note(_subject(server), text, f"{server.hostname} tells its domains again")
+        self._api.alarms.note(_subject(server), text, f"{server.hostname} lists its domains again")
 
     async def _compare(self, server: DirectAdminServer, watched: _Watched) -> str:
         """Check *server* once. Return the reason why zones that it no longer lists were not
@@ -110,7 +110,7 @@ class PanelComparison:
         percent = self._api.settings.limits.mass_delete_percent
         found = compare(watched.memory, owned, listed, percent)
         if found.missing:
-            what = f"{counted(len(found.missing), 'zone')} without a domain there"
+            what = f"{counted(len(found.missing), 'zone')} missing from its domain list"
             if not watched.memory.is_reviewed:
                 what += " (the first check only reports)"
             elif not found.problem:

@@ -45,12 +45,12 @@ def read_page(status: int, body: bytes) -> Page:
     if status != 200:
         raise ListError(f"it answers with status {status}")
     if body.lstrip().startswith(b"<"):
-        raise ListError("it answers with a web page: the user is no administrator there")
+        raise ListError("it answers with a web page: the user is not an administrator there")
     try:
         # Decode row by row: decoding a long page in one call would block all other threads.
         found = msgspec.json.decode(body, type=dict[str, msgspec.Raw])
     except msgspec.ValidationError:
-        raise ListError("it answers with something else than a list") from None
+        raise ListError("its response is not a domain list") from None
     except (msgspec.DecodeError, RecursionError):
         return Page(_names(_read_form(body.decode("latin-1").strip())))
     if "error" in found and _read(found["error"], int | str) not in (0, "0", ""):
@@ -73,7 +73,7 @@ def take_page(found: set[WireName], page: Page) -> None:
     known = len(found)
     found |= page.domains
     if known and len(found) == known:
-        raise ListError("a page of its list has nothing that the others don't have")
+        raise ListError("a page of its list only repeats earlier pages")
     if len(found) > DOMAINS_MAX:
         raise ListError(f"its list has more than {DOMAINS_MAX} domains")
 
@@ -92,7 +92,7 @@ def _read_form(text: str) -> list[str]:
     """Parse ``list[]=a.test&list[]=b.test``, the format of older DirectAdmin releases."""
     fields = parse_qsl(text.replace("\n", "&"), keep_blank_values=True)
     if not fields or any(name != "list[]" for name, _ in fields):
-        raise ListError("it answers with something else than a list")
+        raise ListError("its response is not a domain list")
     return [value for _, value in fields]
 
 
@@ -100,4 +100,4 @@ def _names(domains: Iterable[str]) -> frozenset[WireName]:
     try:
         return frozenset(parse_name(domain.strip()) for domain in domains)
     except BadText as error:
-        raise ListError(f"its list has something else than domains: {error}") from None
+        raise ListError(f"its list has an invalid domain name: {error}") from None

@@ -69,7 +69,7 @@ def read_gateway(document: Any, environment: Mapping[str, str]) -> Gateway:
     lists every problem."""
     document = {} if document is None else document
     if not isinstance(document, Mapping):
-        raise InputError([Problem("", "the configuration is no mapping of keys to values.")])
+        raise InputError([Problem("", "the configuration is not a mapping of keys to values.")])
     found = _Values(document, environment)
     servers = tuple(_servers(found, document))
     settings: dict[str, Any] = {
@@ -80,7 +80,7 @@ def read_gateway(document: Any, environment: Mapping[str, str]) -> Gateway:
     notes = []
     if found.is_on("reconciliation.enabled") and servers:
         if found.is_on("reconciliation.dry_run"):
-            notes.append("reconciliation was a dry run; set directadmin.servers to begin with it.")
+            notes.append("reconciliation was a dry run; set directadmin.servers to enable it.")
         else:
             settings["directadmin.servers"] = list(servers)
             minutes = found.number("reconciliation.interval_minutes")
@@ -129,7 +129,7 @@ class _Values:
         value = self._find(key)
         if isinstance(value, str | int | float):
             return str(value)
-        self.problems.append(Problem(key, "expected a text."))
+        self.problems.append(Problem(key, "expected a string."))
         return ""
 
     def is_on(self, key: str) -> bool:

@@ -19,7 +19,7 @@ def find_objection(snapshot: ZoneSnapshot, apex: WireName, account: str) -> str:
     plain = name.removesuffix(".")
     if len(labels(apex)) < 2 or public_suffix(plain) == plain:
         return (
-            f"{name} is a public suffix: whoever has it answers for the domains of others; if that "
+            f"{name} is a public suffix: a zone for it would hide other people's domains; if that "
             "is meant, load its zone file on the console: LOAD FILE force"
         )
     above = snapshot.enclosing_zone(parent(apex))

@@ -43,7 +43,7 @@ def compare(memory: Memory, owned: Owned, listed: frozenset[WireName], percent: 
     *percent* of the zones are missing, none is removed.
     """
     if not listed:
-        problem = "it has no domains at all, which is hard to believe" if owned else ""
+        problem = "it has no domains at all, which is probably an error" if owned else ""
         return Finding(memory, problem=problem)
     missing = {apex: version for apex, version in owned.items() if apex not in listed}
     if not memory.is_reviewed:

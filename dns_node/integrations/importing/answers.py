@@ -22,7 +22,7 @@ def ask_all(
 ) -> list[Message | None]:
     """Return the replies to *questions* (at most `IN_FLIGHT_MAX`) in their order, None for those
     that *server* did not answer.  Raises InputError when it can't be reached."""
-    assert len(questions) <= IN_FLIGHT_MAX, "a server would drop some of so many"
+    assert len(questions) <= IN_FLIGHT_MAX, "a server would drop queries in a larger burst"
     edns = Edns(UDP_SIZE_OCTETS, 0, with_signatures, {})
     queries = [
         compose(Message(number, question=question, edns=edns))

@@ -104,9 +104,9 @@ def _new_parser() -> argparse.ArgumentParser:
     )
     parser.add_argument(
         "--replace", action="store_true",
-        help="also zones that exist here with other contents: make them exactly like there",
+        help="overwrite zones that already exist here with different contents",
     )  # fmt: skip
-    parser.add_argument("--force", action="store_true", help="take much away if need be")
+    parser.add_argument("--force", action="store_true", help="allow destructive changes")
     parser.add_argument(
         "--verify", metavar="HOST:PORT",
         help="then ask both servers for all names and types, and list what differs",
@@ -123,7 +123,7 @@ def _new_parser() -> argparse.ArgumentParser:
     )
     parser.add_argument(
         "--root", metavar="DIR", default="",
-        help="where the files of the other server lie, if it uses chroot or they are a copy",
+        help="root directory of the other server's files: its chroot, or a copy",
     )  # fmt: skip
     parser.add_argument(
         "--directdnsonly", metavar="APP.YML", nargs="?", const="",
@@ -144,7 +144,7 @@ def _open(options: argparse.Namespace) -> Source:
         raise InputError([Problem("--key", f"{error}.")]) from None
     if not options.zone and not options.catalog:
         hint = "Add their names, or --catalog ZONE."
-        raise InputError([Problem(source, "a server does not tell which zones it has.", hint)])
+        raise InputError([Problem(source, "the zones of a server can't be listed over DNS.", hint)])
     place = _address(source[1:], source)
     primary = Primary(place.host, place.port)
     found = open_server(primary, key, options.catalog, options.zone)
@@ -168,7 +168,7 @@ def _address(text: str, where: str) -> Address:
             return parse_address(one)
         except ValueError:
             continue
-    raise InputError([Problem(where, f'"{text}" is no IP address, with or without a port.')])
+    raise InputError([Problem(where, f'"{text}" is not an IP address, with or without a port.')])
 
 
 def _reachable(place: Address) -> Address:

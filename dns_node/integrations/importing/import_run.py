@@ -229,7 +229,7 @@ class ImportRun:
         # Zones that the cluster signs itself are signed again after the import.
         signed = set(filter(self.node.is_signed_elsewhere, suspects))
         for apex in signed:
-            what = "it is signed here, and its contents there are not."
+            what = "it is signed here, but the imported contents are not."
             hint = "To end its signatures, remove its DS record first, and add --force."
             self.problems.append(Problem(name_text(apex), what, hint))
         return [zone for zone in zones if zone.origin not in signed]

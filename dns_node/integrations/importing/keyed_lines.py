@@ -59,7 +59,7 @@ class _BlockReader:
         for path, text in self._read(pattern):
             self._files_left -= 1
             if not depth_left or self._files_left < 0:
-                raise InputError([Problem(path, "files include each other without end.")])
+                raise InputError([Problem(path, "too many includes; check for a loop.")])
             last = ""
             for number, line in enumerate(text.split("\n"), 1):
                 line = _without_comment(line)
@@ -72,7 +72,7 @@ class _BlockReader:
         match = _KEY.match(line)
         if match is None:
             if not last or not self.blocks:
-                what = f'"{line.strip()[:40]}" is no line "key: value".'
+                what = f'"{line.strip()[:40]}" is not of the form "key: value".'
                 raise InputError([Problem(where, what)])
             more = line.strip().removeprefix("- ")
             self.blocks[-1].lines[last].append(tuple(_values(more, where)))
@@ -91,7 +91,7 @@ class _BlockReader:
             self.blocks.append(Block(key, where))
             return "" if is_bare else self._read_line(rest, "", where, depth_left)
         if not self.blocks:
-            raise InputError([Problem(where, f"{key} stands in no section.")])
+            raise InputError([Problem(where, f"{key} is outside any section.")])
         if match["item"]:
             section = self.blocks[-1].section
             self.blocks.append(Block(section, where))

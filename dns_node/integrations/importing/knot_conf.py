@@ -83,7 +83,7 @@ class _Reader:
                 if value in self.modules and not primaries:
                     tailoring += self.modules[value].within(apex)
                 elif value not in ("none", "member"):
-                    what = f"{option} {value} was not taken."
+                    what = f"{option} {value} was not imported."
                     self.left.append(zone_problem(zone.where, apex, what))
         storage = parts.value("storage", _STORAGE)
         file = _expand(parts.value("file", "%s.zone"), name.removesuffix(".") or ".")
@@ -121,7 +121,7 @@ class _Reader:
         networks = tuple(filter(None, map(read_network, addresses)))
         keys = acl.values("key") or tuple(dict.fromkeys(remote.key for remote in remotes)) or ("",)
         if len(networks) < len(addresses):
-            self._leave_once(acl.where, "an address is no address or network.")
+            self._leave_once(acl.where, "invalid address or network.")
             return
         for verb in acl.values("action"):
             if verb in ("transfer", "update", "notify"):

@@ -91,7 +91,7 @@ class _Module:
             where, found = f"{path}:{number}", _LINE.fullmatch(line)
             try:
                 if found is None:
-                    raise ValueError('this is no line "key: value"')
+                    raise ValueError('expected "key: value"')
                 values = [quoted or bare for quoted, bare in _VALUE.findall(found[3])]
                 if not values and not line[0].isspace():
                     owner = parse_name(found[2])
@@ -205,7 +205,9 @@ class _Module:
         types = {rrtype for entry in entries for rrtype in entry.node}
         for rrtype in sorted(types - ({A, AAAA} if pools else set())):
             if any(entry.node.get(rrtype) != heaviest.node.get(rrtype) for entry in entries):
-                what = f"{type_text(rrtype)} isn't drawn here; the heaviest entry always decides"
+                what = (
+                    f"{type_text(rrtype)} can't be weighted here; the heaviest entry is always used"
+                )
                 self._leave(owner, heaviest, what)
         return Tailoring((GeoRecords(owner, others=node),) if node else (), tuple(pools))
 

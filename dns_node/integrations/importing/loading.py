@@ -250,7 +250,7 @@ def parse_problem(item: dict[str, str], names: dict[str, str]) -> Problem:
     if " force" in hint:
         hint = "Add --force to do it anyway."
     elif any(path in hint for path in names):
-        hint = "Add --replace to make it exactly like there."
+        hint = "Add --replace to overwrite it."
     return Problem("", _named(item["detail"], names), hint)
 
 

@@ -31,13 +31,13 @@ _ESCAPE: Final = re.compile(r"\\(?:(\d{3})|(.))", re.DOTALL)
 _SELECTORS: Final = {
     "pickrandom": "random", "pickhashed": "hashed", "pickclosest": "pickclosest", "all": "all",
 }  # fmt: skip
-_HASHED: Final = "a client won't always get the same address: it is drawn for each query"
+_HASHED: Final = "a client won't always get the same address: each query gets a random one"
 _OTHER_CHECKS: Final = {
     "source": "each node checks from its own address",
     "useragent": "checks send our own User-Agent",
     "headers": "checks send no further headers",
     "byteslimit": "checks read up to 64 KiB",
-    "minimumFailures": "a member goes when most nodes say that it is down",
+    "minimumFailures": "a member is withdrawn when most nodes say that it is down",
     "failOnIncompleteCheck": "members count as up until they are checked",
 }
 """PowerDNS health check options that we don't support, each with a description of what happens
@@ -145,9 +145,11 @@ class _Reader:
         other = pools.get(self.record.owner)
         try:
             if self.rrtype in node:
-                raise OtherLuaError("the name has such records besides")
+                raise OtherLuaError("the name also has static records of this type")
             if other is not None and _kind_of(other) != _kind_of(pool):
-                raise OtherLuaError("the name has one already, which checks or chooses otherwise")
+                raise OtherLuaError(
+                    "the name already has a pool with a different check or selector"
+                )
             if other is not None:
                 members, ttl_s = other.members + pool.members, min(other.ttl, pool.ttl)
                 pools[self.record.owner] = validate_pool(Pool(members, pool.check, ttl_s))
@@ -174,7 +176,9 @@ class _Reader:
     def _one_of(self, values: Sequence[str]) -> Node:
         """Return the static records that approximate PowerDNS picking one of *values*."""
         if len(set(values)) > 1 and self.rrtype == CNAME:
-            self.notes.append(f"only addresses can be drawn, so the answer is always {values[0]}")
+            self.notes.append(
+                f"only addresses can be picked at random, so the answer is always {values[0]}"
+            )
             return self._node(values[:1])
         if len(set(values)) > 1:
             self.notes.append("all values of a list are answered, not one of them")
@@ -229,7 +233,7 @@ class _Reader:
                     pass
                 case _:
                     instead = _OTHER_CHECKS.get(name, "it has no effect")
-                    self.notes.append(f"the option {name} is not taken: {instead}")
+                    self.notes.append(f"the option {name} is not imported: {instead}")
         if options.get("backupSelector", "random") != selector:
             self.notes.append("if all members are down, the selector still chooses among them")
         if check.effective_timeout_s > (limit_s := min(check.interval_s, 10)):
@@ -267,7 +271,7 @@ def _strings(value: Value) -> list[str]:
     values = value if isinstance(value, list) else [value]
     found = [each for each in values if isinstance(each, str)]
     if len(found) < len(values):
-        raise OtherLuaError("it computes values, and only strings can be taken")
+        raise OtherLuaError("it computes values, and only literal strings can be imported")
     return found
 
 

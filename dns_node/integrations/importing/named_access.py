@@ -79,7 +79,7 @@ def _add(
         elif network := read_network(word):
             found.networks.append(network)
         else:
-            found.problem = f"{word or 'an element'} is no address, network or known acl"
+            found.problem = f"{word or 'an element'} is not an address, network or known acl"
             if word.lower() == "localnets":
                 found.problem = "localnets is a different list on each machine; name the networks"
 

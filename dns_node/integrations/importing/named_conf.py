@@ -146,7 +146,7 @@ class _Whole:
             return self.read_view(None, lists, "", Clients(rest)), others
         view = self.views[public]
         if rest:
-            what = f"here it also takes the clients of no view, such as {rest.networks()[0]}."
+            what = f"here it also serves clients that match no view, such as {rest.networks()[0]}."
             self.leave(view.where, f'view "{view.value}": {what}')
         clients = Clients(all_clients[public].addresses | rest)
         return self.read_view(view, lists, "", clients), others
@@ -216,7 +216,9 @@ class _Reader:
             self._leave(one.where, f"{' '.join(one.words[:2])}: there is no counterpart.")
         for one in self.options:
             if one.name in _DIFFERENT_ANSWERS and not (view and one.name == "response-policy"):
-                self._leave(one.where, f"{one.name} was not taken.", _DIFFERENT_ANSWERS[one.name])
+                self._leave(
+                    one.where, f"{one.name} was not imported.", _DIFFERENT_ANSWERS[one.name]
+                )
 
     # ---- zones
 
@@ -289,7 +291,9 @@ class _Reader:
                 continue
             named = self.servers.get(item.words[0])
             if named is None or not depth_left:
-                self._leave_once(item.where, f"{item.words[0]} is no address and no known list.")
+                self._leave_once(
+                    item.where, f"{item.words[0]} is neither an address nor a known list."
+                )
             elif item.words[0] not in read:
                 read.add(item.words[0])
                 yield from self._servers(named, read, depth_left - 1)

@@ -134,7 +134,7 @@ class _IncludingReader:
         for path, text in self._read(pattern):
             self._files_left -= 1
             if not depth_left or self._files_left < 0:
-                raise InputError([Problem(path, "files include each other without end.")])
+                raise InputError([Problem(path, "too many includes; check for a loop.")])
             for statement in parse_statements(path, text):
                 yield from self._expanded(statement, path, depth_left - 1)
 

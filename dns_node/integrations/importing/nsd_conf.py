@@ -178,5 +178,5 @@ def _networks(text: str, where: str) -> Iterator[str]:
         pass
     found = read_network(text.replace("&", "/"))
     if found is None:
-        raise InputError([Problem(where, f"{text} is no address or network.")])
+        raise InputError([Problem(where, f"{text} is not an address or network.")])
     yield found

@@ -47,7 +47,7 @@ def find_members(catalog: WireName, nodes: Mapping[WireName, Node]) -> list[Wire
     try:
         return sorted(read_members(catalog, nodes.items()))
     except BrokenCatalog as error:
-        what = f"it is no catalog zone: {error}."
+        what = f"it is not a catalog zone: {error}."
         raise InputError([Problem(name_text(catalog), what)]) from None
 
 

@@ -65,7 +65,7 @@ def read_scloud_dns(document: Mapping[str, Any], where: str) -> OtherConfigurati
     try:
         return _Reader(document, where, settings, left).read()
     except (AttributeError, KeyError, TypeError) as error:
-        what = f"this is no valid configuration of scloud-dns: {error!r}."
+        what = f"this is not a valid configuration of scloud-dns: {error!r}."
         raise InputError([Problem(where, what)]) from None
 
 

@@ -32,7 +32,7 @@ def with_valid_settings(found: OtherConfiguration, node_id: str) -> OtherConfigu
             break
         except InputError as error:
             removed = [one for one in error.problems if _remove(settings, one.where.split("."))]
-            left += (Problem(one.where, f"not taken: {one.what}", one.hint) for one in removed)
+            left += (Problem(one.where, f"not imported: {one.what}", one.hint) for one in removed)
             if not removed:
                 break
     own = settings.pop("nodes", {}).get(node_id, {})

@@ -39,8 +39,8 @@ def import_keys(words: list[str]) -> int:
     add_node_options(parser)
     parser.add_argument(
         "--force", action="store_true",
-        help="the DS record in the parent zone is for one of these keys, though the zone has "
-             "others that it could be for",
+        help="confirm that the parent's DS record matches one of these keys, if the zone has "
+             "several key-signing keys",
     )  # fmt: skip
     options = parser.parse_intermixed_args(words)
     for path in options.file:

@@ -91,7 +91,7 @@ def open_configuration(path: str, root: str, view: str | None) -> Source:
     path = os.path.abspath(path).removeprefix(folder.root)
     (_, text), *_ = folder.read(path)
     if "\0" in text:
-        what = "this is no text in UTF-8; perhaps it is UTF-16 without its mark."
+        what = "this is not UTF-8 text; it may be UTF-16 without a byte order mark."
         raise InputError([Problem(path, what, "Save it as UTF-8.")])
     found = _read_other(path, text, folder, view)
 

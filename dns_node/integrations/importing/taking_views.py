@@ -46,7 +46,7 @@ class ViewsSetting:
         conflicting = find_conflicting_views(present, last, wanted)
         if conflicting and not self.node.is_replacing:
             what = f"the view {', '.join(conflicting)} exists here with other clients."
-            raise InputError([Problem("", what, "Add --replace to make it like there.")])
+            raise InputError([Problem("", what, "Add --replace to overwrite it.")])
         names = {entry["name"] for entry in wanted}
         others = (views for key, views in self.remembered.views.items() if key != self.source)
         shared = {name for views in others for name in views} - names

@@ -49,7 +49,7 @@ def place_keys(
         for apex, version in () if home else _find_gained(kept, versions):
             what = f"from addresses of the view {version.view}, the key {key} transfers that view"
             hint = "Limit its rule with `from`."
-            leave(version.zone.where, f"{what} here, unlike there. {hint}", apex)
+            leave(version.zone.where, f"{what} here, unlike on the old server. {hint}", apex)
 
     def without_lost(apex: WireName, version: Version) -> Version:
         def is_kept(grant: Grant) -> bool:
@@ -129,7 +129,9 @@ def _note_losses(
 ) -> None:
     """Report how the rights of *key* differ from those on the old server."""
     if home and not is_listed:
-        what = f"so that its updates stay in this view, the key {key} gets it from every address."
+        what = (
+            f"the key {key} selects this view from every address, so that its updates stay in it."
+        )
         leave(kept[0].where, f'view "{home}": {what}')
     remaining = {(each.apex, each.verb) for each in kept}
     public = {each.apex for each in rights if not each.view and each.verb == "update"}

@@ -47,8 +47,8 @@ def _in_order(views: list[Listed]) -> list[Listed]:
         number = next((each for each in left if not inner[each] & left.keys()), None)
         if number is None:
             names = ", ".join(left[each]["name"] for each in left)
-            what = f"Among the views {names}, networks lie within each other both ways."
-            hint = "Here the first view that fits wins, so split the wider network."
+            what = f"The views {names} can't be ordered: each contains a network of another."
+            hint = "Here the first matching view wins, so split the wider network."
             raise InputError([Problem("", what, hint)])
         found.append(left.pop(number))
     return found

@@ -277,7 +277,7 @@ def main() -> int:
     try:
         asyncio.run(serve())
     except Exception:
-        _log.exception("a fault in the program")
+        _log.exception("internal error")
     return 1
 
 

@@ -86,7 +86,7 @@ class SharedCacheSupervisor:
         """Return {alarm subject: message} if the shared cache can't be used."""
         why = self._problem
         if self._processes.failing():
-            why = "the process for it ends again and again; the log says why"
+            why = "its process keeps exiting; the log says why"
         if not why:
             return {}
         text = f"the shared cache is not used: {why}. Names are resolved without it."

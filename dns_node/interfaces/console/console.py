@@ -141,7 +141,7 @@ class Console:
         if not self._is_stopped.is_set() and self._session.talk.transaction is not None:
             self._print((self._ask(self._session.end) or VerbReply()).lines)
         if self._is_terminal and not self._session.talk.is_silent:
-            self._print(("", "The console is closed, the node runs on; ctrl-C stops it."))
+            self._print(("", "The console is closed, the node keeps running; ctrl-C stops it."))
 
     def _is_idle(self) -> bool:
         """Return whether no further input is pending, which indicates that no script is running."""

@@ -145,7 +145,7 @@ def _describe_silence(data_dir: str, error: OSError) -> str:
         )
     if not os.path.isdir(data_dir):
         return (
-            f"there is no data directory {data_dir}. Name that of the node, for example with "
+            f"there is no data directory {data_dir}. Specify the node, for example with "
             "-n 0 -c dns-config.json; a node that never ran has none."
         )
     return (
@@ -216,11 +216,11 @@ def _replies(
             link.sendall(octets + b"\n")
         yield from map(json.loads, replies)
     except TimeoutError:
-        why = f"the node has said nothing for {REPLY_TIMEOUT_S:.0f} s, and may still be at work"
+        why = f"the node has not responded for {REPLY_TIMEOUT_S:.0f} s, and may still be working"
         raise _NoOutcomeError(f"{why}; HISTORY shows whether the change was made") from None
     except (OSError, ValueError) as error:
         raise _NoOutcomeError(f"the connection to the node failed: {error}") from None
-    raise _NoOutcomeError("the node ended before it answered; ask it again")
+    raise _NoOutcomeError("the node exited before it answered; try again")
 
 
 def join_words(words: Sequence[str]) -> str:

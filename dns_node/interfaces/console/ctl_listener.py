@@ -56,7 +56,7 @@ class ControlProtocol(LineOnlyReceiver):
         """Start a session, or reject the connection if there are too many."""
         self._session = self._interface.begin(self, _actor(self.transport))
         if self._session is None:
-            why = "too many connections at the control door; try again"
+            why = "too many connections to the control socket; try again"
             self._answer(VerbReply((why,), REFUSED))
             self.transport.loseConnection()
 

@@ -24,9 +24,9 @@ _OPTIONS_HELP = {
     "if-revision": "if-revision=N          refuse unless the store's revision is N (see STATUS)",
     "dry-run": "dry-run                say what would happen, change nothing",
     "reason": 'reason="…"             kept in HISTORY',
-    "force": "force                  delete much, end the signatures of a zone, hide a domain",
+    "force": "force                  allow mass deletion, unsigning a zone, or hiding a domain",
     "name-only": "name-only              if a zone is made for the name, it holds only this name",
-    "operation": "operation=ID           ask again for a write that was answered UNKNOWN",
+    "operation": "operation=ID           retry a write that was answered UNKNOWN",
 }
 
 _ALIASES = {"?": "HELP", "EXIT": "QUIT"}
@@ -64,8 +64,8 @@ _SESSION_VERBS: Final = (
         "BEGIN",
         "begin a transaction",
         "The ADD, REMOVE, REPLACE, HIDE, COMMENT, DROP, KV SET, KV DEL and SETTINGS lines are\n"
-        "collected, over any zones; COMMIT makes them one atomic change, ABORT forgets them.\n"
-        "Options stand at BEGIN or at COMMIT, and count for the whole transaction.",
+        "collected, over any zones; COMMIT makes them one atomic change, ABORT discards them.\n"
+        "Options are given at BEGIN or at COMMIT, and apply to the whole transaction.",
         rank=60,
         is_write=True,
         options=ADDING,
@@ -204,7 +204,7 @@ class VerbTable:
             return lines
         width = max(len(verb.usage) for verb in self.verbs.values())
         lines = [f"{verb.usage.ljust(width)}  {verb.summary}" for verb in self.verbs.values()]
-        note = "Verbs in any case, the colon is optional; HELP verb says more."
+        note = "Verbs are case-insensitive and the colon is optional; HELP verb shows details."
         return [*lines, "", note, *_options_help(ADDING)]
 
 
@@ -216,5 +216,5 @@ def verb_table(features: tuple[Feature, ...]) -> VerbTable:
 
 def _options_help(names: tuple[str, ...]) -> list[str]:
     """Return the HELP lines that describe the options in *names*."""
-    head = "Options, at the head or the tail of the line of a write (in quotes nothing is one):"
+    head = "Options of writes, before or after the arguments (quoted text is never an option):"
     return [head, *(f"  {_OPTIONS_HELP[name]}" for name in names)]

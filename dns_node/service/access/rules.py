@@ -108,9 +108,9 @@ def parse_rule(text: str) -> Rule:
             continue
         part = word.lower()
         if part in parts:
-            problems.append(f"{part} stands there twice.")
+            problems.append(f"{part} is given twice.")
         parts[part] = []
-    problems += [f"nothing stands after {part}." for part, found in parts.items() if not found]
+    problems += [f"expected a value after {part}." for part, found in parts.items() if not found]
     fields = _Fields(parts)
     problems += fields.problems()
     if problems:
@@ -128,7 +128,7 @@ class _Fields:
         """Yield a message for each invalid word."""
         for verb in self._parts["allow"]:
             if verb.lower() not in VERBS and verb.lower() != "all":
-                yield f'"{verb[:40]}" can\'t be allowed; known are all, {", ".join(VERBS)}.'
+                yield f'"{verb[:40]}" is not a known verb; expected one of all, {", ".join(VERBS)}.'
         for read, part in ((parse_type, "types"), (_network, "from"), (_day_end_ms, "until")):
             for word in self._parts.get(part, ()):
                 try:
@@ -137,7 +137,7 @@ class _Fields:
                     yield f"{part}: {error}."
         for word in self._parts.get("through", ()):
             if word.lower() not in INTERFACES:
-                yield f"through: {word[:40]} is none of {', '.join(INTERFACES)}."
+                yield f"through: {word[:40]} is not one of {', '.join(INTERFACES)}."
         if len(self._parts.get("until", ())) > 1:
             yield "until takes one date, such as 2027-01-31."
 

@@ -75,14 +75,14 @@ def parse_secret(text: str) -> SharedSecret:
     algorithm = ((match and match[1]) or ALGORITHM).lower()
     known = ", ".join(f"hmac-{digest}" for digest in ALGORITHMS.values())
     if match is None or parse_name(f"{algorithm}.") not in ALGORITHMS:
-        what = "is no secret for TSIG: expected ALGORITHM:BASE64, without the name of the key."
+        what = "is not a TSIG secret: expected ALGORITHM:BASE64, without the name of the key."
         raise InputError([Problem("the secret", what, f"Algorithms: {known}.")])
     try:
         secret = base64.b64decode(match[2], validate=True)
     except binascii.Error:
         raise InputError([Problem("the secret", "is not in Base64.")]) from None
     if not SECRET_OCTETS_MIN <= len(secret) <= SECRET_OCTETS_MAX:
-        what = f"has {len(secret)} octets; {SECRET_OCTETS_MIN} to {SECRET_OCTETS_MAX} are possible."
+        what = f"has {len(secret)} octets; expected {SECRET_OCTETS_MIN} to {SECRET_OCTETS_MAX}."
         raise InputError([Problem("the secret", what)])
     return SharedSecret(algorithm, secret)
 

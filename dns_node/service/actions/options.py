@@ -117,7 +117,7 @@ def refuse_mistyped_view(text: str) -> None:
     otherwise be treated as record data and published to all clients."""
     for match in _LIKE_VIEW.finditer(text, max(0, len(text) - 200)):
         if _is_near_view((match[1] or match[2]).lower()) and not _is_quoted(text, match.start()):
-            what = f"{match[0]} looks like the option view=NAME, but would be data for everybody."
+            what = f"{match[0]} looks like the option view=NAME, but would be public record data."
             hint = "Write view=NAME last. If it is data, put the data in double quotes"
             raise bad_line(what, f"""{hint}; in a shell: '"some text"'.""")
 

@@ -89,8 +89,8 @@ def reply_to(answer: Answer, subject: str, options: Options = NO_OPTIONS) -> Ver
         case Unknown(operation_id, why):
             identity = operation_id.hex()
             text = (
-                f"UNKNOWN {subject} operation {identity}: {_sentence(why)} It may be or become"
-                f" done; the same line with operation={identity} asks again, and is done only once."
+                f"UNKNOWN {subject} operation {identity}: {_sentence(why)} It may have taken"
+                f" effect, or still may. To retry safely, add operation={identity} to the line."
             )
             return VerbReply((text,), UNKNOWN)
 

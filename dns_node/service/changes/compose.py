@@ -110,12 +110,12 @@ def _single_name(change: Add | Replace) -> WireName:
     name, what = name_text(change.owner), ""
     if kind := describe_public_domain(change.owner):
         what = f"{name} is {kind}: a zone for it would hide all names below it."
-        raise InputError([Problem("", what, "Load a zone file if that is meant.")])
+        raise InputError([Problem("", what, "Load a zone file if that is intended.")])
     if is_wildcard(change.owner):
-        what = f"{name} stands for any number of names, so it can't be held alone."
+        what = f"{name} is a wildcard, so it can't be added with name-only."
         raise InputError([Problem("", what, "Name the hosts one by one.")])
     if change.rrtype == CNAME:
-        what = f"{name} would be a zone, and a zone can't begin with a CNAME record."
+        what = f"{name} would be a zone, and a zone can't have a CNAME record at its apex."
         raise InputError([Problem("", what, "Write ALIAS in place of CNAME.")])
     return change.owner
 

@@ -204,13 +204,13 @@ class KeyMoved:
     def effect(self) -> str:
         """A sentence that says which data the key can update or query from now on."""
         if self.after:
-            does = "changes and gets" if self.may_update else "gets"
+            does = "updates and queries" if self.may_update else "queries"
             now = f"{does} the view {self.after}"
         else:
             now = (
-                "changes and gets the public base zones"
+                "updates and queries the public base zones"
                 if self.may_update
-                else "gets the view of its address"
+                else "queries the view that matches the client's address"
             )
         return f"the key {self.key} leaves the view {self.before}: from then on it {now}"
 

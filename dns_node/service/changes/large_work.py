@@ -34,8 +34,8 @@ class Turns:
         turn = self._turns.setdefault(actor, DeferredLock())
         if len(turn.waiting) >= WAITING_MAX:
             raise StoreError(
-                "TOO BUSY: too many large changes of yours wait. The change was not made; try "
-                "again when another is answered."
+                "TOO BUSY: you have too many large changes queued. The change was not made; try "
+                "again when one of them has finished."
             )
         await turn.acquire()
         try:

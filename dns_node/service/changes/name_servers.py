@@ -193,7 +193,7 @@ def _is_public(name: str) -> bool:
 def _ask_for_servers(apex: WireName, settings: Settings) -> Problem:
     what = (
         f"the new zone {name_text(apex)} needs name servers: other machines can ask this cluster, "
-        "and its nodes have no name that these could look up."
+        "but its nodes have no public host names."
     )
     return Problem("", what, describe_hint(apex, settings))
 

@@ -94,8 +94,8 @@ def _check_given(
         secret = secret_of(server)
         if server.get(key) in had and secret not in given and snapshot.secret(secret) is None:
             what = (
-                f"is needed again: {server.get(key, 'the server')} has another address or user, or "
-                "another way to check who answers."
+                f"is needed again: {server.get(key, 'the server')} has a different address, user "
+                "or TLS setting."
             )
             where = f"{setting}.{number}" if key else setting
             hint = 'If it needs none, write "".'
@@ -140,7 +140,7 @@ def seal_for_voters(
     key = None if keyring is None else keys.get(keyring.voters)
     if key is None:
         what = "this node does not have the cluster key, with which passwords are encrypted."
-        hint = "Do it on a voter (see MEMBERS); a new one has the key within seconds."
+        hint = "Do it on a voter (see MEMBERS); a new voter gets the key within seconds."
         raise InputError([Problem(where, what, hint)])
     return seal(plain, name, key, os.urandom(NONCE_SIZE_OCTETS))
 

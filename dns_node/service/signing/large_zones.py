@@ -78,7 +78,7 @@ def _find_file(
     if not is_ours(snapshot, apex, header, keys):
         return None
     if operation.mode == "copy":
-        what = f"{name_text(apex)} is signed here, and too large to be signed on its way."
+        what = f"{name_text(apex)} is signed here, and too large to be signed during a transfer."
         raise InputError([Problem("", what, f"DNSSEC {name_text(apex)} off ends its signatures.")])
     zone_keys = open_keys(snapshot, apex, keys)
     node = snapshot.node(stage.zone_id, apex) or {}
@@ -86,7 +86,7 @@ def _find_file(
         if is_forced:
             return None
         what = f"the file was signed elsewhere, and {name_text(apex)} is signed here."
-        hint = "Load the file without signatures, or add force to end those made here."
+        hint = "Load the file without signatures, or add force to stop signing the zone here."
         raise InputError([Problem("", what, hint)])
     secret, origin = snapshot.secret(secret_name(apex)), operation.source_path or header.origin
     return LargeZone(

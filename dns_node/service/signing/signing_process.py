@@ -150,7 +150,7 @@ def sign_in_turn(processes: list[SigningProcess], parts: Iterable[Part]) -> Iter
 
 def _take(process: SigningProcess) -> Signed:
     signed = process.take(Signed)
-    assert signed is not None, "it ends after this process"
+    assert signed is not None, "signers outlive the reader"
     return signed
 
 
@@ -159,7 +159,7 @@ def read_zone(store: str, order: Order, output: IO[bytes]) -> None:
     tables = Tables(Path(store), may_write=False)
     view = LmdbReader.over(lambda: tables)
     apex_node = view.node(order.zone_id, order.apex)
-    assert apex_node is not None, "the node has looked"
+    assert apex_node is not None, "the node has checked that the zone exists"
     order.apex_row = order.changed.get(order.apex) or compose_node(order.apex, apex_node)
     write_message(output, Begun(view.revision()))
     number = min(len(os.sched_getaffinity(0)), PROCESSES_MAX, order.names // PART_NAMES + 1)

@@ -244,7 +244,7 @@ def take_over(
         raise InputError([Problem(name, what, hint)])
     algorithms = {rdata[3] for rdata in published}
     if flags not in ([257], [256, 257]) or algorithms != {key.algorithm for key in found}:
-        what = "has several keys for the same, or several algorithms."
+        what = "has several keys for the same role, or several algorithms."
         hint = "First end the rollover on the other server, or give only the keys that sign."
         raise InputError([Problem(name, what, hint)])
     if len(found) == 2:

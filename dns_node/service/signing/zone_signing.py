@@ -401,7 +401,9 @@ def find_edited(
     """
     signed = _find_signed(snapshot, find_zones(snapshot, command.operations), keys)
     if apex not in signed.values():
-        raise StoreError(f"others have changed how {name_text(apex)} is signed. Try again.")
+        raise StoreError(
+            f"a concurrent change has altered how {name_text(apex)} is signed. Try again."
+        )
     outcome, effects = evaluate(cast(StoreSnapshot, _EditedSnapshot(snapshot, signed)), command)
     if isinstance(outcome, Rejected):
         raise InputError([Problem("", reason) for reason in outcome.reasons])
@@ -425,7 +427,7 @@ def _is_taken_as_it_is(
         if command.is_forced:
             return True
         what = f"the file was signed elsewhere, and {name} is signed here."
-        hint = "Load the file without signatures, or add force to end those made here."
+        hint = "Load the file without signatures, or add force to stop signing the zone here."
         raise InputError([Problem("", what, hint)])
     return False
 

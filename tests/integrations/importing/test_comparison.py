@@ -110,5 +110,5 @@ c.ext.zones 60 PTR no.member.test.
     apex = parse_name("cat.test")
     nodes = read_master_file("catalog", text).nodes
     assert list(map(name_text, find_members(apex, nodes))) == ["example.com.", "example.org."]
-    with pytest.raises(InputError, match="no catalog zone"):
+    with pytest.raises(InputError, match="catalog zone"):
         find_members(parse_name("example.com"), NODES)

@@ -100,7 +100,7 @@ def test_ctrl_c_stops_the_node_in_an_orderly_way(terminal: Terminal) -> None:
 
 def test_ctrl_d_ends_the_console_and_not_the_node(terminal: Terminal) -> None:
     # Between two prompts the terminal is not the editor's: a key of that moment may be lost.
-    terminal.press_until("\x04", "the node runs on")
+    terminal.press_until("\x04", "the node keeps running")
     assert terminal.popen.poll() is None
 
 
