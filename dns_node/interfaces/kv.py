@@ -211,7 +211,7 @@ class KvListener(Factory):
         return parse_proxies(settings.access.proxy, settings.http.proxies).protocol
 
     def start(self) -> list[int]:
-        """Listen; return the ports."""
+        """Start listening, and return the port numbers."""
         return self.ports.start(self)
 
     async def stop(self) -> None:
@@ -246,5 +246,5 @@ class KvListener(Factory):
         return True
 
     def end(self, protocol: KvProtocol) -> None:
-        """Forget a connection."""
+        """Unregister a closed connection."""
         self._open.pop(protocol, None)

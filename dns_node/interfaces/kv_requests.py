@@ -16,19 +16,19 @@ _RECORD_KEY = re.compile(r"(\S+\.)_(\d{1,5})", re.ASCII)
 
 @dataclass(frozen=True, slots=True)
 class Ping:
-    """``kv ping``."""
+    """The request ``kv ping``, which tests the connection."""
 
 
 @dataclass(frozen=True, slots=True)
 class Get:
-    """``kv get K``."""
+    """The request ``kv get KEY``."""
 
     key: str
 
 
 @dataclass(frozen=True, slots=True)
 class Set:
-    """``kv set K V…``."""
+    """The request ``kv set KEY VALUE``."""
 
     key: str
     value: str
@@ -36,14 +36,14 @@ class Set:
 
 @dataclass(frozen=True, slots=True)
 class Delete:
-    """``kv del K``."""
+    """The request ``kv del KEY``."""
 
     key: str
 
 
 @dataclass(frozen=True, slots=True)
 class Join:
-    """``kv join RAFTADDR ID TOKEN``."""
+    """The request ``kv join RAFTADDR ID TOKEN``, which reserves membership for a new node."""
 
     raft_loc: str
     node: str
@@ -52,7 +52,8 @@ class Join:
 
 @dataclass(frozen=True, slots=True)
 class Leave:
-    """``kv leave ID TOKEN``: the token with which that node joined."""
+    """The request ``kv leave ID TOKEN``, which removes a node. *token* is the one it joined
+    with."""
 
     node: str
     token: str

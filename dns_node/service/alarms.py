@@ -17,7 +17,7 @@ REMOVAL: Final = "removal"
 KEYS_LOST: Final = "keys"
 HANGING: Final = "hanging workers"
 _URGENT: Final = ("workers", HANGING, "replication", "majority", "leader", KEYS_LOST, "disk")
-"""The subjects that STATUS lists first, most important first."""
+"""The alarm subjects that STATUS lists first, most important first."""
 
 _log = logging.getLogger("dns_node.alarm")
 

@@ -1,4 +1,4 @@
-"""Features, and how the node discovers and instantiates their parts.
+"""The plugin mechanism: how the node discovers and instantiates its features.
 
 A feature is a list of *parts*, which are modules and classes. Decorators such as `action` and
 `task` attach *declarations* to their functions and methods. The rest of the node only asks for all
@@ -22,7 +22,7 @@ _DECLARATIONS: Final = "declarations"
 
 @dataclass(frozen=True, slots=True)
 class Feature:
-    """One feature, with the modules and classes that have its declarations."""
+    """A named feature; *parts* are the modules and classes that define its actions, tasks, etc."""
 
     name: str
     parts: tuple[Part, ...]
@@ -41,8 +41,8 @@ def declare(declaration: object) -> Callable[[Function], Function]:
 def declarations(
     features: Iterable[Feature], kind: type[Declaration]
 ) -> Iterator[tuple[Declaration, Callable[..., Any], Part]]:
-    """Yield each declaration of *kind* with its function and part, in source order. No class is
-    instantiated, so methods are unbound."""
+    """Find the functions of *features* that are decorated with a declaration of type *kind*. Yield
+    (declaration, unbound function, its module or class), in source order."""
     for part in (part for feature in features for part in feature.parts):
         module = part.__module__ if isinstance(part, type) else part.__name__
         for function in vars(part).values():
@@ -67,7 +67,7 @@ class Features:
         self._built: dict[type, Any] = {}
 
     def build_all(self) -> None:
-        """Build all parts now, in the order of the list."""
+        """Instantiate the classes of all features now, in the order in which they are listed."""
         for part in self._classes:
             self.get(part)
 
@@ -97,15 +97,14 @@ class Features:
         return False
 
     def find(self, kind: type[Declaration]) -> list[tuple[Declaration, Callable[..., Any]]]:
-        """Return each declaration of *kind* with its function; methods are bound."""
+        """Return (declaration, callable) for each function or method decorated with a *kind*."""
         return [
             (declaration, self._bind(function, part) if isinstance(part, type) else function)
             for declaration, function, part in declarations(self.listed, kind)
         ]
 
     def methods(self, kind: type[Declaration]) -> list[tuple[Declaration, MethodType]]:
-        """Return each declaration of *kind* with its bound method, instantiating the parts now. Use
-        this for kinds of declaration that apply only to methods."""
+        """Like `find`, but for methods only, and their classes are instantiated immediately."""
         return [
             (declaration, MethodType(function, self.get(cast(type, part))))
             for declaration, function, part in declarations(self.listed, kind)

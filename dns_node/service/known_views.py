@@ -44,8 +44,8 @@ def view_overlays(header: ZoneHeader) -> list[Overlay]:
 
 
 def view_notes(snapshot: StoreSnapshot, apex: WireName) -> dict[str, list[str]]:
-    """Return the keys of the notes (disabled records and comments) that views have on records of
-    the zone at *apex*, by view.  A view can have notes without differing from the zone."""
+    """Return the store keys under which views keep comments and disabled records for the zone at
+    *apex*, by view. A view can have these without differing from the zone."""
     found: dict[str, list[str]] = {}
     prefix = f"{zone_key(apex)}."
     for key, _ in snapshot.values(prefix) if len(prefix) <= KEY_OCTETS_MAX else ():

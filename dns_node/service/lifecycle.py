@@ -8,7 +8,7 @@ from dns_node.service.features import Features, Function, declare
 
 
 class NodeEvent(enum.Enum):
-    """An event in the life of the node process.  The first six are listed in the order of time."""
+    """A lifecycle event of the node process. The first six occur in the order listed."""
 
     STORE_OPENED = enum.auto()
     """The local store can be read.  The node has not contacted other members yet."""

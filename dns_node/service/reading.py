@@ -1,4 +1,4 @@
-"""Zones, records, settings and members, read from the store as values."""
+"""Helpers that read zones, records, settings and members from a store snapshot."""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
@@ -17,7 +17,7 @@ from dns_node.wire.rrtypes import DS, RRSIG, SOA
 
 @dataclass(frozen=True, slots=True)
 class ZoneSummary:
-    """One zone, as lists show it."""
+    """One entry in a listing of zones."""
 
     apex: WireName
     serial: int

@@ -23,7 +23,7 @@ SPARE_S: Final = 30.0
 
 @dataclass(frozen=True, slots=True)
 class Task:
-    """The declaration of a background task; `task` explains the fields."""
+    """The options of a background task, as given to the `task` decorator."""
 
     name: str
     interval_s: float
@@ -134,7 +134,7 @@ class BackgroundTasks:
                 self._following_settings.append(step)
 
     def follow_settings(self) -> None:
-        """Run the tasks that follow the settings now, unless the scheduler is stopped."""
+        """Run the tasks declared with `follows_settings` now, unless the scheduler is stopped."""
         if self._scheduler.ticker.is_running:
             for step in self._following_settings:
                 step()

@@ -1,4 +1,4 @@
-"""Commands for an administrator's shell, complete with the paths and addresses of one node."""
+"""Builds ready-to-paste shell commands for exporting keys, restoring backups and adding nodes."""
 
 import os
 import socket
@@ -25,8 +25,8 @@ ADDRESS: Final = "ADDRESS"
 
 @dataclass(frozen=True, slots=True)
 class Restoring:
-    """The steps of a restore: *verify* the backup; once the node has stopped, *set_aside* its data
-    and *restore* the backup; *finish* when the node runs again."""
+    """The shell commands for restoring a backup, in order. The node must be stopped for *set_aside*
+    and *restore*, and running again for *finish*."""
 
     verify: str
     set_aside: str

@@ -9,7 +9,7 @@ from twisted.internet.task import deferLater
 
 SLICE_S: Final = 0.01
 SORTED_AT_ONCE: Final = 2000
-"""Number of surplus items collected before sorting and pruning, which takes about a millisecond."""
+"""Number of extra items that `find_smallest` buffers between sorts; a sort takes about 1 ms."""
 
 T = TypeVar("T", bound=tuple[Any, ...])
 

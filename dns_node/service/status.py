@@ -1,4 +1,4 @@
-"""The state of a node, as values."""
+"""Data classes for the status of a node, its store, its workers and the cluster's members."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -49,8 +49,8 @@ class MemberStatus:
 
 @dataclass(frozen=True, slots=True)
 class WorkerStatus:
-    """One worker; *pid* is None while it does not run, *counters* are those of
-    `dns_node.diagnostics.metrics`."""
+    """The status of one worker process. *pid* is None while it is not running; *counters* are
+    defined in `dns_node.diagnostics.metrics`."""
 
     number: int
     pid: int | None
@@ -93,7 +93,7 @@ class NodeStatus:
 
     @property
     def role(self) -> str:
-        """The role of this node: see `ReplicaStatus`."""
+        """This node's Raft role. A leader that has lost its majority counts as a follower."""
         # pysyncobj takes half a minute to notice that a leader has lost its followers.
         is_alone = self.replica.role == "leader" and self.replica.leader is None
         return "follower" if is_alone else self.replica.role
@@ -106,20 +106,20 @@ class NodeStatus:
 
 @dataclass(frozen=True, slots=True)
 class Reported:
-    """The declaration of a reported value; see `reports`."""
+    """Marks a method as the source of *field* in the status class *record*; see `reports`."""
 
     record: type
     field: str
 
 
 def reports(record: type, field: str) -> Callable[[Function], Function]:
-    """Declare a method without parameters as the source of *field* in *record*, a type that
-    describes the whole node, such as `NodeStatus`."""
+    """Decorate a feature's method that supplies the value of *field* in the status class *record*,
+    such as `NodeStatus`. The method takes no parameters."""
     return declare(Reported(record, field))
 
 
 class ReportedFields:
-    """The fields of *record* that *features* report."""
+    """Collects the field values that *features* supply for the status class *record*."""
 
     def __init__(self, features: Features, record: type):
         self._features, self._record = features, record
@@ -130,7 +130,7 @@ class ReportedFields:
         return {each.field: source for each, source in found if each.record is self._record}
 
     def read(self) -> dict[str, Any]:
-        """Return the current values by the names of the fields."""
+        """Return the current value of each field that a feature supplies, by field name."""
         return {name: source() for name, source in self._sources.items()}
 
 

@@ -32,10 +32,10 @@ class WorkerLink:
         self.pings = 0
         """Number of pings sent since the worker's last message."""
         self.silent_looks = 0
-        """Number of checks that found those pings unanswered."""
+        """Number of consecutive health checks that found a ping unanswered."""
         self.data_path = ""
         self.unapplied: tuple[str, ...] = ()
-        """The settings that it failed to apply."""
+        """The settings that the worker failed to apply."""
         self.on_ready: Callable[[], None] = lambda: None
         self.on_reply: Callable[[int, int, dict[str, Any]], None] = lambda *_: None
         self.channel = Channel(start["control"], self._take)
@@ -66,7 +66,7 @@ class WorkerLink:
 
 
 class _Asking:
-    """One message to some workers, and what they have replied so far."""
+    """A request in flight to several workers, with the replies received so far."""
 
     def __init__(self, waits_for: set[int]):
         self._waits_for = waits_for
@@ -85,8 +85,8 @@ class _Asking:
 
 
 class Workers:
-    """All workers of this node. *starts* has one slot per possible worker; the first *running* of
-    them (default: all) are expected to run."""
+    """The node's links to its worker processes. *starts* has the file descriptors for each possible
+    worker; the first *running* of them (default: all) are expected to run."""
 
     def __init__(self, starts: list[dict[str, int]], running: int | None = None):
         self._workers = [WorkerLink(number, start) for number, start in enumerate(starts)]
@@ -160,7 +160,7 @@ class Workers:
             worker.channel.send(message)
 
     def order(self, request: WorkerRequest) -> None:
-        """Have every worker carry out *request*; nobody waits for replies."""
+        """Send *request* to every worker, without waiting for replies."""
         self.tell(_compose(request))
 
     def follow_store(self, clock: Any, done: Callable[[], None]) -> None:

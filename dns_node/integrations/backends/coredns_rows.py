@@ -70,8 +70,7 @@ def find_repairs(
 
 
 def read_feeder() -> Statement:
-    """Return the statement that reads the `FEEDER` row and locks it until the end of the
-    transaction."""
+    """Return the SQL that reads and locks the row naming the writing cluster and its revision."""
     where = "WHERE zone_name = %s FOR UPDATE"
     return f"SELECT version, checksum FROM {OWN_TABLE} {where}", (FEEDER,)
 

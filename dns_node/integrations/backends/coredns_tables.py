@@ -39,8 +39,7 @@ _SIZE_MAX: Final = 500_000
 
 
 class CorednsTables(Target):
-    """The `Target` for one CoreDNS database. *cluster* is the uuid of the cluster that writes to
-    it."""
+    """Writes zones to one CoreDNS database, on behalf of the cluster with the uuid *cluster*."""
 
     zones_at_once = 100
 
@@ -87,7 +86,8 @@ class CorednsTables(Target):
         return {name: version for name, version, _ in own if name != FEEDER}
 
     def _check_feeder(self, found: Sequence[tuple[str, str]], revision: int | None) -> bool:
-        """Check the `FEEDER` row in *found*, and return whether *revision* is new to the database.
+        """Check that this node may write to the database, given the (cluster, last revision) row in
+        *found*. Return whether *revision* differs from the last one written.
 
         Raises NewerContentsError if another node has written a later revision, which happens during
         a leader change, and TargetError if the database belongs to another cluster.

@@ -101,7 +101,7 @@ def _run(start: dict[str, Any], channel: socket.socket) -> None:
 
 
 def main() -> int:
-    """Feed the backend until the parent process ends this one."""
+    """Keep one backend in sync with the cluster's zones, until the node stops this process."""
     start = init_helper("dns-backend")
     os.nice(NICENESS)
     logs.begin_logging(start["log_level"], start["log_format"], f"node {start['node']} backend")

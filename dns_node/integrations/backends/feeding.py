@@ -30,7 +30,7 @@ from dns_node.transports.channel_processes import ProcessStart
 
 
 def feeds(backend: BackendSection, node: str, *, is_leading: bool) -> bool:
-    """Return whether *node* feeds *backend*."""
+    """Return whether *node* is responsible for writing zones to *backend*."""
     return is_leading if backend.node is None else backend.node == node
 
 
@@ -48,7 +48,7 @@ def find_unowned(backends: Iterable[BackendSection], nodes: Collection[str]) -> 
 
 
 class BackendFeeds:
-    """Runs one process for each backend that this node feeds."""
+    """Runs one helper process for each backend that this node keeps in sync."""
 
     def __init__(self, reactor: Any, api: NodeApi, member: LocalMember):
         self._api, self._member = api, member
@@ -58,7 +58,7 @@ class BackendFeeds:
         self._unowned: dict[str, str] = {}
 
     def has_work(self) -> bool:
-        """Return whether the settings name backends."""
+        """Return whether any backends are configured."""
         return bool(self._api.settings.backends.servers)
 
     @task("feeding backends", interval_s=1.0, has_work=has_work)
@@ -137,5 +137,5 @@ class BackendFeeds:
 
     @on(NodeEvent.STOP)
     def stop(self) -> None:
-        """End the processes."""
+        """Stop the helper processes of all backends."""
         self._processes.stop()

@@ -30,8 +30,8 @@ class Work:
 
 
 class Ledger:
-    """The *wanted* and the *held* (acknowledged) version of each zone of one backend, by zone
-    name."""
+    """Tracks which zones of a backend are out of date: *wanted* has each zone's version in the
+    cluster, and *held* the version that the backend has acknowledged."""
 
     def __init__(self) -> None:
         self.wanted: dict[str, str] = {}
@@ -85,7 +85,7 @@ class Ledger:
 
     @property
     def pending(self) -> int:
-        """Number of zones whose held version differs from the wanted version."""
+        """Number of zones that are out of date on the backend."""
         return len(self._pending)
 
     @property

@@ -1,4 +1,4 @@
-"""The processes that feed the backends of this node, and their progress."""
+"""Supervises the helper processes that write zones to backends, and collects their status."""
 
 from collections.abc import Mapping
 from typing import Any, Final

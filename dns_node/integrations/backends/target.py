@@ -1,4 +1,4 @@
-"""The interface of the servers and databases that a `Feeder` feeds."""
+"""The abstract interface of the nameservers and databases to which zones are exported."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
@@ -18,7 +18,7 @@ class TargetError(DnsNodeError):
 
 
 class NewerContentsError(TargetError):
-    """Another node has written newer contents than this one has."""
+    """Another node has already written a later revision to the backend than this node has."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +51,7 @@ class Target(ABC):
 
     @abstractmethod
     def inspect(self) -> Inspection:
-        """Compare all contents with what was written."""
+        """Check the backend for zones that were modified or added by someone else."""
 
     @abstractmethod
     def is_there(self) -> bool:

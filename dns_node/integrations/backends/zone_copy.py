@@ -32,7 +32,7 @@ class RecordText(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class ZoneCopy:
-    """The zone *name* (with the final dot); the SOA is the first of its *records*."""
+    """A zone in text form. *name* has the final dot, and the SOA is the first of the *records*."""
 
     name: str
     version: str

@@ -138,7 +138,7 @@ class ZoneDirectory:
                 self.file_of(name).unlink()
 
     def acknowledge(self, copy: ZoneCopy) -> None:
-        """Note that the server has a zone."""
+        """Record in memory that the server has loaded this version of the zone."""
         self.written[copy.name] = WrittenZone(copy.version, self.written[copy.name].checksum)
 
     def save(self, names: Collection[str]) -> None:

@@ -39,7 +39,7 @@ _NO: Final = ("", "0", "no", "false", "off", "none")
 
 @dataclass(frozen=True, slots=True)
 class Database:
-    """Where the gateway keeps its zones: *path* for SQLite, else a server."""
+    """The location of directdnsonly's database: an SQLite *path*, or else a MySQL server."""
 
     path: str = ""
     host: str = ""

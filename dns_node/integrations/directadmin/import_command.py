@@ -36,7 +36,7 @@ LISTS: Final = {"directadmin.servers": ("account", "hostname"), "backends.server
 _PLAIN_HTTP: Final = "allow plain-http"
 
 Serials = Mapping[tuple[str, str], int]
-"""Serials of zones, by the name of the zone and the host name of its server."""
+"""Maps (zone name, host name of the DirectAdmin server that sent it) to the zone's serial."""
 
 
 def import_gateway(node: NodeSettings, file: str | None) -> Iterator[str]:

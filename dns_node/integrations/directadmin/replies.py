@@ -55,5 +55,5 @@ def _host_and_user(owner: Owner) -> tuple[str, str]:
 
 
 def domain_text(apex: WireName) -> str:
-    """Return *apex* as the servers write domains: without the final dot."""
+    """Return *apex* in DirectAdmin's format, without the final dot."""
     return name_text(apex).removesuffix(".")

@@ -60,7 +60,7 @@ class SaveZone:
 
 @dataclass(frozen=True, slots=True)
 class DeleteZones:
-    """Delete the zones of the server *hostname* at *apexes*."""
+    """A request from the DirectAdmin server *hostname* to delete its zones at *apexes*."""
 
     apexes: tuple[WireName, ...]
     hostname: str

@@ -102,7 +102,7 @@ def _search_records(
 
 
 async def adjust_endpoints(call: Call) -> HttpReply:
-    """Return the endpoints as they will be read back, without those that lie in no zone here."""
+    """Normalize the endpoints that ExternalDNS proposes, and drop those outside our zones."""
     found, slices = [], Slices()
     with call.api.store.snapshot() as snapshot:
         for endpoint in call.body or ():

@@ -68,8 +68,8 @@ class Addresses:
         ]
 
     def networks_after(self, taken: "Addresses") -> list[str]:
-        """Return networks for a view that matches these addresses, given that earlier views match
-        *taken*. The networks may overlap *taken* if that shortens the list."""
+        """Return a short list of networks that covers this set, for a first-match list whose
+        earlier entries cover *taken*. The result may overlap *taken* if that shortens it."""
         wide = [each for each in (self | taken).networks() if self._meets(*_range_of(each))]
         return min(self.networks(), wide, key=len)
 
@@ -121,7 +121,7 @@ class Clients:
 
 
 def first_matches(sets: Iterable[Addresses]) -> list[Addresses]:
-    """Return each of *sets* without the addresses of those before it."""
+    """Apply first-match order: return each of *sets* without the addresses of the earlier sets."""
     found, taken = [], NOBODY
     for each in sets:
         found.append(each - taken)

@@ -171,7 +171,7 @@ def zone_problem(where: str, apex: WireName, text: str, hint: str = "") -> ZoneP
 
 
 def leave_in(left: list[Problem]) -> Leave:
-    """Return a `Leave` callback that appends its problems to *left*."""
+    """Return a callback that records what can't be imported by appending to *left*."""
 
     def leave(where: str, what: str, apex: WireName | None = None) -> None:
         left.append(Problem(where, what) if apex is None else zone_problem(where, apex, what))

@@ -30,7 +30,7 @@ class GeoRecords:
 
 @dataclass(frozen=True, slots=True)
 class Tailoring:
-    """The computed answers of one zone: client-dependent *records*, and *pools* by owner name."""
+    """The dynamic answers of an imported zone: client-dependent *records*, and address *pools*."""
 
     records: tuple[GeoRecords, ...] = ()
     pools: tuple[tuple[WireName, Pool], ...] = ()

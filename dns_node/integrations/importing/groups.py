@@ -27,8 +27,8 @@ class Group:
     settings: Mapping[str, Any] = field(default_factory=dict)
 
     def is_among(self, clients: Clients) -> bool:
-        """Return whether this group's clients belong to *clients*, which must be one of the sets
-        that the groups were computed from."""
+        """Return whether all clients of this view are in *clients*. Only valid for the client sets
+        that were passed to `find_groups`, which never split a view."""
         own = self.clients
         if own.addresses:
             return own.addresses <= clients.addresses

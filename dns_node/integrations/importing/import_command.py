@@ -41,7 +41,7 @@ from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
 EXIT_NOT_ALL: Final = 1
-"""Some zones were not imported, or the servers answer differently."""
+"""Exit status if some zones were not imported, or ``--verify`` found differences."""
 DIFFERENCES_SHOWN: Final = 100
 SECONDARIES: Final = "transfers.secondaries"
 

@@ -38,7 +38,7 @@ class FoundKey(msgspec.Struct, frozen=True):
     end_s: int | None = None
 
     def signs_at(self, now_s: int) -> bool:
-        """Return whether it is in use at *now_s*."""
+        """Return whether the key is active at *now_s*."""
         has_begun = self.begin_s is not None and self.begin_s <= now_s
         return has_begun and (self.end_s is None or now_s < self.end_s)
 

@@ -40,7 +40,7 @@ def take_settings(
 
 
 def put(settings: dict[str, Any], path: str, value: Any) -> None:
-    """Set the key at *path* in *settings*."""
+    """Store *value* in the nested dict *settings* under the dotted *path*."""
     *sections, key = path.split(".")
     for section in sections:
         settings = settings.setdefault(section, {})

@@ -63,9 +63,9 @@ def read_knot_conf(path: str, read: ReadFiles) -> OtherConfiguration:
 @dataclass(slots=True)
 class _Reader:
     known: Mapping[str, Mapping[str, Block]]
-    """The items of each section by their id."""
+    """The parsed blocks of ``knot.conf``, by section and then by id."""
     modules: Mapping[str, Tailoring]
-    """The answers of each geoip module, by the name that zones use for it."""
+    """The geo records and pools of each geoip module, by names like ``mod-geoip/ID``."""
     left: list[Problem]
 
     def zone(self, zone: Block) -> ConfiguredZone:

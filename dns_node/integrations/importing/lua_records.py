@@ -99,7 +99,7 @@ def read_lua_records(contents: ZoneContents, warn: Callable[[str], None]) -> Tai
 
 
 def _split(text: str) -> tuple[str, str]:
-    """Return the type and the script in the *text* of a record."""
+    """Split the *text* of a Lua record into its answer type and its script."""
     kind, *rest = text.split(None, 1) or [""]
     script = "".join(_STRING.findall("".join(rest)))
     script = _ESCAPE.sub(lambda found: found[2] or chr(int(found[1])), script)

@@ -26,7 +26,7 @@ class OtherLuaError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class Call:
-    """The call of a *function*."""
+    """An unevaluated function call in a Lua script."""
 
     function: str
     arguments: tuple["Value", ...]

@@ -55,8 +55,8 @@ def _add(
     found: MatchList,
     depth_left: int,
 ) -> None:
-    """Add the clients in *items*; the first element that a client matches decides, so nothing after
-    ``any`` or ``none`` counts."""
+    """Add the networks and keys of the address match list *items* to *found*. The first match
+    decides, so elements after ``any`` or ``none`` are ignored."""
     for item in items:
         word = item.words[0] if item.words else ""
         if word.startswith("!"):

@@ -43,7 +43,7 @@ _INHERITED: Final = (
     "allow-transfer", "allow-update", "allow-notify", "also-notify", "dnssec-policy",
     "auto-dnssec", "masterfile-format",
 )  # fmt: skip
-"""Options of a zone that `options` and `view` can state for all zones."""
+"""The zone options that can be inherited from an `options` or `view` statement."""
 
 _OPEN_TRANSFER: Final = (
     "allow-transfer is not set, and BIND before 9.20 lets everybody transfer then. Here nobody "

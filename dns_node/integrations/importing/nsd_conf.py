@@ -100,7 +100,7 @@ def _read_zone(
 
 
 def _find_clients(zone: Block, apex: WireName, left: list[Problem]) -> Addresses | None:
-    """Return the addresses that may ask for *zone*; None for all."""
+    """Return the addresses that ``allow-query`` admits for *zone*; None if the zone is public."""
     if "allow-query" not in zone.lines:
         return None
     networks: dict[str, list[str]] = {"NOKEY": [], "BLOCKED": []}

@@ -1,4 +1,4 @@
-"""How an import prints problems and commands."""
+"""Formats the importer's warnings and suggested commands."""
 
 import argparse
 import os

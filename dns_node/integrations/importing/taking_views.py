@@ -22,7 +22,7 @@ from dns_node.integrations.importing.views_setting import (
 
 @dataclass(slots=True)
 class ViewsSetting:
-    """Updates the setting `views` of *node* during an import from *source*, in two steps.
+    """Updates the cluster setting `views` in two steps during an import from *source*.
 
     `prepare` runs before zones are loaded. It gives no view access to an existing private zone,
     which may still contain the records of other views. `finish` runs afterwards, and gives each
@@ -80,8 +80,8 @@ class ViewsSetting:
                 self.remembered.zones[zone].listed = None
 
     def _lost(self, zone: str, views: set[str]) -> set[str]:
-        """Return the imported views that must lose access to *zone*, which now belongs to
-        *views*."""
+        """Return the names of the previously imported views that may no longer query the private
+        *zone*, given that only *views* may now."""
         if self.node.is_replacing:
             return set(self.remembered.views.get(self.source, ())) - views
         known = self.remembered.zones.get(zone)

@@ -17,9 +17,8 @@ Versions = Mapping[WireName, Sequence[Version]]
 
 @dataclass(frozen=True, slots=True)
 class _Right:
-    """A key's right to perform *verb* on the zone at *apex* in *view* ('' for the public view).
-    *is_apart* means that the view has its own variant of the zone, whose changes must not be
-    visible in all views."""
+    """A TSIG key's permission to update or transfer (*verb*) the zone at *apex* in *view* ('' for
+    the public view). *is_apart* means that the view has its own variant of the zone."""
 
     apex: WireName
     view: str
@@ -76,7 +75,8 @@ def _find_rights(versions: Versions) -> dict[str, list[_Right]]:
 
 
 def _place(rights: Sequence[_Right], listed: str | None, public: str) -> tuple[str, list[_Right]]:
-    """Return the view for a key with *rights* ('' for none), and the rights that the key keeps."""
+    """Choose the single view ('' for none) of a TSIG key that had *rights* on the old server.
+    Return that view and the rights that the key keeps."""
     if listed is not None:
         own = [each for each in rights if each.view == listed]
         if listed != public or not own:

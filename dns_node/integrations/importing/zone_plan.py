@@ -77,8 +77,8 @@ def splits_of(zone: ConfiguredZone) -> Iterator[Split]:
 
 
 def find_files(zone: ConfiguredZone, groups: Sequence[Group]) -> dict[str, str]:
-    """Return the zone file that each of *groups* is served from, by group name. Groups that can't
-    see *zone* are omitted."""
+    """Return the zone file from which the old server answers each of the planned views *groups*, by
+    view name. Views that can't see *zone* are omitted."""
     found = {} if zone.is_private else {group.name: zone.file for group in groups}
     for version in zone.versions:
         for group in groups:
@@ -89,8 +89,8 @@ def find_files(zone: ConfiguredZone, groups: Sequence[Group]) -> dict[str, str]:
 
 
 def plan_zone(read: ReadZone, groups: Sequence[Group]) -> ZonePlan:
-    """Return the plan that gives each of *groups* the answers that it got from the old server.
-    Raises InputError if overlays can't express the differences.
+    """Compute the base zone, view overlays and pools that give each planned view in *groups* the
+    same answers as the old server. Raises InputError if that is impossible.
 
     The base of a private zone contains only the records that all its views share: no view may see
     another view's records, not even briefly before its own overlay is stored.
@@ -118,8 +118,8 @@ def plan_zone(read: ReadZone, groups: Sequence[Group]) -> ZonePlan:
 
 
 def _tailor(contents: ZoneContents, tailoring: Tailoring, group: Group | None) -> Nodes:
-    """Return the zone's records as *group* sees them (None for clients in no group), including the
-    addresses that pools serve while all members are up."""
+    """Return the zone's records with the geo records for the view *group* applied (None: clients in
+    no view), and with the addresses that pools serve while all members are up."""
     if not tailoring:
         return contents.nodes
     nodes = {owner: found for owner, node in contents.nodes.items()

@@ -156,8 +156,8 @@ async def make(
 async def make_planned(
     call: Call, resource: Resource, plan: Callable[[LmdbReader], Edits | Awaitable[Edits]]
 ) -> Done:
-    """Like `make`, but *plan* computes the change from a snapshot while *resource* is locked.
-    *plan* may raise InputError and ActionError."""
+    """Lock *resource*, compute the edits by calling *plan* on a snapshot, and commit them like
+    `make`. Raises ActionError on failure."""
     store = call.api.store
 
     async def planning() -> Edits | Done:

@@ -11,7 +11,7 @@ from dns_node.config.network_ranges import spans_of
 from dns_node.diagnostics.errors import InputError, Problem
 
 Listed = dict[str, Any]
-"""One item of the setting, as JSON values."""
+"""One entry of the setting `views`, as parsed JSON."""
 
 _ANY: Final = ("0.0.0.0/0", "::/0")
 

@@ -37,7 +37,7 @@ _NO_NOTE: Final = ZoneNote()
 
 
 def read_zone_note(snapshot: LmdbReader, apex: WireName, view_name: str = "") -> ZoneNote:
-    """Return the note about the zone at *apex*, or its variant; the defaults if there is none."""
+    """Return the stored PowerDNS attributes of a zone or its variant, or else the defaults."""
     return parse_note(snapshot.value(zone_key(apex, view_name)), ZoneNote) or _NO_NOTE
 
 
@@ -51,9 +51,9 @@ def search_noted_variants(snapshot: LmdbReader, apex: WireName) -> Iterator[str]
 
 
 def search_keys(snapshot: LmdbReader, apex: WireName, view_name: str = "") -> Iterator[str]:
-    """Yield the store keys of all notes about the zone at *apex*, its records and its variants. The
-    key of the zone's own note comes first. With *view_name*, yield only the keys for that view's
-    variant."""
+    """Yield the store keys of all metadata (attributes, comments, disabled records) of the zone at
+    *apex* and its variants, the zone's attributes first. With *view_name*, yield only the keys of
+    that view's variant."""
     key = zone_key(apex, view_name)
     if snapshot.value(key) is not None:
         yield key

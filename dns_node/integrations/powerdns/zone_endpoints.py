@@ -65,7 +65,7 @@ from dns_node.wire.rrtypes import SOA
 from dns_node.wire.soa import serial_from, soa_serial, with_serial
 
 NOTES_AT_ONCE: Final = 4000
-"""Maximum number of notes written or deleted in one change; the rest follow in further changes."""
+"""Maximum number of metadata entries, such as comments, written or deleted in one change."""
 STAGED_RRSETS_MIN: Final = 20_000
 """A new zone with at least this many RRsets is loaded like a zone file, because one large change
 would block all other changes."""
@@ -332,7 +332,7 @@ _ZONE: Final = f"{replies.ZONES}/{{zone}}"
 
 
 def endpoints(files: ManagedFiles) -> tuple[Endpoint, ...]:
-    """Return the endpoints for zones; *files* loads the large ones."""
+    """Return the PowerDNS API's zone endpoints. *files* is used to load very large new zones."""
     return (
         Endpoint("GET", replies.ZONES, list_zones, None, ListQuery, is_search=True),
         Endpoint("POST", replies.ZONES, partial(create_zone, files), None, ZoneQuery, Any),

@@ -60,8 +60,7 @@ LEARNT_MAX: Final = 20_000
 """Maximum number of recent entries that are kept for rewriting when the cluster's key changes."""
 
 Entry = tuple[bytes, RRsetEntry]
-"""A cache entry, preceded by the id of the group that may use it: the workers that have the same
-resolver settings."""
+"""(group id, cache entry). Workers with the same resolver settings form a group."""
 
 _log = logging.getLogger("dns_node.shared_cache")
 
@@ -74,8 +73,8 @@ class SharedCache:
         self._slow = f"a reply takes longer than {wait_s * 1000:.0f} ms"
         self._seal: Seal | None = None
         self._last_seal: Seal | None = None
-        """The `Seal` for the most recently received cluster key. Unlike `_seal`, it is kept while
-        this node waits for a new key."""
+        """The authenticator for the last cluster key received, used to detect key changes. Unlike
+        `_seal`, it is kept while this node waits for a new key."""
         self._ahead_ms = self._flushed_ms = 0
         self._breaker = Breaker()
         self._workers: set[socket.socket] = set()
@@ -264,7 +263,7 @@ def _listen(data_directory: str) -> socket.socket:
 
 
 def main() -> int:
-    """Serve until the parent process ends this one."""
+    """Run the shared cache's helper process until the node stops it."""
     start = init_helper("dns-cache")
     logs.begin_logging(start["log_level"], start["log_format"], f"node {start['node']} cache")
     section = msgspec.convert(start["section"], SharedCacheSection)

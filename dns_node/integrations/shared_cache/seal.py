@@ -31,7 +31,7 @@ _STATE_BITS: Final = 0xFFFF & ~(USED | DUE)
 
 
 class Seal(msgspec.Struct, frozen=True):
-    """Composes and verifies entries with the 32-octet secret *key*."""
+    """Authenticates the cache entries stored in Redis, with the 32-octet secret *key*."""
 
     key: bytes
 

@@ -35,7 +35,7 @@ class SharedCacheSupervisor:
         orders.before_flush = self.tell
 
     def has_work(self) -> bool:
-        """Return whether the settings name servers for the shared cache."""
+        """Return whether any Redis servers are configured."""
         return bool(self._api.settings.recursion.shared_cache.servers)
 
     @task("looking after the shared cache", interval_s=1.0, has_work=has_work)
@@ -94,5 +94,5 @@ class SharedCacheSupervisor:
 
     @on(NodeEvent.STOP)
     def stop(self) -> None:
-        """End the process."""
+        """Stop the helper process."""
         self._processes.look({})

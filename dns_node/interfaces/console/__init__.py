@@ -1,1 +1,1 @@
-"""The text console: its verbs, on standard input and by `dns-node ctl`."""
+"""The text console, served on standard input and through `dns-node ctl`."""

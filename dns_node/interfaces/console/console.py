@@ -72,7 +72,7 @@ class Console:
         self._thread: threading.Thread | None = None
 
     def start(self) -> None:
-        """Begin to read.  Call it in the main thread."""
+        """Start the thread that reads console input. Call this from the main thread."""
         if self._is_terminal:
             import termios
 

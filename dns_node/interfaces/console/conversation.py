@@ -1,4 +1,4 @@
-"""The context in which a verb runs: its user, the node, an open transaction."""
+"""The state of a console session: its user, its node and any open transaction."""
 
 from dataclasses import dataclass, field
 

@@ -93,7 +93,8 @@ def _run_script(
     out: TextIO,
     err: TextIO,
 ) -> int:
-    """Run *script*, a sequence of (line, whether it was typed); return the worst exit status."""
+    """Send each line of *script* to the node; return the worst exit status. Each line comes with a
+    flag that says whether it was typed interactively."""
     worst, outcome = DONE, _Outcome(DONE)
     common = {"cwd": os.getcwd(), "output": output, "progress": True}
     for line, is_typed in script:
@@ -113,7 +114,8 @@ class _UnreadableError(Exception):
 
 
 def _read_standard_input() -> Iterator[tuple[str, bool]]:
-    """Yield the lines of standard input, and whether each was typed after the last reply."""
+    """Yield each line of standard input, and whether a user typed it after seeing the last
+    reply."""
     reader, is_terminal, is_typed = ScriptReader(0, SENT_CHARACTERS_MAX), os.isatty(0), False
     try:
         for line in reader:

@@ -40,7 +40,7 @@ TellingProgress = Callable[[Session], contextlib.AbstractContextManager[None]]
 
 
 class ControlProtocol(LineOnlyReceiver):
-    """One conversation: JSON lines in, their replies in the same order."""
+    """One connection of ``dns-node ctl``: reads JSON requests and answers them in order."""
 
     delimiter = b"\n"
     MAX_LENGTH = REQUEST_OCTETS_MAX
@@ -66,7 +66,7 @@ class ControlProtocol(LineOnlyReceiver):
         self._interface.end(self)
 
     def lineReceived(self, line: bytes) -> None:  # noqa: N802
-        """Run one line, or keep it until those before it are answered."""
+        """Queue a request; requests run one at a time, in order."""
         self._waiting.append(line)
         if len(self._waiting) >= QUEUE_MAX:
             self.transport.pauseProducing()
@@ -184,7 +184,7 @@ class ControlListener(Factory):
         self.run: Callable[[Any], Deferred[Any]] = ensureDeferred
 
     def buildProtocol(self, addr: Any) -> ControlProtocol:  # noqa: N802
-        """Return the protocol of one conversation."""
+        """Return the protocol for a new connection."""
         return ControlProtocol(self)
 
     def start(self) -> None:
@@ -214,12 +214,12 @@ class ControlListener(Factory):
         self._path.close()
 
     def begin(self, protocol: ControlProtocol, actor: str) -> Session | None:
-        """Return a session for a new conversation; None above the limit."""
+        """Register a new connection and return its session; None if there are too many."""
         if len(self._open) >= CONNECTIONS_MAX:
             return None
         self._open.add(protocol)
         return Session(Conversation(self._api, self._features, Actor("ctl", actor)))
 
     def end(self, protocol: ControlProtocol) -> None:
-        """Forget a conversation."""
+        """Unregister a closed connection."""
         self._open.discard(protocol)

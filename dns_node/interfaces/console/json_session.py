@@ -1,4 +1,4 @@
-"""``dns-node ctl -o json``: the verbs of the console answer with the JSON of the HTTP interface."""
+"""``dns-node ctl -o json``: prints the results of console commands as the HTTP API's JSON."""
 
 import json
 from typing import Any
@@ -27,15 +27,15 @@ class VerbText(msgspec.Struct):
 
 
 class JsonSession(Session):
-    """Answers each line of *talk* with one JSON document, and each error with a problem document
-    (RFC 9457).  Lines that only collect changes have no answer."""
+    """A console session that answers each command with a JSON document, and each error as in RFC
+    9457. Edits queued in a transaction produce no output."""
 
     def __init__(self, talk: Conversation):
         super().__init__(talk)
         talk.is_silent = True
 
     async def run(self, request: Request) -> VerbReply:
-        """Return the document for *request*."""
+        """Run the command *request* and return its result as JSON."""
         try:
             document = await self._document(request)
         except ActionError as error:
@@ -56,7 +56,7 @@ class JsonSession(Session):
         return _quote(result) if isinstance(result, VerbReply) else document_of(result)
 
     async def explain(self, line: str, error: Exception) -> VerbReply:
-        """Return the document for an *error*."""
+        """Return the RFC 9457 problem document for a *line* that failed with *error*."""
         return await _refusal(from_exception(error))
 
 

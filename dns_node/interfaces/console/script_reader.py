@@ -20,7 +20,8 @@ _MARKS: Final = (
 _MARK_OCTETS_MAX: Final = 4
 _LINE_END: Final = re.compile(r"\r\n?|\n")
 _UNREADABLE: Final = "\ud800"
-"""Replaces invalid UTF-16 or UTF-32. The node rejects lines with this character, but not U+FFFD."""
+"""Stands for undecodable UTF-16 or UTF-32 input. Unlike U+FFFD, it makes the node reject the
+line."""
 
 
 def split_lines(text: str) -> list[str]:

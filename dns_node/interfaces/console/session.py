@@ -54,7 +54,8 @@ class NotRunError(DnsNodeError):
 
 
 class Session:
-    """Runs the lines of the conversation *talk* sequentially. Calls of `handle` must not overlap.
+    """Runs one user's console commands in order; *talk* holds the session's state. Calls of
+    `handle` must not overlap.
 
     Transactions are atomic. A malformed BEGIN also opens a transaction, which is bound to fail;
     otherwise the following lines would be applied one by one.
@@ -131,7 +132,7 @@ class Session:
         )
 
     async def invoke(self, invocation: Invocation, call: Call) -> Any:
-        """Return the result of the action of *invocation*."""
+        """Call the action that *invocation* names with *call*, and return its result."""
         assert invocation.action is not None
         return await self.table.bind(invocation.action, self.talk.features)(call)
 

@@ -45,8 +45,7 @@ _BLANK = re.compile(r"[\s\ufeff\u200b\u2060]*")
 
 
 class Request(msgspec.Struct, frozen=True):
-    """One parsed line: its verb, what it asks for, its options, and the names of the options that
-    were *given*."""
+    """A parsed console command. *given* names the options that were set explicitly."""
 
     verb: Verb
     invocation: Invocation
@@ -99,7 +98,7 @@ _SESSION_VERBS: Final = (
         interfaces=("console",),
     ),
 )
-"""The verbs that the session runs itself."""
+"""The built-in verbs, which `Session` implements rather than a feature."""
 
 
 class VerbTable:
@@ -109,7 +108,7 @@ class VerbTable:
         actions = {run: (each, part) for each, run, part in declarations(features, Action)}
         self._classes = {run: part for run, (_, part) in actions.items() if isinstance(part, type)}
         self._actions: dict[str, tuple[Callable[..., Any], str]] = {}
-        """The function and the route of each verb that is declared with an action."""
+        """Maps a verb's name to its action's function and HTTP route."""
         verbs = list(_SESSION_VERBS)
         for verb, function, _ in declarations(features, Verb):
             if function in actions:

@@ -75,7 +75,7 @@ class Carrier(Protocol):
     service: Service
 
     def identify(self, head: "Head") -> HttpClient:
-        """Return the client of a request with this *head*."""
+        """Return the client of the request with the headers *head*, honouring trusted proxies."""
 
     def cut(self, request: "ClientRequest", response: HttpResponse) -> None:
         """Abort *request*, sending *response* if no reply has been started."""

@@ -68,7 +68,7 @@ class Connection(Protocol):
         """The requests whose headers have just been read."""
         self._head = read_head({})
         self._last_owner: tuple[object, str] = None, ""
-        """The headers and owner of the last request, cached because the next often has the same."""
+        """Cache for `find_owner`: the last request's headers, and its account or network."""
         self.is_secure = False
         self._secured: Any = None
         self._carrier: Any = None
@@ -157,7 +157,7 @@ class Connection(Protocol):
         return data[size_octets:]
 
     def identify(self, head: Head) -> HttpClient:
-        """Return the client of a request with this *head*."""
+        """Return the client of the request with the headers *head*, honouring trusted proxies."""
         if not head.is_forwarded:
             return self.client
         peer, local = (self.client.address, self.client.port), self.ends[1][0]

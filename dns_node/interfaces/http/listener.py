@@ -173,7 +173,7 @@ async def _in_parts(octets: bytes) -> AsyncGenerator[bytes, None]:
 
 @lru_cache(maxsize=256)
 def _compose_fields(content_type: str, headers: tuple[tuple[str, str], ...]) -> tuple[Field, ...]:
-    """Return the headers of a reply, without its length and its date."""
+    """Encode a reply's *headers* with the fixed ones; Content-Length and Date are added later."""
     found = {}
     own = (("Content-Type", content_type),) if content_type else ()
     for name, value in (*FIXED, *own, *headers):

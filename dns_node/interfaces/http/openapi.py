@@ -61,12 +61,12 @@ class Document:
 
 @functools.cache
 def _encode_document(features: tuple[Feature, ...]) -> bytes:
-    """Return the document as octets; composing it takes a tenth of a second."""
+    """Return the OpenAPI document as JSON. Cached, because building it takes 0.1 s."""
     return msgspec.json.encode(compose_document(features))
 
 
 def compose_document(features: Iterable[Feature]) -> dict[str, Any]:
-    """Return the document for the actions of *features*, as JSON values."""
+    """Build the OpenAPI document for the actions of *features*."""
     endpoints = [
         each.endpoint(run) for each, run, _ in declarations(features, Action) if each.route
     ]

@@ -165,8 +165,8 @@ async def change_account(
 
 
 def find_actor(snapshot: LmdbReader, token: str, interface: str, address: str) -> Actor | None:
-    """Return the actor for *token*, used at *interface* from *address*, or None if it is
-    invalid."""
+    """Authenticate *token*, which a client at *address* sent to *interface*. Return the client's
+    identity and permissions, or None if the token is invalid."""
     name, account = find_account(snapshot, token)
     if account is None or not is_token_of(account, token):
         return None
@@ -179,8 +179,8 @@ def is_token_of(account: AccountRow | None, token: str) -> bool:
 
 
 def find_account(snapshot: LmdbReader, token: str) -> tuple[str, AccountRow | None]:
-    """Return the account name in *token* and that account, or None if there is none. Raises
-    StoreError if this node does not have the cluster's accounts yet."""
+    """Return the account name at the start of *token*, and the stored account (None if there is
+    none). The token is not verified. Raises StoreError if this node has no cluster yet."""
     name, _, _ = token.rpartition("_")
     account = snapshot.account(name) if _is_name(name) else None
     if account is None:

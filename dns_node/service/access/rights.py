@@ -127,7 +127,8 @@ def _added(operations: Sequence[Operation], owner: WireName, view_name: str) -> 
 def _find_nodes(
     snapshot: ZoneSnapshot, header: ZoneHeader, view_name: str, owner: WireName
 ) -> tuple[Node, Node]:
-    """Return the RRsets at *owner* in the base zone (without signer records) and in a view."""
+    """Return two sets of RRsets at *owner*: the base zone's, without DNSSEC records, and the view's
+    own."""
     overlay = header.overlay(view_name)
     own = None if overlay is None else snapshot.node(overlay.zone_id, owner)
     return without_signing(snapshot.node(header.zone_id, owner)), own or {}

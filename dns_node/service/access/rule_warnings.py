@@ -16,8 +16,8 @@ _UNFIT_PARTS: Final = {
     "keys": ("on", "types"),
     "checks": ("types",),
 }
-"""For each verb, the rule clauses that don't apply to it. A rule with such a clause never allows
-that verb."""
+"""For each verb of a permission rule, the clauses that can't restrict it. A rule that combines them
+never allows that verb."""
 
 
 def find_rule_warnings(texts: Iterable[str], where: str = "") -> list[Problem]:

@@ -69,8 +69,8 @@ class Rule:
     text: str = field(default="", compare=False)
 
     def allows(self, need: Need, address: str, now_ms: int, interface: str = "") -> bool:
-        """Return whether this rule grants *need* at *now_ms* to a client at *address* ('' for a
-        local client) using *interface*."""
+        """Return whether this rule grants the permission *need* at *now_ms* to a client at
+        *address* ('' for a local client) using *interface*."""
         if self.interfaces and interface not in self.interfaces:
             return False
         is_in_all = "all" in self.verbs and need.verb != PLAIN_HTTP

@@ -29,8 +29,7 @@ class Access(enum.Enum):
     FILTERED = enum.auto()
     """The result contains only what the account may see."""
     BY_CHANGE = enum.auto()
-    """The action submits a change, and each operation in it is authorized when the change is
-    prepared."""
+    """The action submits a change, and the write path authorizes each of its operations."""
     CHECKED_INSIDE = enum.auto()
     """The right depends on stored data, so the action calls `Call.require` itself."""
 

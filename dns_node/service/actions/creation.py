@@ -13,8 +13,9 @@ from dns_node.service.actions.errors import ActionError
 def only_new(
     call: Call, what: str, *conditions: Precondition
 ) -> Iterator[tuple[Precondition, ...]]:
-    """Yield the preconditions for the change of *call*: *conditions* if it is create-only,
-    otherwise none. *conditions* must assert that the object named *what* does not exist.
+    """Context manager that implements `If-None-Match: *`. Yields the preconditions to attach to the
+    change: *conditions*, which assert that the object *what* does not exist, if *call* has that
+    header, and otherwise none.
 
     Preconditions are evaluated when the change is applied, so if two clients create the same object
     concurrently, one is rejected. That rejection is converted to `PRECONDITION_FAILED`.

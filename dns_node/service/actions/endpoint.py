@@ -60,8 +60,8 @@ class Upload:
 
 
 class Call(msgspec.Struct, frozen=True):
-    """One request: the node's *api*, the requesting *actor*, the path variables, the query and the
-    body.
+    """The context passed to an action: the node's *api*, the authenticated caller (*actor*), and
+    the request's path variables, query and body.
 
     *operation* is the operation id derived from the Idempotency-Key. *headers* have lower-case
     names. *session* is the session secret, or '' for token authentication. *is_secure* says whether
@@ -81,7 +81,7 @@ class Call(msgspec.Struct, frozen=True):
     ends: tuple[Place, Place] | None = None
     progress: NoteProgress = note_nothing
     options: Options | None = None
-    """The options of a console line; None over HTTP, where the query or the body has them."""
+    """The change options typed on the console; None over HTTP, where they are in the request."""
     working_dir: str = ""
     """The directory against which file names are resolved; '' is the node's own."""
 
@@ -105,7 +105,7 @@ class Call(msgspec.Struct, frozen=True):
             raise ActionError.of(Code.FORBIDDEN, f"{self.actor.name} has no right to {what}.")
 
     def may(self, need: Need) -> bool:
-        """Return whether the actor has this right."""
+        """Return whether the caller has the permission *need*."""
         return self.actor.may(need, self.api.store.now_ms())
 
     def may_see(self, row: HistoryRow) -> bool:

@@ -154,7 +154,7 @@ def _add(found: dict[str, Any], text: str) -> None:
 
 
 def _read(name: str, value: str) -> str | int | bytes:
-    """Return the value of an option, for its field of `Options`."""
+    """Parse and validate the *value* of the option *name*; options without a value give True."""
     match name:
         case "wait":
             if value.lower() not in WAITS:

@@ -1,4 +1,4 @@
-"""The parameter `after`, which continues a list where the last page ended."""
+"""Pagination cursors: the query parameter `after` says where the previous page ended."""
 
 import re
 from collections.abc import Callable
@@ -27,7 +27,7 @@ def read_parameter(name: str, read: Callable[[str], T], text: str | None) -> T |
 
 
 def read_name(after: str | None) -> WireName | None:
-    """Return the name after which a list continues."""
+    """Parse the pagination cursor *after* as a domain name; None for the first page."""
     return read_parameter("after", parse_name, after)
 
 

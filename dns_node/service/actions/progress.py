@@ -28,14 +28,13 @@ class Progress:
 
 
 class ProgressLine:
-    """The last line of a terminal, which shows the progress until it is cleared.  Files and pipes
-    get nothing."""
+    """A progress line that is redrawn in place on a terminal. Files and pipes get no output."""
 
     def __init__(self, stream: TextIO):
         self._stream, self._is_shown = stream, False
 
     def show(self, text: str) -> None:
-        """Show *text* in place of the last one."""
+        """Replace the progress line with *text*."""
         if self._stream.isatty():
             self._is_shown = True
             self._write(f"\r{text}\x1b[K")

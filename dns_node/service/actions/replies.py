@@ -163,7 +163,7 @@ def _visibility(found: Visibility | None) -> str:
 
 
 def describe_consequence(consequence: Consequence) -> Iterator[str]:
-    """Yield the lines that describe *consequence* to the user."""
+    """Yield the lines that describe *consequence*, a side effect of a change, to the user."""
     if isinstance(consequence, Hiding):
         yield from (f"warning: {line}" for line in describe_hiding(consequence))
     match consequence:

@@ -32,15 +32,15 @@ class Result(abc.ABC):
 
 
 def document_of(result: Any) -> Any:
-    """Return the JSON document for the *result* of an action.  Raises ActionError for the `Answer`
-    to a change that was not made."""
+    """Return the JSON document for the *result* of an action. Raises ActionError if the result is a
+    refused change, or one whose outcome is unknown."""
     if isinstance(result, Done | Refused | Unknown):
         return changed(result)
     return result.document() if isinstance(result, Result) else result
 
 
 class Change(msgspec.Struct, frozen=True):
-    """One operation requested by a console line, and the *subject* that names it in replies."""
+    """One edit parsed from a console line. Replies refer to the edit as *subject*."""
 
     edit: Operation
     subject: str
@@ -68,7 +68,8 @@ async def make(call: Call, request: Request, wanted: ChangeOptions) -> Changed:
 
 
 def options_of(call: Call, wanted: ChangeOptions | None = None) -> Options:
-    """Return the change options of *call*: those of its console line if any, otherwise *wanted*."""
+    """Return the options (dry run, force, etc.) for a change: those typed on the console if *call*
+    came from there, otherwise *wanted*, which come from the HTTP request."""
     if call.options is not None:
         return call.options
     wanted = wanted or ChangeOptions()

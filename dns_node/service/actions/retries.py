@@ -31,8 +31,8 @@ async def retrying(attempt: Callable[[], Awaitable[_Result]]) -> _Result:
 async def change_with_retries(
     change: Callable[[Options], Awaitable[Answer]], options: Options
 ) -> Answer:
-    """Call *change* through `retrying`, reusing the operation id so that it applies at most
-    once."""
+    """Call *change*, retrying temporary failures. Retries reuse the operation id, so the change is
+    applied at most once."""
     unknown = None
 
     async def attempt() -> Answer:

@@ -1,4 +1,4 @@
-"""Console verbs: how a line becomes the call of an action, and its result becomes lines.
+"""Declarations of console commands (verbs): how to parse their arguments and print results.
 
 A verb that stands for one action is declared with it, as ``@action(..., verb=Verb(...))``.  A verb
 with several forms is declared with `verb` on the function that reads its line and picks the action.
@@ -25,7 +25,7 @@ Render = Callable[[Any, Call], Iterable[str] | VerbReply | Awaitable[VerbReply]]
 """Turns the result of a call into lines; a `VerbReply` also sets the exit status."""
 
 Explain = Callable[[Exception, Call], VerbReply | None]
-"""Returns a verb's own text for an error of its action, or None for the standard text."""
+"""A verb's custom error formatter; it returns None to use the standard text."""
 
 
 class Invocation(msgspec.Struct, frozen=True):
@@ -55,7 +55,7 @@ class Invocation(msgspec.Struct, frozen=True):
 
 
 Read = Callable[[str, int], Invocation]
-"""Reads the text after a verb, given the default TTL.  Raises InputError."""
+"""A verb's argument parser, called with the text and the default TTL. Raises InputError."""
 
 Reader = TypeVar("Reader", bound=Read)
 
@@ -87,16 +87,16 @@ class Verb:
     has_data: bool = False
     """Whether the verb accepts record data, which may contain any octets."""
     is_collected: bool = False
-    """Whether the verb can be part of a transaction, provided that its body is a `Change`."""
+    """Whether the verb's edits can be queued between BEGIN and COMMIT."""
     may_lag: bool = False
-    """Whether it runs without waiting for the store to catch up with the cluster."""
+    """Whether the verb runs without waiting for the local store to catch up with the leader."""
     asks_workers: bool = False
     """Whether the verb sends requests to the worker processes. Status 503 is then reported as an
     unknown outcome, because a worker that did not reply in time may still do the work."""
     interfaces: tuple[str, ...] = ALL_INTERFACES
     places: str = ""
-    """For tab completion, one word per argument: its kind, such as ``zone``, or choices joined by
-    |."""
+    """The arguments, for tab completion. Each word is a kind, such as ``zone``, or a list of
+    choices, such as ``on|off``."""
     flags: tuple[str, ...] = ()
     """For tab completion, other words that may follow the arguments."""
 
@@ -123,5 +123,5 @@ def if_missing(line: str) -> Explain:
 
 
 def as_parse_error(error: Exception, call: Call) -> VerbReply | None:
-    """An `Explain` that shows the InputError behind *error*, if any, as a mistake in the line."""
+    """Format *error* as a parse error if it was caused by invalid input; otherwise return None."""
     return parse_error(error.__cause__) if isinstance(error.__cause__, InputError) else None

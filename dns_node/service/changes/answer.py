@@ -54,7 +54,8 @@ class Done(msgspec.Struct, frozen=True):
 
 @dataclass(frozen=True, slots=True)
 class Way:
-    """A way to get past a refusal: repeat the change with *option*, which has the given *effect*.
+    """A suggestion for overriding a refusal: repeat the change with *option*, such as ``force``.
+    *effect* describes what the option does.
 
     *line* is the complete console command, or '' if the change does not fit on one line.
     """
@@ -109,7 +110,7 @@ class JoinToken:
 
 
 TOLD_ONCE = "This was done before, and its token is shown only once"
-"""The reason given when a repeated request for a token is refused."""
+"""The refusal for a retried request that has already created its token."""
 
 Answer: TypeAlias = Done | Refused | Unknown
 
@@ -119,7 +120,7 @@ def answer_to(
     consequences: tuple[Consequence, ...] = (),
     visibility: Visibility | None = None,
 ) -> Answer:
-    """Return the answer for a command's *outcome*."""
+    """Convert the *outcome* of a Raft log command to the result that the client gets."""
     match outcome:
         case command.Applied(revision, has_changed, zones, notes):
             return Done(revision, has_changed, zones, notes, consequences, visibility)

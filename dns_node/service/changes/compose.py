@@ -1,5 +1,4 @@
-"""Builds the command to propose from operations, adding time, operation id, serial and new
-zones."""
+"""Builds the Raft log command for a change: its operations, timestamp, id and implicit zones."""
 
 import time
 from collections.abc import Sequence
@@ -139,8 +138,8 @@ def compose(
     assumed: tuple[Precondition, ...], candidates: tuple[ZoneTemplate, ...] = (),
     removals: tuple[Remove, ...] = (),
 ) -> Command:  # fmt: skip
-    """Return the command that applies *edits* if the *assumed* preconditions still hold, proposed
-    at *now_ms* with *operation_id*. *candidates* and *removals* come from `suggest_zones`."""
+    """Build the log command for *edits*, with the additional preconditions *assumed*. *candidates*
+    and *removals* describe zones to create automatically; see `suggest_zones`."""
     revision = options.if_revision
     conditions = () if revision is None else (StoreRevisionIs(revision),)
     return Command(

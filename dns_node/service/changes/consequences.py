@@ -38,14 +38,15 @@ class NamesReleased:
 
 @dataclass(frozen=True, slots=True)
 class NamesInherited:
-    """Pairs of (dropped zone, enclosing zone that now answers for its names)."""
+    """Notice that enclosing zones now answer for the names of deleted zones. *zones* holds pairs of
+    (deleted zone, enclosing zone)."""
 
     zones: tuple[tuple[WireName, WireName], ...]
 
 
 @dataclass(frozen=True, slots=True)
 class LocalNameServer:
-    """The only name server of the new zones *apexes* is *server*: no other machine can use it."""
+    """Warning that the new zones *apexes* got a name server that no other machine can use."""
 
     apexes: tuple[WireName, ...]
     server: WireName = LOCALHOST
@@ -96,7 +97,8 @@ class RecordsHidden:
 
 
 class Obstacle(Enum):
-    """The kind of object that takes precedence over a zone's records for a name."""
+    """The reason why stored records are not served: a child zone, a delegation, a DNAME or a
+    forwarding rule takes precedence."""
 
     ZONE = auto()
     DELEGATION = auto()
@@ -106,8 +108,9 @@ class Obstacle(Enum):
 
 @dataclass(frozen=True, slots=True)
 class RecordsUnanswered:
-    """An *obstacle* at the name *at* hides records of the zone *apex* in the view *view_name* (''
-    for all clients). *records* is their number, and *example* the owner and type of the first."""
+    """Warning that records of the zone *apex* are not served, because an *obstacle*, such as a
+    delegation, at the name *at* takes precedence. *view_name* is '' for all clients. *records* is
+    their number, and *example* the owner and type of the first."""
 
     apex: WireName
     obstacle: Obstacle
@@ -119,8 +122,7 @@ class RecordsUnanswered:
 
 @dataclass(frozen=True, slots=True)
 class WildcardHidden:
-    """Now that *name* exists, *wildcard* no longer supplies addresses for it, and it has no address
-    records of its own."""
+    """Warning that the new *name* has no addresses, and *wildcard* no longer supplies them."""
 
     name: WireName
     wildcard: WireName
@@ -139,8 +141,7 @@ class RouteShadowed:
 
 @dataclass(frozen=True, slots=True)
 class NamesBelowHidden:
-    """The zone *apex* was created to hold only that one name, but it also answers for all names
-    below it."""
+    """Warning that a zone created for the single name *apex* also shadows all names below it."""
 
     apex: WireName
 
@@ -149,7 +150,7 @@ Hiding = (
     NamesHidden | RecordsHidden | RecordsUnanswered | WildcardHidden | RouteShadowed
     | NamesBelowHidden
 )  # fmt: skip
-"""The consequences that make names or records unreachable (`hiding_warnings`)."""
+"""The warnings about names or records that a change makes unreachable."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -168,7 +169,7 @@ class IneffectiveSetting:
 
 @dataclass(frozen=True, slots=True)
 class ItemsGone:
-    """These *items* were removed from the list-valued *setting*."""
+    """Notice that *items* were removed from the list-valued *setting*."""
 
     setting: str
     items: tuple[str, ...]
@@ -217,7 +218,7 @@ class KeyMoved:
 
 @dataclass(frozen=True, slots=True)
 class UnknownKey:
-    """The view *view_name* lists *key*, but no account has this name."""
+    """Warning that the view *view_name* lists a TSIG *key* that does not exist."""
 
     key: str
     view_name: str
@@ -240,7 +241,8 @@ def find_missing_upstreams(made: Command, recursion: RecursionSection) -> Iterat
 
 
 def find_unseen(snapshot: StoreSnapshot, made: Command, settings: Settings) -> Iterator[ZoneUnseen]:
-    """Yield the zones where the command *made* added records for a view that can't see the zone."""
+    """Yield a warning for each private zone to which the command *made* added records for a view
+    that can't query that zone."""
     additions = [
         each
         for each in made.operations

@@ -28,7 +28,7 @@ from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import ALIAS, CNAME
 
 NAMED_MAX: Final = 20
-"""Maximum number of explicitly created zones per change that are checked individually."""
+"""Maximum number of explicitly created zones per change that are checked for shadowing."""
 
 _UNMISSED: Final = frozenset(
     map(parse_name, ("example.com.", "example.net.", "example.org.", "rpz."))
@@ -96,8 +96,8 @@ def may_make_zones(command: Command) -> bool:
 def find_new_zones(
     snapshot: ZoneSnapshot, operations: Sequence[Operation], *, is_name_only: bool
 ) -> NewZones:
-    """Return the zones that the valid *operations* add to *snapshot*. If they explicitly create
-    more than `NAMED_MAX`, as when a whole server is migrated, `named` is left empty."""
+    """Return the zones that *operations* would create, to be checked for shadowing. Explicitly
+    created zones are omitted if there are more than `NAMED_MAX`, as in a bulk import."""
     added: dict[WireName, Add | Replace] = {}
     for each in find_additions(operations):
         if snapshot.enclosing_zone(each.owner) is None:

@@ -61,7 +61,7 @@ class Extent:
 
     @property
     def has_more(self) -> bool:
-        """Whether the change affects more records than *first* shows."""
+        """Whether the change affects more records than are listed as samples in `first`."""
         come = self.records_added + self.records_created + self.unhidden
         return max(self.records_removed + self.hidden, come) + self.pools > FIRST_MAX
 
@@ -127,7 +127,8 @@ class _Count:
                 self.take(entry)
 
     def take_overlay(self, name: str, entries: Iterable[RRsetDiff]) -> None:
-        """Count the differences in the overlay called *name*."""
+        """Count the changed records of the view *name*, or the changed pools if *name* is
+        `POOLS`."""
         self.end = "" if name == POOLS else in_view(name)
         for entry in entries:
             if name == POOLS:
@@ -185,8 +186,8 @@ def find_extent(
     *,
     may_read: Callable[[WireName], bool] = lambda apex: True,
 ) -> Extent:
-    """Return the extent of the changes in *zones*. *snapshot* is either the store after the
-    changes, or the store before them if their *effects* are given.
+    """Count the zones and records affected by the diffs *zones*. *snapshot* is the store after the
+    change or, if the pending writes are passed as *effects*, before it.
 
     An actor who may delete or replace a whole zone is not necessarily allowed to read it, so sample
     records of that zone are included only if *may_read* returns true for its apex.
@@ -225,7 +226,7 @@ def _show_zone(count: _Count, sign: str, rows: Iterator[tuple[WireName, Node]]) 
 
 
 class _Store:
-    """Reads zones by id from *snapshot*, with the pending *effects* applied on top."""
+    """Reads zones by id from *snapshot*, as if the pending writes *effects* had been applied."""
 
     def __init__(self, snapshot: LmdbSnapshot, effects: Effects):
         self._snapshot, self._effects = snapshot, effects
@@ -296,8 +297,8 @@ class _Store:
                 count.take_rows(key, old_row, new_row)
 
     def _differing_rows(self, before: int, after: int) -> Iterator[tuple[bytes, bytes, bytes]]:
-        """Yield the owner keys whose rows differ, with both rows (b'': there is none).  Most rows
-        of a large zone are the same, and need not be parsed."""
+        """Yield (owner key, old row, new row) where the zones with ids *before* and *after* differ;
+        a missing row is b''. Rows are compared unparsed, because most are equal."""
         old = ((key[4:], value) for key, value in self._stored(before))
         new = ((key[4:], value) for key, value in self._stored(after))
         one, other = next(old, _END), next(new, _END)

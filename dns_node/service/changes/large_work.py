@@ -1,4 +1,4 @@
-"""Runs jobs that take seconds in threads, off the reactor, one job per actor at a time."""
+"""Runs slow jobs in threads, so that they don't block the reactor; one job per user at a time."""
 
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager

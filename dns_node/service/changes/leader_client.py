@@ -14,13 +14,14 @@ from dns_node.service.changes.lock_table import LEASE_S, WAIT_S_MAX, LockTable
 from dns_node.service.changes.resources import Resource
 
 SUBMISSION_OCTETS_MAX: Final = 80 * 1024
-"""Maximum size of an encoded submission; large enough for any UPDATE message."""
+"""Maximum encoded size of a change sent to the leader; large enough for any UPDATE message."""
 RENEW_S: Final = LEASE_S / 4
 KEY_OCTETS: Final = 8
 
 
 class LeaderClient:
-    """Calls the leader through *access*. *timeout_s()* returns the timeout for finding a leader.
+    """RPC client that sends changes and lock requests to the leader through *access*. *timeout_s()*
+    returns how long to wait for a leader.
 
     If the leader runs an older release without locks, the local table *locks* is used instead,
     which at least serializes this node's own changes.

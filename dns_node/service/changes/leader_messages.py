@@ -43,7 +43,8 @@ class _Actor(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Submission(msgspec.Struct, frozen=True, array_like=True):
-    """A change request with its actor, whom the calling member has already authenticated."""
+    """A change request as forwarded to the leader. The forwarding node has authenticated the
+    user."""
 
     operation_id: bytes
     sender: _Actor
@@ -54,7 +55,7 @@ class Submission(msgspec.Struct, frozen=True, array_like=True):
     def of(
         cls, operation_id: bytes, actor: Actor, request: Edits | Update, options: Options
     ) -> "Submission":
-        """Return the submission for *request*, which must not contain large zones."""
+        """Build the message that forwards *request*, whose `Edits.large` must be empty."""
         rules = None if actor.rules is None else tuple([rule.text for rule in actor.rules])
         sender = _Actor(
             actor.interface, actor.name, rules, actor.address, actor.account, actor.proof
@@ -132,8 +133,8 @@ class Denied(msgspec.Struct, frozen=True, array_like=True, tag="denied"):
 
 
 class Delegated(msgspec.Struct, frozen=True, array_like=True, tag="delegated"):
-    """The calling node must prepare the change itself, because it would block other changes on the
-    leader or depends on the caller's local state."""
+    """The leader's reply that the calling node must validate and propose the change itself, because
+    the change is slow to prepare or depends on that node's local state."""
 
 
 Decision = Applied | Denied | Unknown | Delegated

@@ -1,4 +1,4 @@
-"""The leader's change service: decides small changes itself, and grants locks for the rest."""
+"""The leader's RPC service: validates and proposes small changes, and grants locks for others."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -68,8 +68,8 @@ class LeaderService:
         calls.register(messages.UNLOCK, self._unlock)
 
     async def _change(self, node: str, arguments: bytes) -> bytes:
-        """Return the encoded decision on a submission. A retry shares the decision of the first
-        call; otherwise one call could be refused and the other applied later."""
+        """Serve a change RPC from *node*, and return the encoded result. A concurrent retry shares
+        the first call's result; otherwise one could be refused and the other applied later."""
         try:
             submission = messages.parse_submission(arguments)
         except msgspec.ValidationError:

@@ -46,14 +46,14 @@ _Prepared = Command | Answer | Edits
 
 
 class Store(Protocol):
-    """The part of `ReplicatedStore` that is used here."""
+    """The methods of `ReplicatedStore` that `LockedChanges` needs."""
 
     def shared_snapshot(self) -> LmdbReader:
         """Return a snapshot of the latest revision, for immediate use only."""
         ...
 
     def find_circumstances(self) -> Circumstances:
-        """Return this node's current `Circumstances`."""
+        """Return the settings, time and keys with which this node prepares changes."""
         ...
 
     def new_id(self) -> bytes:
@@ -215,7 +215,7 @@ class LockedChanges:
     async def _prepare(
         self, change: _Change, request: Edits | Undo | BringBack, operation_id: bytes
     ) -> _Prepared:
-        """Return the result of `prepare`, running it in another thread if it may be slow."""
+        """Validate *request* and build its log command, in another thread if that may be slow."""
         actor, options, given = change.actor, change.options, self._store.find_circumstances()
 
         def work(snapshot: LmdbReader) -> _Prepared:

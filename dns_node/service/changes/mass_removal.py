@@ -70,8 +70,8 @@ def _problem(what: str, part: int, whole: int, percent: int) -> Problem:
 
 
 def find_loss(snapshot: LmdbSnapshot, outcome: Outcome, effects: Effects) -> Loss:
-    """Return the data that a command removes, given its *outcome* and *effects* on *snapshot*. A
-    rejected command removes nothing. Losses from zone files are counted separately."""
+    """Count the zones and records that a command would remove from *snapshot*, given the *outcome*
+    and pending writes (*effects*) of a trial run. A rejected command removes nothing."""
     if isinstance(outcome, Rejected) or effects.history is None:
         return NO_LOSS
     dropped = sum(diff.zone_id_after == 0 for diff in effects.history.zones)
@@ -82,13 +82,13 @@ def find_loss(snapshot: LmdbSnapshot, outcome: Outcome, effects: Effects) -> Los
 
 
 def may_remove_much(operations: Sequence[Operation]) -> bool:
-    """Return whether *operations* may remove enough records to need evaluating for the guard."""
+    """Return whether *operations* might remove enough records to count as a mass deletion."""
     return sum(each.count_removed() for each in operations) >= RECORDS_MIN
 
 
 def removes_little(snapshot: StoreSnapshot, operations: Sequence[Operation]) -> bool:
-    """Return whether *operations* only replace or remove one RRset that is far too small to trigger
-    the guard, so that evaluation can be skipped."""
+    """Return whether *operations* only replace or remove one small RRset, so that the check for
+    mass deletion can be skipped."""
     if len(operations) != 1 or not isinstance(edit := operations[0], Remove | Replace):
         return False
     if edit.rrtype in (ANY, NS):  # In a signed zone, a delegation removes the denials below it.

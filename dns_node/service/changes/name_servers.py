@@ -51,8 +51,8 @@ def are_named(settings: Settings) -> bool:
 
 
 def answers_beyond_loopback(snapshot: StoreSnapshot, settings: Settings) -> bool:
-    """Return whether any node can be queried from another machine. Members missing from the
-    configuration, such as edges, count as reachable if the cluster spans several machines."""
+    """Return whether any node can be queried from another machine. Members that are not in the
+    configuration count as reachable if the cluster spans several machines."""
     if any(_is_reachable(settings, node) for node in settings.nodes):
         return True
     members = list(snapshot.members())
@@ -206,7 +206,7 @@ def describe_hint(apex: WireName, settings: Settings) -> str:
 
 
 def suggest_server(apex: WireName) -> str:
-    """Return a name for a name server of the zone at *apex*."""
+    """Return an example name server for the zone at *apex*, such as ``ns1.example.com``."""
     name = f"ns1.{name_text(apex)[:-1]}"
     is_fit = _HOST_NAME.fullmatch(name) and len(name) < 254 and not name.endswith(".arpa")
     return name if is_fit else "ns1.example.com"

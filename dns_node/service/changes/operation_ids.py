@@ -61,7 +61,8 @@ def resolve_update_id(snapshot: StoreSnapshot, actor: Actor, update: Update) -> 
 
 
 def compose_update_id(actor: Actor, octets: bytes, period: int, attempt: int = 0) -> bytes:
-    """Return the id for an *attempt* at the UPDATE message *octets*: the same on every node."""
+    """Derive an operation id from the UPDATE message *octets*, so that every node recognizes a
+    retransmission within the same time *period*."""
     parts = (actor.name, str(period), str(attempt))
     digest = sha256("\0".join(parts).encode() + b"\0" + octets).digest()
     # The period determines when this id expires, not the log index as for other ids.

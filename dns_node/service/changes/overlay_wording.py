@@ -40,8 +40,8 @@ def describe_member(member: PoolMember) -> str:
 
 
 def describe_pool_change(entry: RRsetDiff) -> str:
-    """Return a history line for an *entry* of `OverlayDiff.edited` in the `POOLS` overlay, such as
-    ``pool www.example.com.: 192.0.2.7 paused``."""
+    """Describe the change of a pool in *entry* as one line of the history, such as ``pool
+    www.example.com.: 192.0.2.7 paused``."""
     before, after = parse_pool(entry.before), parse_pool(entry.after)
     name = f"pool {name_text(entry.owner)}"
     if entry.after is None:

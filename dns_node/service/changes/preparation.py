@@ -1,4 +1,4 @@
-"""Turns a request into the command to propose, or into an answer if there is nothing to propose.
+"""Authorizes, validates and signs a change request, and builds the Raft log command for it.
 
 No I/O and no shared state, so this may run in any thread.
 """
@@ -68,8 +68,8 @@ QUICK_OCTETS_MAX: Final = SMALL_EDITS_MAX * ITEM_OCTETS
 
 
 class Circumstances(msgspec.Struct, frozen=True):
-    """The inputs to a change other than the store: the settings, the cluster time, the cluster keys
-    by id, the host, and the validation that the features declare."""
+    """The context for preparing a change, apart from the store: settings, cluster time, cluster
+    keys by id, the local host, and the features' validation hooks."""
 
     settings: Settings
     now_ms: int
@@ -192,8 +192,8 @@ def _seal_and_find_large(change: PendingChange, keys: Mapping[str, bytes]) -> Pe
 
 
 def _defer_to_signing(change: PendingChange) -> Answer | Edits:
-    """Return the edits of a change with large zones, for the caller to sign without a lock, or an
-    answer if the change is refused or a dry run."""
+    """Handle a change to zones that are too large to sign inline: return its edits, for the caller
+    to sign in the background, or the final result of a refusal or dry run."""
     snapshot, edits = change.snapshot, change.edits
     if refusal := _refuse_mass_removal(change, edits.loss or find_exchanged(snapshot, edits.large)):
         return refusal
@@ -207,8 +207,9 @@ def _sign(
     change: PendingChange, operation_id: bytes, assumed: tuple[Precondition, ...],
     keys: Mapping[str, bytes],
 ) -> Command | Answer | Edits:  # fmt: skip
-    """Return the signed command for *change*, an answer if signing already determines the outcome,
-    or edits whose large zones must be signed first."""
+    """Build the log command for *change*, with DNSSEC signatures. Returns an `Answer` instead if
+    the change is rejected or a no-op, and `Edits` if whole zones must first be signed in the
+    background."""
     snapshot, edits, options, now_ms = change.snapshot, change.edits, change.options, change.now_ms
     new_zones = suggest_zones(
         snapshot, edits.operations, change.settings, change.host, is_name_only=options.is_name_only
@@ -224,8 +225,8 @@ def _sign(
 
 
 def _try_out(change: PendingChange, command: Command, validation: Validation) -> Answer | None:
-    """Return a refusal for a mass deletion, the answer for a dry run, or otherwise None. *command*
-    is evaluated only if one of these checks needs it."""
+    """Simulate *command* if needed to answer a dry run or detect a mass deletion. Return the dry
+    run's result or the refusal, or None if the command should be proposed."""
     snapshot, edits, options = change.snapshot, change.edits, change.options
     is_guarded = not options.is_forced and edits.loss is None and may_remove_much(edits.operations)
     is_guarded = is_guarded and not removes_little(snapshot, edits.operations)

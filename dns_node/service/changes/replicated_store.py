@@ -97,7 +97,7 @@ LOOK_S: Final = 0.05
 
 IDS_AT_ONCE: Final = 64
 QUICK_ROW_OCTETS: Final = 16_384
-"""A larger history row is examined in another thread."""
+"""Maximum size of a history row that is checked for hidden records on the reactor's thread."""
 _UNEXAMINED_INTERFACES: Final = frozenset({SIGNER.interface, POOL_INTERFACE, "alias", "kv"})
 """Interfaces whose changes are not checked for hidden records, because they only maintain existing
 records or don't touch records at all."""
@@ -110,7 +110,7 @@ Planned = TypeVar("Planned")
 
 
 class FindKnown(Protocol):
-    """See `KnownDomains.find`."""
+    """A lookup of which domains exist in the DNS; see `KnownDomains.find`."""
 
     async def __call__(self, apexes: Collection[WireName], *, is_needed: bool) -> Known:
         """Return the domains that exist."""
@@ -316,8 +316,8 @@ class ReplicatedStore:
         return self._give_up(lost, operation_id) if lost and is_undecided else found
 
     def _give_up(self, error: NotServedError, operation_id: bytes) -> Answer:
-        """Return the answer to a request that no leader has answered. An outcome found in the local
-        store is final, even if the store is stale."""
+        """Return the result of a request that got no reply from a leader: the outcome recorded in
+        the local store if any, else "unknown" if the request may have arrived, else a refusal."""
         with suppress(StoreError):
             if not isinstance(found := resolve_id(self.shared_snapshot(), operation_id), bytes):
                 return answer_to(answer_of(found, operation_id))
@@ -354,8 +354,8 @@ class ReplicatedStore:
         options: Options,
         note_progress: NoteProgress,
     ) -> Answer:
-        """Await *deciding*, then run the steps that need no lock: signing large zones, waiting for
-        other nodes, and computing the change's extent."""
+        """Await the result of a change (*deciding*), then finish without a lock: sign large zones,
+        add warnings, wait for other nodes, and count the affected records."""
         try:
             answer = await deciding
         except (StoreError, BadSignatureError) as error:
@@ -422,8 +422,7 @@ class ReplicatedStore:
         return await deferToThread(look) if reactor.running else look()
 
     async def _explain_undo(self, actor: Actor, revision: int, answer: Refused) -> Refused:
-        """Return *answer*, replacing its conflicts with a clear message if *revision* is already
-        undone."""
+        """Improve the refusal *answer* of an UNDO: if *revision* is already undone, say so."""
         if answer.code in (Code.FORBIDDEN, Code.UNAVAILABLE):
             return answer
         with suppress(StoreError):
@@ -432,8 +431,8 @@ class ReplicatedStore:
         return answer
 
     async def _measure(self, actor: Actor, answer: Done) -> Done:
-        """Return *answer* with the `Extent` of its revision, if the history still has that
-        revision."""
+        """Add the counts of affected zones and records to *answer*, if the history still has
+        them."""
 
         may_read = actor.zone_reader(self.now_ms())
 
@@ -508,7 +507,7 @@ class ReplicatedStore:
         return await self._large_work.run(name, look)
 
     def find_circumstances(self) -> Circumstances:
-        """Return this node's current `Circumstances`."""
+        """Return the settings, time and keys with which this node prepares changes."""
         return Circumstances(
             self._settings(), self.now_ms(), self.keys(), self.host, self._validation
         )

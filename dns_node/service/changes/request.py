@@ -21,7 +21,7 @@ NAME_ONLY = "name-only"
 """The console keywords for `Options.is_forced` and `Options.is_name_only`."""
 
 WAITS = ("node", "quorum", "all")
-"""When to answer a change: once applied on this node, on a majority, or on all live members."""
+"""The values of the option `wait`: reply once this node, a majority, or all have the change."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -26,17 +26,17 @@ class Resource(msgspec.Struct, frozen=True, array_like=True):
 
     @classmethod
     def zone(cls, apex: WireName) -> "Resource":
-        """Return the zone at *apex*."""
+        """Return the lock identifier for the zone at *apex*."""
         return cls("zone", apex)
 
     @classmethod
     def setting(cls, name: str) -> "Resource":
-        """Return the setting *name*."""
+        """Return the lock identifier for the setting *name*."""
         return cls("setting", name.encode())
 
     @classmethod
     def account(cls, name: str) -> "Resource":
-        """Return the account *name*."""
+        """Return the lock identifier for the account *name*."""
         return cls("account", name.encode(errors="replace"))
 
 

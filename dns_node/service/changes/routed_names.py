@@ -29,8 +29,8 @@ _ADDRESS_LABELS: Final[dict[tuple[bytes, ...], int]] = {
 
 
 def read_routes(settings: Settings, routes: str | None, views: str | None) -> dict[str, Routes]:
-    """Return the route suffixes of each view, `PUBLIC` first, omitting views without routes.
-    *routes* and *views* are the stored values of the `ROUTES` and `VIEWS` settings."""
+    """Return the domains that the resolver forwards, by view; views with none are omitted, and
+    `PUBLIC` comes first. *routes* and *views* are the stored values of these two settings."""
     general = settings.recursion.routes if is_in_file(settings, ROUTES) else _parse_routes(routes)
     found = {PUBLIC: _suffixes(general)} if general else {}
     for section in sections_in_force(views, settings):

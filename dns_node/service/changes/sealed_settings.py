@@ -103,7 +103,7 @@ def _check_given(
 
 
 def has_passwords(operations: Iterable[Operation]) -> bool:
-    """Return whether *operations* may hold passwords that `seal_settings` seals."""
+    """Return whether *operations* change a setting that may contain passwords."""
     return not _SECRET_OF.keys().isdisjoint(changed_settings(operations))
 
 

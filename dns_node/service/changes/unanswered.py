@@ -87,7 +87,7 @@ def find_hiding(
     is_name_only: bool,
     reported: Collection[WireName] = (),
 ) -> list[Hiding]:
-    """Return the warnings for the change in *row*.
+    """Return warnings about the names and records that the change in *row* makes unreachable.
 
     Pre-existing records are named only if the actor *may_read* their zone. *reported* are the new
     zones for which `hidden_records` has already reported the hidden records of the parent's base
@@ -107,8 +107,8 @@ def find_hiding_ahead(
     may_read: Callable[[WireName], bool],
     options: Options,
 ) -> tuple[Hiding, ...]:
-    """Return the warnings for a dry run, whose change is not in *snapshot*. Records that new zones
-    hide in their parents are left to `hidden_records`, which knows the new zones' contents."""
+    """Like `find_hiding`, but for a dry run, whose change is not in *snapshot*. Parent records
+    hidden by a new zone are not reported here, but by `hidden_records`."""
     search = _Search(snapshot, row, settings, may_read)
     search.check_all(is_name_only=options.is_name_only)
     return tuple(search.warnings())
@@ -123,7 +123,7 @@ def _is_new_obstacle(change: RRsetDiff) -> bool:
 
 
 def _added(changes: Iterable[RRsetDiff]) -> Iterator[tuple[WireName, RRset]]:
-    """Yield the RRsets that have gained records by *changes*."""
+    """Yield (owner, RRset) for each RRset to which *changes* add records."""
     for each in changes:
         before = each.before.rdatas if each.before else ()
         if each.after and set(each.after.rdatas).difference(before):
@@ -216,7 +216,7 @@ class _Version:
 
 
 class _Search:
-    """Collects the warnings for the change in *row*."""
+    """Searches for the names and records that the change in the history *row* makes unreachable."""
 
     def __init__(
         self, snapshot: LmdbSnapshot, row: HistoryRow, settings: Settings,
@@ -241,7 +241,7 @@ class _Search:
         return [*unanswered, *self._others][:WARNINGS_MAX]
 
     def check_all(self, *, is_name_only: bool) -> None:
-        """Check the records, the zones and the routes that the change has added."""
+        """Collect warnings about all records, zones and forwarding rules added by the change."""
         for zone in self._row.zones:
             self._check_zone(zone)
             if _is_new_zone(zone):
@@ -257,7 +257,8 @@ class _Search:
                 self._check_old(above[0], apex, view_name, has_base=has_base)
 
     def _check_zone(self, zone: ZoneDiff) -> None:
-        """Check the records that the change has put into *zone* and into its views."""
+        """Collect warnings about records that were added to *zone* or its views but aren't
+        served."""
         apex, header = zone.apex, self._snapshot.zone(zone.apex)
         if header is None or header.zone_id != zone.zone_id_after or is_secondary(header):
             return
@@ -292,7 +293,7 @@ class _Search:
                     break
 
     def _check_new_routes(self) -> None:
-        """Check the routes that the change has added against the zones."""
+        """Collect warnings about new forwarding rules that conflict with existing zones."""
         before = self._read_routes({each.key: each.before for each in self._row.settings})
         shadowed: set[WireName] = set()
         for view_name, routes in self._routes.items():

@@ -210,7 +210,7 @@ def _check_change(zone: _Zone, record: Record) -> None:
 
 
 _Step = Record | Remove
-"""A record to add, or a removal."""
+"""One action of the update section: a record to add, or a removal."""
 
 
 class _Changes:
@@ -222,7 +222,7 @@ class _Changes:
         """The RDATA by owner and type after the records processed so far."""
 
     def read(self, record: Record) -> Iterator[_Step]:
-        """Yield the steps for *record*, or nothing if the RFC says to ignore it."""
+        """Yield the additions and removals that *record* asks for; none if RFC 2136 ignores it."""
         owner = record.owner
         if owner not in self._nodes:
             before = self._zone.node(owner)

@@ -25,7 +25,7 @@ from dns_node.store.history import HistoryRow
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 
 LAST: Final = 100
-"""The default order."""
+"""The default *order* of a hook, which runs it after those with a lower one."""
 
 
 class PendingChange(msgspec.Struct, frozen=True):
@@ -43,8 +43,8 @@ class PendingChange(msgspec.Struct, frozen=True):
 
 
 class AcceptedChange(msgspec.Struct, frozen=True):
-    """A *command* that was applied, or accepted by a dry run. `Occasion` documents what *snapshot*
-    and *history* hold. *settings* are this node's effective settings."""
+    """The argument of a warning hook: a *command* that was applied or passed a dry run. The
+    contents of *snapshot* and *history* depend on the `Occasion`."""
 
     snapshot: LmdbSnapshot
     command: Command
@@ -57,7 +57,7 @@ class Stage(Enum):
     reveals nothing to an unauthorized actor."""
 
     NO_EFFECT = auto()
-    """The change only removes records that are not there.  No other stage follows."""
+    """The only stage for a no-op change, one that just removes records that don't exist."""
     NOT_SMALL = auto()
     """Runs only if an operation is not small (`is_small`), such as one on a setting or a pool, so
     guards here don't slow down small changes. Passwords in settings are not encrypted yet."""
@@ -69,13 +69,12 @@ class Occasion(Enum):
     """The kind of change that triggers a warning hook."""
 
     SETTINGS_CHANGED = auto()
-    """The snapshot is the store after the change.  There is no history if no value has changed."""
+    """Settings were written. Hooks see the store after the change; no history row for a no-op."""
     ZONES_CHANGED = auto()
-    """A change without settings that may have created or deleted a zone, or any change without
-    settings while a view has private zones. The snapshot is the store after the change, and the
-    history is None."""
+    """Zones may have been created or deleted, or data changed while private zones exist. Hooks see
+    the store after the change, and no history row. Not used if settings changed too."""
     DRY_RUN = auto()
-    """The snapshot is the store before the change, and the history is what it would record."""
+    """A dry run. Hooks see the unchanged store, and the history row that would be written."""
 
 
 Rewrite = Callable[[PendingChange], Edits]
@@ -115,7 +114,7 @@ def warning(occasion: Occasion, *, order: int = LAST) -> Callable[[Warner], Warn
 
 
 class Validation:
-    """The rewrites, guards and warnings of *features*, each kind in the order in which it runs."""
+    """The registry of all validation hooks that *features* declare, sorted in running order."""
 
     def __init__(self, features: Sequence[Feature]):
         steps = sorted(declarations(features, _Step), key=lambda found: found[0].order)

@@ -32,12 +32,13 @@ from dns_node.service.signing.zone_keys import (
 
 
 def begin_early(keys: ZoneKeys, longest_ttl_s: int, now_ms: int) -> ZoneKeys:
-    """Return *keys* for a zone that gets its first signatures now."""
+    """Return *keys* in the state for a newly signed zone: CDS records are withheld until the
+    unsigned records have expired from caches."""
     return replace(keys, delegation=EARLY, delegation_ms=after_caches_ms(now_ms, longest_ttl_s))
 
 
 def begin_ending(keys: ZoneKeys, ds_ttl_s: int, now_ms: int) -> ZoneKeys:
-    """Return *keys* for a zone whose parent is to delete its DS records, which have *ds_ttl_s*."""
+    """Return *keys* in the state that asks the parent to delete the zone's DS records."""
     ds_ttl_s = max(ds_ttl_s, keys.ds_ttl_s)
     return replace(keys, delegation=ENDING, delegation_ms=0, ds_ttl_s=ds_ttl_s, since_ms=now_ms)
 

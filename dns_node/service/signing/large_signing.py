@@ -66,7 +66,7 @@ T = TypeVar("T")
 
 
 class SignedStore(Protocol):
-    """The part of `ReplicatedStore` that is used here."""
+    """The methods of `ReplicatedStore` that `LargeSigning` needs."""
 
     keys: Callable[[], Mapping[str, bytes]]
 
@@ -87,19 +87,20 @@ class SignedStore(Protocol):
         ...
 
     async def change(self, actor: Actor, request: Edits) -> Answer:
-        """Make a change."""
+        """Apply the edits in *request* atomically through the Raft log."""
         ...
 
     async def change_as_planned(
         self, actor: Actor, resources: Collection[Resource], plan: Plan, options: Options
     ) -> Answer:
-        """Make the change that *plan* returns under a lock on *resources*."""
+        """Lock *resources*, call *plan* to compute the edits, and apply them."""
         ...
 
 
 @dataclass(slots=True)
 class Ahead:
-    """The staged rows of a zone, which are up to date as of the revision *since*."""
+    """A zone being signed in the background. Its unpublished rows are stored under the id *stage*,
+    and reflect the store at revision *since*."""
 
     zone: LargeZone
     stage: bytes
@@ -170,7 +171,7 @@ class LargeSigning:
     async def _sign(
         self, actor: Actor, edits: Edits, options: Options, note: NoteProgress, ahead: list[Ahead]
     ) -> Answer:
-        """Write the rows of all large zones, and publish them."""
+        """Sign each large zone of *edits* into a staging area, then publish them all at once."""
         started = [Ahead(zone, secrets.token_bytes(OPERATION_ID_OCTETS)) for zone in edits.large]
         ahead += started
         if any(each.edited is not None for each in edits.large):
@@ -217,7 +218,8 @@ class LargeSigning:
             _check(answer)
 
     async def _catch_up(self, ahead: Ahead) -> Remainder:
-        """Stage the changes made to the zone since its rows were written, until few remain."""
+        """Sign and stage the names that were edited while the zone was being signed. Repeat until
+        the rest fits into the final command, and return that rest."""
         while True:
             now_ms, keys = self._store.now_ms(), self._store.keys()
             work = partial(
@@ -233,7 +235,7 @@ class LargeSigning:
             ahead.since = left.revision
 
     async def _write(self, stage: bytes, octets: bytes) -> Answer:
-        """Stage one slice. Idempotent, so it is retried if the outcome is unknown."""
+        """Write one batch of signed rows to *stage*. Retried if the outcome is unknown."""
         edits = Edits((StageRows(stage, msgspec.Raw(octets), is_single=True),))
         answer = await _insist(partial(self._store.change, SIGNER, edits))
         if isinstance(answer, Unknown):
@@ -241,7 +243,7 @@ class LargeSigning:
         return answer
 
     async def _delete(self, stages: list[bytes]) -> None:
-        """Delete any of *stages* that exist. Never raises."""
+        """Discard the unpublished rows in the staging areas *stages*. Never raises."""
         with suppress(StoreError):
             with self._store.snapshot() as snapshot:
                 found = tuple(each for each in stages if snapshot.stage(each) is not None)

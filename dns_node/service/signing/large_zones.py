@@ -145,7 +145,8 @@ def find_exchanged(snapshot: LmdbSnapshot, zones: Iterable[LargeZone]) -> Loss:
 def find_current(
     snapshot: LmdbSnapshot, zones: Iterable[LargeZone], keys: Mapping[str, bytes]
 ) -> tuple[LargeZone, ...]:
-    """Return *zones* refreshed from *snapshot*, which may have changed while they were queued."""
+    """Reload the ids, keys and edits of *zones*, which may have changed while queued for
+    signing."""
     found = []
     for zone in zones:
         header = snapshot.zone(zone.apex)
@@ -162,8 +163,8 @@ def find_current(
 
 @dataclass(frozen=True, slots=True)
 class Remainder:
-    """The work that remains at *revision* for a zone whose rows are staged: the signed *nodes* to
-    write on top of them, and the *conditions* under which the zone is then complete."""
+    """The final step of signing a large zone in the background: the *nodes* that changed meanwhile,
+    up to *revision*, and the preconditions for publishing the zone."""
 
     revision: int
     nodes: PutSigned
@@ -184,7 +185,8 @@ def find_remainder(
     keys: Mapping[str, bytes],
     now_ms: int,
 ) -> Remainder:
-    """Return the `Remainder` for *zone*, whose rows as of revision *since* are staged in *stage*.
+    """Sign the names of *zone* that changed after revision *since*, and build the operations that
+    publish them together with the already signed rows in *stage*.
 
     Raises InputError if the rows can no longer be published, and ReplacedError if the whole zone
     was replaced meanwhile, so that signing must start over.

@@ -23,7 +23,7 @@ SERVERS_MAX: Final = 13
 ADDRESSES_MAX: Final = 2
 """Maximum number of addresses queried per server and IP version."""
 _NO_ROUTE: Final = (errno.ENETUNREACH, errno.EAFNOSUPPORT, errno.EADDRNOTAVAIL)
-"""The errors of a machine that lacks an IP version."""
+"""The errno values that mean that this machine has no IPv4 or no IPv6 connectivity."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -49,8 +49,8 @@ _SIGNED: Final = (PutSigned, PublishRows, RestoreZone)
 def sign_overlays(
     snapshot: LmdbSnapshot, command: Command, keys: Mapping[str, bytes], now_s: int
 ) -> Command:
-    """Return the already signed *command*, extended with the published rows for the overlays of the
-    signed zones that it changes. A command that affects no such zone is returned unchanged."""
+    """Extend *command*, whose changes to base zones are already signed, with signed records for the
+    views and pools of those zones. It is returned unchanged if they have none."""
     apexes = dict.fromkeys(_find_with_overlays(snapshot, command.operations))
     if not apexes:
         return command  # The common case.
@@ -95,8 +95,8 @@ def _find_with_overlays(
 
 
 class _OverlaidZone:
-    """Derives the overlays' published rows for the signed zone that results from *change*. With
-    *is_whole*, all rows are derived again, not only the affected ones."""
+    """Signs the views and pools of the zone that results from *change*. With *is_whole*, all their
+    names are signed again, not only the affected ones."""
 
     def __init__(
         self,
@@ -126,7 +126,7 @@ class _OverlaidZone:
         return self._changed[owner] if owner in self._changed else self._stored(owner)
 
     def derive(self) -> Iterator[tuple[str, WireName, tuple[RRset, ...]]]:
-        """Yield (overlay name, owner, RRsets) for each published row that changes."""
+        """Yield (overlay name, owner, signed RRsets) for each name whose served records change."""
         for change in self._overlays:
             overlay, rows = change.overlay, dict[WireName, Node]()
             self._published_id = overlay.published_id

@@ -57,7 +57,7 @@ class Signed(msgspec.Struct, array_like=True):
 
 
 class Begun(msgspec.Struct, array_like=True):
-    """The first reply to an order: the store *revision* from which the rows are read."""
+    """The signing process's first message: the store *revision* at which it reads the zone."""
 
     revision: int
 
@@ -94,8 +94,8 @@ def encode_slices(nodes: Nodes, size_octets_max: int = SLICE_OCTETS_MAX) -> Iter
 
 
 class SigningProcess:
-    """A child process that carries out *order*. Given *store*, the path of an LMDB environment, it
-    signs a whole zone read from there. Otherwise it signs the parts sent with `give`."""
+    """A child process that signs the zone described by *order*. Given *store*, the path of an LMDB
+    environment, it reads the zone itself. Otherwise it signs the batches sent with `give`."""
 
     def __init__(self, order: Order, store: str = ""):
         try:

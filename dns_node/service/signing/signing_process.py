@@ -58,7 +58,7 @@ _Row = tuple[bytes, bytes]
 
 
 class PartSigner:
-    """Signs parts of the zone that *order* names."""
+    """Signs batches of names of the zone described by *order*."""
 
     def __init__(self, order: Order):
         self._apex, self._apex_node = order.apex, parse_node(order.apex_row)
@@ -177,7 +177,7 @@ def read_zone(store: str, order: Order, output: IO[bytes]) -> None:
 
 
 def main() -> int:
-    """Carry out one order; return the exit status."""
+    """Serve one signing request from standard input; return the exit status."""
     start = init_helper("dns-sign")
     order = read_message(sys.stdin.buffer, Order)
     if order is None:

@@ -43,7 +43,7 @@ a record with a huge TTL from delaying a rollover for years."""
 
 SIGNING, PUBLISHED, WANTED, ACTIVE, LEAVING = "signing", "published", "wanted", "active", "leaving"
 UNKNOWN, EARLY, OFFERED, SECURE, ENDING = "unknown", "early", "offered", "secure", "ending"
-"""The states of the `delegation`."""
+"""The states of a zone's DS record at its parent; the module `delegation` explains them."""
 
 DELETE_CDS: Final = RRset(CDS, KEY_TTL_S, (bytes(5),))
 DELETE_CDNSKEY: Final = RRset(CDNSKEY, KEY_TTL_S, (b"\0\0\3\0\0",))
@@ -119,7 +119,7 @@ class ZoneKeys(msgspec.Struct, frozen=True):
 
     @property
     def is_separate(self) -> bool:
-        """Whether the newest keys are a KSK and a ZSK."""
+        """Whether the zone uses a separate KSK and ZSK, or will after the current rollover."""
         return self.keys[-1].pair.role != CSK
 
     @property
@@ -191,7 +191,7 @@ def own_rrsets(apex: WireName, keys: ZoneKeys) -> tuple[RRset, ...]:
 
 
 def parent_rrsets(apex: WireName, keys: ZoneKeys) -> tuple[RRset, ...]:
-    """Return the CDNSKEY and CDS records of the zone; none while a DS record would be too early."""
+    """Return the zone's CDNSKEY and CDS RRsets; none while caches may still hold unsigned data."""
     if keys.delegation == EARLY:
         return ()
     if keys.delegation == ENDING:
@@ -332,7 +332,7 @@ _NEXT: Final = {
     WANTED: "remove the DNSKEY record of the old key",
     LEAVING: "remove the signatures of the old key",
 }
-"""A description of the step that follows each state."""
+"""For each rollover state, the description of the next step that operators are shown."""
 
 
 def is_changing(keys: ZoneKeys, stepped: ZoneKeys) -> bool:

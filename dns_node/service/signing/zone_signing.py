@@ -354,7 +354,7 @@ def _concerns_many(snapshot: LmdbSnapshot, change: ZoneChange, keys: ZoneKeys) -
 def _plan_ahead(
     snapshot: LmdbSnapshot, change: ZoneChange, keys: ZoneKeys, edited: Command
 ) -> LargeZone:
-    """Return the `LargeZone` to sign in advance for *change*, an effect of the command *edited*."""
+    """Describe the background signing job for a zone *change* caused by the command *edited*."""
     apex, header = change.apex, snapshot.zone(change.apex)
     assert header is not None
     return LargeZone(
