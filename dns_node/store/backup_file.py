@@ -290,7 +290,7 @@ def copy_out(path: Path, manifest: BackupManifest, target: BinaryIO | None) -> N
                 if target is not None:
                     target.write(chunk)
             if left or whole.hexdigest() != manifest.sha256:
-                raise _bad(path, "is damaged: its checksums do not fit together.")
+                raise _bad(path, "is damaged: its checksums are inconsistent.")
             if target is not None:
                 target.flush()
                 os.fsync(target.fileno())

@@ -36,8 +36,8 @@ def current_generation(data_directory: Path) -> int | None:
         raise StoreError(f"cannot read {pointer}: {error}.") from error
     if not text.isdigit():
         raise StoreError(
-            f"{pointer} holds {text[:20]!r}, not the number of a generation. Write the highest "
-            "number among the directories beside it into it."
+            f"{pointer} holds {text[:20]!r}, not the number of a generation. Set it to the highest "
+            "number among the directories next to it."
         )
     return int(text)
 

@@ -94,7 +94,7 @@ def take_copy(source: Path, data_directory: Path) -> GeoContents:
     """
     stamp, fresh = stamp_of(source), data_directory / f"{GEO_COPY}.new"
     if not source.is_file() or stamp[1] > SIZE_OCTETS_MAX:
-        raise ValueError(f"it is not a file of up to {SIZE_OCTETS_MAX >> 30} GiB")
+        raise ValueError(f"it is not a regular file of at most {SIZE_OCTETS_MAX >> 30} GiB")
     try:
         with open(source, "rb") as old, new_file(fresh) as new:
             while part := old.read(1 << 20):
@@ -117,7 +117,7 @@ def _open(path: Path) -> "Reader":
     try:
         return maxminddb.open_database(path)
     except (maxminddb.InvalidDatabaseError, ValueError):
-        raise ValueError("it is not a whole database in MaxMind's format") from None
+        raise ValueError("it is not a complete database in MaxMind's format") from None
 
 
 def _check(reader: "Reader") -> GeoContents:

@@ -23,7 +23,7 @@ def check_reach(snapshot: LmdbSnapshot, revision: int) -> None:
     if earliest <= revision <= meta.revision:
         return
     if revision > meta.revision:
-        what, hint = "is not there yet", f"The last revision here is {meta.revision}."
+        what, hint = "does not exist yet", f"The last revision here is {meta.revision}."
     else:
         what = "is older than the remaining history"
         hint = f"The earliest available revision is {earliest}; use an older backup."

@@ -28,7 +28,7 @@ def wrong_schema(found: int | None) -> str:
     if found is None:
         return "no schema: it is damaged, or not a store."
     if found > STORE_SCHEMA:
-        hint = "A newer release wrote it; run that one, or a still newer one."
+        hint = "A newer release wrote it; run that release or a later one."
     else:
         hint = f"Run a release that reads both {found} and the next schema first."
     return f"schema {found}, and this release reads {max(READABLE)}. {hint}"

@@ -50,7 +50,7 @@ class SharedStore:
             # The pointer is replaced, never changed.
             if (version := (found.st_ino, found.st_mtime_ns)) != self._seen or not self._tables:
                 generation = current_generation(self._data_directory)
-                assert generation is not None, "it was there"
+                assert generation is not None, "CURRENT is never removed"
                 tables = Tables(generation_path(self._data_directory, generation), may_write=False)
                 check_schema(tables)
                 self._tables, self._seen = tables, version

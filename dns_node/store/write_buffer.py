@@ -124,6 +124,6 @@ def failure(tables: Tables, error: lmdb.Error) -> StoreError:
     else:
         what = text
     return StoreError(
-        f"cannot write the store {tables.path}: {what}. Nothing was changed; the node goes on "
-        "answering DNS from what it has. Free some space, then changes are taken again."
+        f"cannot write the store {tables.path}: {what}. Nothing was changed; the node keeps "
+        "answering DNS queries. Free some space so that it can accept changes again."
     )

@@ -22,14 +22,14 @@ PROBE_SIZE_OCTETS = 256 * 1024
 _FULL = (errno.ENOSPC, errno.EDQUOT)
 
 _HINTS = {
-    errno.EROFS: "It is on a read-only file system; name another with --data-dir.",
-    errno.EACCES: "Give this user the right to write there, or name another with --data-dir.",
-    errno.EPERM: "Give this user the right to write there, or name another with --data-dir.",
+    errno.EROFS: "It is on a read-only file system; choose another with --data-dir.",
+    errno.EACCES: "Give this user write permission, or choose another directory with --data-dir.",
+    errno.EPERM: "Give this user write permission, or choose another directory with --data-dir.",
     errno.ENOSPC: "The disk is full; free some space. Nothing was lost.",
-    errno.EDQUOT: "The disk quota is used up; free some space. Nothing was lost.",
+    errno.EDQUOT: "The disk quota is exceeded; free some space. Nothing was lost.",
     errno.ELOOP: f"The file {LOCK_NAME} in it is a symbolic link; remove it.",
-    errno.EEXIST: "A part of the path is a file; name another with --data-dir.",
-    errno.ENOTDIR: "A part of the path is a file; name another with --data-dir.",
+    errno.EEXIST: "A part of the path is a file; choose another with --data-dir.",
+    errno.ENOTDIR: "A part of the path is a file; choose another with --data-dir.",
 }
 
 
@@ -47,7 +47,7 @@ def make(path: str, owner: User | None) -> None:
                 if not part.is_dir():  # another node that is starting was faster
                     raise
     except OSError as error:
-        raise _problem(path, "cannot be made", error) from None
+        raise _problem(path, "cannot be created", error) from None
 
 
 def _make_one(path: Path, owner: User | None) -> None:
@@ -132,7 +132,7 @@ def lock(
             os.close(descriptor)
             raise InputError([
                 Problem(path, f"is in use by another node (process {holder or 'unknown'}).",
-                        "Stop that one first, or give this node its own --data-dir."),
+                        "Stop that node first, or give this node its own --data-dir."),
             ]) from None  # fmt: skip
     note(descriptor, ())
     return descriptor
@@ -166,6 +166,6 @@ def has_store(path: str) -> bool:
 
 
 def _problem(path: str, what: str, error: OSError) -> InputError:
-    hint = _HINTS.get(error.errno or 0, "Name another with --data-dir.")
+    hint = _HINTS.get(error.errno or 0, "Choose another directory with --data-dir.")
     reason = (error.strerror or str(error)).lower()
     return InputError([Problem(f"data directory {path}", f"{what}: {reason}.", hint)])

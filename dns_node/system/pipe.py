@@ -44,7 +44,7 @@ def compose_control_message(message: dict[str, Any]) -> bytes:
     """Return the octets of one message; ValueError when it is too large for a channel."""
     octets = json.dumps(message, separators=(",", ":")).encode() + b"\n"
     if len(octets) > LONG_MESSAGE_OCTETS_MAX:
-        raise ValueError(f"a control message of {len(octets)} octets")
+        raise ValueError(f"control message too large: {len(octets)} octets")
     return octets
 
 

@@ -359,7 +359,7 @@ def _problem(host: str, port: int, error: OSError, key: str = "query_loc") -> Pr
         hint = (f"Ports below 1024 need root or CAP_NET_BIND_SERVICE; or set {key} to a port "
                 "above 1023.")  # fmt: skip
     elif error.errno == errno.EADDRNOTAVAIL:
-        hint = f"This machine has no such address (`ip addr` shows those it has); see {key}."
+        hint = f"This machine has no such address (`ip addr` lists its addresses); see {key}."
     elif error.errno == errno.ENODEV:
         hint = f"`ip link` shows the interfaces of this machine; see {key}."
     elif lacks_interface(host):

@@ -70,7 +70,7 @@ def test_nodes_that_were_all_renumbered_find_each_other_by_the_configuration(
     new = cluster.config["nodes"]["1"]["raft_loc"]
     cluster.write_config()
     cluster.start_all()
-    tried = f"node 1 is not reachable at {old}; {new}, its address in the configuration, is tried"
+    tried = f"node 1 is not reachable at {old}; also trying its configured address {new}"
     logs = [line for process in cluster.processes.values() for line in process.err.since()]
     assert any(tried in line for line in logs), logs
     assert int(cluster.status(2)["revision"]) >= int(revision)

@@ -80,7 +80,7 @@ def kill_in_transfer(cluster: Cluster, n: int) -> None:
 def wait_installed(cluster: Cluster, n: int, sender: int) -> None:
     """Wait until node *n* has gone on with its transfer, and installed what came."""
     err = cluster.processes[n].err
-    err.wait_for(r"the snapshot goes on at octet \d+")
+    err.wait_for(r"resuming the snapshot transfer at octet \d+")
     set_rate(cluster, sender, 0)
     err.wait_for("installed a snapshot", deadline_s=60)
     set_rate(cluster, sender, 1)

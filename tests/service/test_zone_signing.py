@@ -149,7 +149,7 @@ def test_undo_of_an_order_says_what_changes_the_signing(node):
     order(node, "on")
     with node.store.snapshot() as snapshot:
         answer = undo(node, snapshot.revision())
-    assert isinstance(answer, Refused) and "DNSSEC changes how" in answer.reasons[0]
+    assert isinstance(answer, Refused) and "the DNSSEC command" in answer.reasons[0]
 
 
 def test_a_zone_that_comes_back_with_another_key_too_is_signed_only_when_told_to(node):

@@ -11,12 +11,12 @@ from dns_node.store.rows import Member
 
 UNKNOWN = PeerRefusal(
     "unknown",
-    "the key belongs to no member; a new node, or one whose data directory was emptied, comes in "
+    "the key belongs to no member; a new node, or one whose data directory was emptied, must join "
     "with --join HOST:PORT and a token (JOIN-TOKEN on a voter makes one)",
 )
 OTHER_FOUNDING = PeerRefusal(
     "founding",
-    "the founding secrets differ; copy the file founding-secret, which lies beside the data "
+    "the founding secrets differ; copy the file founding-secret, which is next to the data "
     "directory, from one founder to the others and start them again",
 )
 BAD_TOKEN = PeerRefusal(

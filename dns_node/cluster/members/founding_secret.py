@@ -54,7 +54,7 @@ def open_founding_secret(path: Path) -> bytes:
             os.link(fresh, path)
         fresh.unlink()
     except OSError as error:
-        what = f"cannot be made: {(error.strerror or str(error)).lower()}."
+        what = f"cannot be created: {(error.strerror or str(error)).lower()}."
         hint = "Let the node write there, or copy the file from the machine of another founder."
         raise InputError([Problem(str(path), what, hint)]) from error
     return _read(path)

@@ -164,7 +164,7 @@ def evaluate_hello(ours: Hello, theirs: Hello, expected_node: str | None) -> Pee
             "schema",
             f"the cluster of node {theirs.node} is at schema {theirs.schema}, and the release of "
             f"node {ours.node} ({ours.version}) reads {OLDEST_SCHEMA} to {STORE_SCHEMA}; "
-            "upgrade it to the release in between first",
+            "upgrade it to an intermediate release first",
         )
     if theirs.node == ours.node:
         text = f"two data directories run as node {ours.node}; stop one of them"
@@ -172,13 +172,13 @@ def evaluate_hello(ours: Hello, theirs: Hello, expected_node: str | None) -> Pee
     if expected_node is not None and expected_node != theirs.node:
         return PeerRefusal(
             "wrong-node",
-            f"node {theirs.node} answers where node {expected_node} should; check raft_loc",
+            f"node {theirs.node} answered at the address of node {expected_node}; check raft_loc",
         )
     if ours.cluster_uuid and theirs.cluster_uuid and ours.cluster_uuid != theirs.cluster_uuid:
         return PeerRefusal(
             "cluster",
             f"node {theirs.node} belongs to cluster {theirs.cluster_uuid}, "
-            f"node {ours.node} to cluster {ours.cluster_uuid}; clusters never mix",
+            f"node {ours.node} to cluster {ours.cluster_uuid}; clusters can't be merged",
         )
     return None
 

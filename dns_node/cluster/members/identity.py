@@ -49,7 +49,7 @@ def open_identity(data_directory: Path, node: str = "") -> NodeIdentity:
         identity = _parse(path, path.read_bytes())
         if node and identity.node not in ("", node):
             what = f"is the data directory of node {identity.node}, not of node {node}."
-            raise InputError([Problem(str(data_directory), what, "Give each node its own.")])
+            raise InputError([Problem(str(data_directory), what, "Use one for each node.")])
         return identity
     except FileNotFoundError:
         pass
@@ -107,7 +107,7 @@ def _parse(path: Path, octets: bytes) -> NodeIdentity:
     try:
         wire = msgspec.json.decode(octets, type=_Wire)
     except (msgspec.MsgspecError, UnicodeDecodeError) as error:
-        what, hint = f"is damaged: {error}.", "Restore it from a backup of this very directory."
+        what, hint = f"is damaged: {error}.", "Restore it from a backup of the same directory."
         raise InputError([Problem(str(path), what, hint)]) from error
     if wire.format != FORMAT:
         what = f"has format {wire.format}; this release reads {FORMAT}."

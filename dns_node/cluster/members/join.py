@@ -57,7 +57,7 @@ async def join(
             case Redirect(node, raft_loc) if location == seed != raft_loc:
                 # Follow only one redirect per attempt: the peers are not authenticated yet, and two
                 # of them could redirect to each other forever.
-                log.info("node {node} at {location} leads", node=node, location=raft_loc)
+                log.info("the leader is node {node} at {location}", node=node, location=raft_loc)
                 location = raft_loc
                 continue
             case TryLater(why):
@@ -65,12 +65,12 @@ async def join(
             case _:
                 reason = "there is no leader at the moment"
         if reactor.seconds() >= until_s:
-            hint = "See whether a majority of its cluster runs, and try again."
+            hint = "Check that a majority of the cluster's voters is running, and try again."
             raise InputError([Problem(f"--join {seed}", f"{reason}.", hint)])
         if reason != said:
             log.info(
-                "not joined yet, and trying on: {reason}; if this lasts, see whether {seed} is the "
-                "raft_loc of a member, and its port open to this machine",
+                "not joined yet, retrying: {reason}; if this persists, check that {seed} is the "
+                "raft_loc of a member, and that its port is open to this machine",
                 reason=reason,
                 seed=seed,
             )

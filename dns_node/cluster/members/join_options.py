@@ -69,7 +69,7 @@ def check_alone(launch: Launch) -> Launch:
     members = open_identity(path).members if (path / "node.json").exists() else ()
     if {member.node for member in members} <= {launch.node.id}:
         return launch
-    what = "is the data directory of a node that has joined others."
+    what = "is the data directory of a node that has joined a cluster."
     hint = "Add --join HOST:PORT and its addresses, as when it joined (without a token)."
     raise InputError([Problem(str(path), what, hint)])
 

@@ -37,7 +37,7 @@ REMOVED = (
     "join again"
 )
 FULL = (
-    f"the cluster has {EDGES_MAX} edges, with those that are away; remove some with REMOVE-MEMBER, "
+    f"the cluster has {EDGES_MAX} edges, including absent ones; remove some with REMOVE-MEMBER, "
     "or lower members.edge_absence_s_max"
 )
 
@@ -106,7 +106,7 @@ class JoinService:
         row = self._log.tokens().get(token)
         whole = find_whole(token, peer.token_nonce, self._voters_keys()) if token else ""
         if token and not whole:
-            return TryLater(f"node {self._node} leads, and has no cluster key yet")
+            return TryLater(f"node {self._node} is the leader, but has no cluster key yet")
         if known is not None and known.fingerprint == peer.fingerprint:
             return self._prove(whole, peer)
         is_kept = known is not None and not known.fingerprint and known.token == token != b""

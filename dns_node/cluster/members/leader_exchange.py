@@ -61,7 +61,7 @@ class LeaderExchange:
                 await self._ask(before, to)
             await deferLater(self._reactor, LOOK_S)
         wanted = f"node {to}" if to else "another voter"
-        return f"node {self._leader() or before} still leads; see whether {wanted} is up to date"
+        return f"node {self._leader() or before} still leads; check that {wanted} is up to date"
 
     async def _ask(self, leader: str, to: str) -> str:
         if leader == self._node:
@@ -74,7 +74,7 @@ class LeaderExchange:
             finally:
                 channel.close()
         except (ChannelClosedError, WireError) as error:
-            return f"node {leader}, which leads, did not answer: {error}"
+            return f"the leader, node {leader}, did not answer: {error}"
 
     async def serve(self, channel: SideChannel) -> None:
         """Start a leadership transfer at the request of a voter. Other peers are disconnected
@@ -88,7 +88,7 @@ class LeaderExchange:
         if self._transfer(to):
             return ""
         return (
-            f"node {to} can't lead now: it is no voter, not connected, or far behind"
+            f"node {to} can't lead now: it is not a voter, not connected, or far behind"
             if to
             else "no other voter is connected and up to date"
         )

@@ -128,7 +128,7 @@ def _explain(failure: Failure, location: str) -> None:
             Problem(
                 f"raft_loc {location}",
                 f"cannot listen here: {why.lower()}.",
-                f"See who does with `ss -ltnp 'sport = :{port}'`, stop it, or change raft_loc.",
+                f"Find the program with `ss -ltnp 'sport = :{port}'`, stop it, or change raft_loc.",
             )
         ]
     )

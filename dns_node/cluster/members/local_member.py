@@ -440,7 +440,7 @@ class LocalMember:
     async def _open_channel(self, kind: str, node: str) -> SideChannel:
         location = self.members.location(node)
         if not location:
-            raise ChannelClosedError(f"where node {node} listens is not known")
+            raise ChannelClosedError(f"the address of node {node} is unknown")
         return await self.links.request(kind, location, node)
 
     async def _install(self, directory: Path, manifest: SnapshotManifest) -> None:

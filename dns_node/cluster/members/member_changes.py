@@ -79,7 +79,7 @@ class MemberChanges:
         if token_row is None:
             return Rejected((BAD_TOKEN.text,))
         if token_row.is_reusable:
-            return Rejected(("a join token for several nodes reserves no place",))
+            return Rejected(("a reusable join token can't be used to reserve a member id",))
         member = Member(node, "", "learner", raft_loc, key)
         return await self._log.propose((PutMember(member, key),), actor)
 
@@ -104,7 +104,7 @@ class MemberChanges:
         deadline_s = self._reactor.seconds() + REMOVAL_S
         while isinstance(outcome, Applied) and node in self._log.members():
             if self._reactor.seconds() > deadline_s:
-                note = f"node {node} is leaving; it is gone once most other voters are connected"
+                note = f"node {node} is leaving; its removal needs a majority of the other voters"
                 return Applied(outcome.revision, outcome.changed, outcome.zones, (note,))
             await deferLater(self._reactor, 0.05)
         return outcome

@@ -191,7 +191,7 @@ def check_removal(node: str, members: Mapping[str, Member], connected: frozenset
         return ""
     rest = {other for other, member in members.items() if member.role == "voter"} - {node}
     if not rest:
-        return f"node {node} is the only voter; the cluster would be gone"
+        return f"node {node} is the only voter and can't be removed"
     if len(rest & connected) * 2 <= len(rest):
         missing = ", ".join(sorted(rest - connected))
         return f"without node {node} there would be no majority: {missing} can't be reached"

@@ -187,7 +187,7 @@ class MembershipDriver:
         except Exception as error:
             if repr(error) != self._fault:
                 self._fault = repr(error)
-                log.failure("a step of the membership failed")
+                log.failure("membership update failed")
 
     def frame_received(self, node: str, body: bytes) -> None:
         """Handle a `Welcome` in which the leader *node* tells this node that it is a member. A
@@ -213,7 +213,7 @@ class MembershipDriver:
                 self._welcomed = {each.node: each for each in welcome.members}
                 self._dial()
             return False
-        log.info("welcomed by cluster {uuid}", uuid=welcome.cluster_uuid)
+        log.info("joined cluster {uuid}", uuid=welcome.cluster_uuid)
         self._welcomed = {each.node: each for each in welcome.members}
         self._learn_cluster(welcome.cluster_uuid)
         self._log.form(frozenset(welcome.voters), welcome.members)
@@ -412,4 +412,4 @@ class MembershipDriver:
         elif self._failed != change:
             # Each step tries again; log it once.
             self._failed = change
-            log.warn("membership: {change} not yet: {why}", change=change, why=result)
+            log.warn("membership: {change} failed, will retry: {why}", change=change, why=result)

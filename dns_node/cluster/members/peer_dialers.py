@@ -120,8 +120,8 @@ class PeerDialers:
             return
         self._said.add((peer, location))
         log.info(
-            "node {peer} is not reachable at {first}; {location}, its address in the "
-            "configuration, is tried too",
+            "node {peer} is not reachable at {first}; also trying its configured "
+            "address {location}",
             peer=peer,
             first=first,
             location=location,

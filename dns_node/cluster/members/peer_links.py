@@ -251,7 +251,7 @@ class PeerLinks:
         connection."""
         if self._unauthenticated.may_shake_hands(connection.number):
             return True
-        self.report(connection, "handshakes_refused", "begins too many handshakes")
+        self.report(connection, "handshakes_refused", "started too many handshakes")
         connection.abort()
         return False
 
@@ -260,7 +260,7 @@ class PeerLinks:
         self._connections.pop(connection.number, None)
         self._unauthenticated.remove(connection.number)
         if reason.check(SSL.Error):
-            what = f"fails the handshake (mutual TLS 1.3): {reason.value}"
+            what = f"failed the handshake (mutual TLS 1.3): {reason.value}"
             self.report(connection, "tls_failed", what)
         self._leave(connection)
         self._sides.ended(connection, f"the connection has ended: {reason.getErrorMessage()}")

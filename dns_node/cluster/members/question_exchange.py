@@ -50,5 +50,5 @@ class QuestionExchange:
 async def _receive(channel: SideChannel) -> bytes:
     octets = await channel.receive(ANSWER_S)
     if len(octets) > MESSAGE_OCTETS_MAX:
-        raise WireError(f"{len(octets)} octets in one message")
+        raise WireError(f"message too large: {len(octets)} octets")
     return octets

@@ -104,7 +104,7 @@ class SnapshotSender:
         try:
             fetch = parse_snapshot_message(await channel.receive())
             if not isinstance(fetch, Fetch):
-                raise WireError("something other than a fetch")
+                raise WireError("an unexpected message instead of a snapshot request")
         except WireError as error:
             log.warn("node {node} sent {error}", node=channel.peer.node, error=error)
             channel.abort()
@@ -263,7 +263,7 @@ class SnapshotReceiver:
         if self._is_busy or self._reactor.seconds() - self._tried_at_s < TRY_AGAIN_S:
             return
         taking = Deferred.fromCoroutine(self.take(node))
-        taking.addErrback(lambda failure: log.failure("a snapshot failed", failure))
+        taking.addErrback(lambda failure: log.failure("snapshot transfer failed", failure))
 
     async def take(self, node: str) -> bool:
         """Fetch a snapshot from *node*, check it and install it.  Return whether that succeeded;
@@ -282,7 +282,7 @@ class SnapshotReceiver:
                 channel.abort()
                 raise
         except (ChannelClosedError, WireError, StoreError, OSError) as error:
-            log.warn("the snapshot from node {node} broke off: {why}", node=node, why=error)
+            log.warn("snapshot transfer from node {node} failed: {why}", node=node, why=error)
             return False
         finally:
             self._is_busy = False
@@ -312,7 +312,7 @@ class SnapshotReceiver:
             await self._in_thread(_begin_partial, self._directory, manifest)
         elif offset:
             log.info(
-                "the snapshot goes on at octet {offset} of {size}",
+                "resuming the snapshot transfer at octet {offset} of {size}",
                 offset=offset, size=manifest.size_octets,
             )  # fmt: skip
         while offset < manifest.size_octets:
@@ -322,7 +322,7 @@ class SnapshotReceiver:
         if not await self._in_thread(_finish_partial, self._partial / FILE_NAME, manifest):
             # Every chunk was right but the whole is not, so no part can be trusted.
             await self._in_thread(shutil.rmtree, self._directory, True)
-            raise WireError("a snapshot whose checksum is wrong")
+            raise WireError("snapshot checksum mismatch")
         return manifest
 
     def _in_thread(self, function: Callable[..., Any], *arguments: Any) -> "Deferred[Any]":

@@ -84,7 +84,7 @@ def make_chunk(offset: int, octets: bytes) -> Chunk:
 def check_chunk(chunk: SnapshotMessage, offset: int, manifest: SnapshotManifest) -> Chunk:
     """Return *chunk* if it is complete and the next one at *offset*; raises WireError otherwise."""
     if not isinstance(chunk, Chunk):
-        raise WireError("something other than the next chunk")
+        raise WireError("unexpected message instead of the next chunk")
     expected = min(CHUNK_OCTETS, manifest.size_octets - offset)
     if chunk.offset != offset or len(chunk.octets) != expected:
         raise WireError(f"a chunk out of order at octet {chunk.offset}")
@@ -105,14 +105,14 @@ def check_manifest(
     if isinstance(manifest, NoSnapshot):
         raise WireError(f"no snapshot: {manifest.why}")
     if not isinstance(manifest, SnapshotManifest):
-        raise WireError("something other than a manifest")
+        raise WireError("unexpected message instead of a manifest")
     if cluster_uuid and manifest.cluster_uuid != cluster_uuid:
         raise WireError(f"a snapshot of cluster {manifest.cluster_uuid}, not of {cluster_uuid}")
     # An older store would lose entries that this node has acknowledged.
     if manifest.index <= applied_index:
-        raise WireError(f"a snapshot at entry {manifest.index}, not after {applied_index}")
+        raise WireError(f"snapshot index {manifest.index} is not after local index {applied_index}")
     if manifest.size_octets > free_octets:
         raise WireError(
-            f"a snapshot of {manifest.size_octets} octets, and only {free_octets} are free"
+            f"the snapshot needs {manifest.size_octets} octets, but only {free_octets} are free"
         )
     return manifest

@@ -33,7 +33,7 @@ class StatisticsExchange:
         finally:
             channel.close()
         if len(octets) > ANSWER_OCTETS_MAX:
-            raise WireError(f"{len(octets)} octets of statistics")
+            raise WireError(f"statistics too large: {len(octets)} octets")
         return octets
 
     async def serve(self, channel: SideChannel) -> None:

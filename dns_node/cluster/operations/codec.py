@@ -54,7 +54,7 @@ class Codec:
         try:
             return _with_tuples(self._decoder.decode(octets))
         except NOT_MSGPACK as error:
-            raise CodecError(f"not an encoding of the raft core: {error}") from error
+            raise CodecError(f"malformed raft data: {error}") from error
 
     def dump(self, value: object, file: Any, protocol: int | None = None) -> None:
         """Write the octets of *value* to *file*."""
@@ -67,7 +67,7 @@ class Codec:
     def _compose_node(self, value: Any) -> msgspec.msgpack.Ext:
         if isinstance(value, self._node_class):
             return msgspec.msgpack.Ext(NODE_EXTENSION, str(value.id).encode())  # type: ignore
-        raise TypeError(f"the raft core wants to encode a {type(value).__name__}")
+        raise TypeError(f"cannot encode a raft value of type {type(value).__name__}")
 
     def _parse_node(self, code: int, data: memoryview) -> Any:
         if code != NODE_EXTENSION or len(data) > NODE_ID_OCTETS_MAX:

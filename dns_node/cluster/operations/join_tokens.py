@@ -62,7 +62,7 @@ def read_limits(
     if ttl_s is None:
         ttl_s = 0 if is_reusable else TTL_S
     elif not 1 <= ttl_s <= most_s:
-        raise ValueError(f"such a token is valid for 1 second to {most_s // 86_400} days")
+        raise ValueError(f"the token's lifetime must be 1 second to {most_s // 86_400} days")
     if role not in TOKEN_ROLES:
         raise ValueError('a token can be limited to the role "edge" only')
     found = tuple(str(ip_network(text)) for text in networks)

@@ -220,7 +220,7 @@ class RaiseSchema(LogOperation, frozen=True, tag="schema"):
 
     def carry_out(self, draft: Draft) -> None:
         if self.schema > STORE_SCHEMA:
-            what = f"the cluster goes on with schema {self.schema}"
+            what = f"the cluster has switched to schema {self.schema}"
             raise UnknownSchemaError(
                 f"{what}, and this release reads {STORE_SCHEMA}; upgrade this node."
             )

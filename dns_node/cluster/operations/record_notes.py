@@ -114,7 +114,7 @@ def write(
     if len(octets) > VALUE_OCTETS_MAX and isinstance(note, RecordNote):
         octets = msgspec.json.encode(replace(note, given={}))  # Only the spelling is lost.
     if len(octets) > VALUE_OCTETS_MAX:
-        raise BadText(f"comments and disabled records have more than {VALUE_OCTETS_MAX} octets")
+        raise BadText(f"comments and disabled records exceed {VALUE_OCTETS_MAX} octets")
     if key is None:
         return
     value, before = octets.decode(), snapshot.value(key)

@@ -126,9 +126,9 @@ def _reverse(
         preconditions.append(SettingIs(setting.key, setting.after))
     if not operations:
         what = "; ".join(row.others) or "it changed only the serial of a zone"
-        hint = "UNDO covers zone data, keys and settings." if row.others else "Serials never fall."
+        hint = "UNDO covers zone data, keys and settings." if row.others else "Serials only rise."
         if _changes_signing_keys(row):
-            hint += " DNSSEC changes how a zone is signed."
+            hint += " Use the DNSSEC command to change how a zone is signed."
         raise _refusal(f"revision {row.revision} can't be undone ({what}).", hint)
     return tuple(operations), tuple(preconditions)
 
@@ -188,7 +188,7 @@ def bring_back_parts(
         is_edited = found.diff or in_overlays
         if is_edited and dead is not None and is_signed(snapshot.node(past.zone_id, apex)):
             what = f"{name} is signed, and was deleted or replaced since."
-            hint = f"First write UNDO {name} {dead.revision - 1}, then this line again."
+            hint = f"First run UNDO {name} {dead.revision - 1}, then repeat this command."
             raise _refusal(what, hint)
         operations.append(RestoreZone(apex, past.zone_id))
         operations += [_put_back(apex, entry) for entry in _edited(snapshot, found)]
@@ -354,7 +354,7 @@ def _why_missing(snapshot: StoreSnapshot, revision: int) -> str:
             "node has just made it, try again."
         )
     if revision >= meta.history_horizon:
-        return f"revision {revision} changed only keys; the history keeps the newest such changes."
+        return f"revision {revision} changed only keys; only recent key changes are kept."
     return f"that change is not kept any more; history begins at revision {meta.history_horizon}."
 
 

@@ -28,8 +28,8 @@ REPEAT_S = 0.05
 """An identical ack is suppressed within this interval, because a message that only advances the
 commit index needs no ack."""
 
-LEADER_CHANGED = "the leader has changed; look at the members before trying again"
-NOT_LEADING = "this node does not lead"
+LEADER_CHANGED = "the leader has changed; check the member list before trying again"
+NOT_LEADING = "this node is not the leader"
 
 
 class Consensus:
@@ -156,7 +156,7 @@ class Consensus:
         not enforce. *on_end* receives '' once the change is committed, otherwise the reason for the
         failure."""
         if self._change is not None:
-            on_end("another change of the members is under way")
+            on_end("another membership change is in progress")
         elif self.core is None or not self.may_propose(QUORUM_CONTACT_S):
             on_end(NOT_LEADING)
         else:

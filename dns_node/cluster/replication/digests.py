@@ -70,8 +70,8 @@ class Digests:
         is_new = node not in self.alarms
         self.alarms[node] = text = AlarmText(
             f"the store of node {node} differs from this one: after entry {index} its digest is "
-            f"{digest.hex()[:16]}, here it is {own.hex()[:16]}. One of them is damaged: see which "
-            "by STATUS on all nodes, move that node's data directory away and let it join again.",
+            f"{digest.hex()[:16]}, here it is {own.hex()[:16]}. One of them is damaged: compare "
+            "STATUS on all nodes, move the damaged node's data directory away and let it rejoin.",
             f"Node {node} and this node hold different data after the same changes (entry {index}),"
             " so one of them is damaged. Find the node that differs from all others, move its data "
             "directory away, and let it join again.",

@@ -52,7 +52,7 @@ class Incoming:
             return self._take(node, parse_envelope(octets))
         except CodecError as error:
             self._faults.report("bad_frames", f"node {node}", f"sent {error}")
-            self._on_expel(node, "sent a frame that is not understood")
+            self._on_expel(node, "sent a malformed frame")
             return False
 
     def _take(self, node: str, envelope: Envelope) -> bool:
@@ -68,7 +68,7 @@ class Incoming:
         except Exception as error:
             # The peer sent invalid values; this node's own state is intact.
             if fault := describe_value_fault(error):
-                raise CodecError(f"{envelope.kind} values that fail here ({fault})") from error
+                raise CodecError(f"invalid values in a {envelope.kind} frame ({fault})") from error
             raise
         return envelope.kind == "memory"  # It may forbid this node to stand for election.
 

@@ -171,7 +171,7 @@ class Journal:
         if not self._sizes:
             self.first_index = self._recent_first = idx
         elif idx != self.last_index + 1:
-            self.violation = f"entry {idx} was to follow entry {self.last_index}"
+            self.violation = f"entry {idx} does not follow entry {self.last_index}"
             return
         size_octets = len(command)
         self._note(idx, term, size_octets, command if command[0] == MEMBERSHIP_TYPE else b"")

@@ -88,7 +88,7 @@ class JournalDisk:
                 )
                 opened.callback(self.close)
                 if is_cut(self._environment, path / FILE_NAME):
-                    raise self._damaged("its file was cut off")
+                    raise self._damaged("its file is truncated")
                 self._log = self._environment.open_db(b"log")
                 self._meta = self._environment.open_db(b"meta")
                 # A process that was killed during a commit may have left data that is not on the
@@ -115,7 +115,7 @@ class JournalDisk:
         if stored > FORMAT:
             raise StoreError(
                 f"{self._path}: a journal of format {stored}, and this release reads {FORMAT}. A "
-                "newer release wrote it; run that one, or a still newer one."
+                "newer release wrote it; run that release or a later one."
             )
         if stored == FORMAT:
             for payload in self._ahead.read(*self.get(b"write-ahead")):

@@ -128,7 +128,7 @@ class LeaderAccess:
             return applier.applied_index >= index and applier.applied_term == term
 
         if not await self.calls.wait_for_store(is_applied, DEADLINE_S):
-            raise NotServedError("its store does not advance")
+            raise NotServedError("its store is not making progress")
 
     async def pass_through_log(self, timeout_s: float) -> None:
         """Propose a no-op command and return once the local store has applied it. Raises

@@ -181,7 +181,7 @@ class LeaderCalls:
             return None
         leader, term = route
         if not cluster.takes_calls(leader):
-            raise OlderLeaderError(f"node {leader} leads, and runs an older release.")
+            raise OlderLeaderError(f"the leader, node {leader}, runs an older release.")
         number = next(self._numbers)
 
         def is_over() -> bool:
@@ -279,7 +279,7 @@ class LeaderCalls:
             reply = _Reply(call.number, "declined", b"the call is malformed")
         except Exception:
             _log.failure("a call of node {node} failed", node=node)
-            reply = _Reply(call.number, "unknown", b"a fault in the program; its log has more")
+            reply = _Reply(call.number, "unknown", b"internal error; see the leader's log")
         self._serving[node] -= 1
         if not self._serving[node]:
             del self._serving[node]
@@ -292,9 +292,9 @@ class LeaderCalls:
         if self._cluster.find_route() != (self._cluster.node, call.term):
             raise NotServedError("not the leader")
         if self._serving[node] > CALLS_MAX:
-            raise NotServedError("too many requests wait")
+            raise NotServedError("too many requests are pending")
         if call.method not in self._handlers:
-            raise NotServedError("its release does not know this request")
+            raise NotServedError("its release does not support this request")
         return self._handlers[call.method]
 
 

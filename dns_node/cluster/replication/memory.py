@@ -311,9 +311,9 @@ def describe_rollback(node: str, rollback: DiskRollback) -> str:
         f"and came back with entry {rollback.found}. "
     )
     if rollback.is_whole:
-        text += "It has again what the other voters have, and counts. "
+        text += "It has caught up, and counts towards a majority again. "
     else:
-        text += "It does not count towards a majority until it has copied the rest. "
+        text += "It does not count towards a majority until it has caught up. "
     return text + "Don't restore snapshots of single machines; if nobody did, replace the disk."
 
 

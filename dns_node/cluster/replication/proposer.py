@@ -53,9 +53,9 @@ ENTRY_LOAD_OCTETS_MAX = 2 * ENTRY_SIZE_OCTETS_MAX
 separate entries, because a change from another member has to wait for all entries in flight."""
 
 
-TOO_BUSY = "TOO BUSY: too many changes wait"
+TOO_BUSY = "TOO BUSY: too many changes are waiting"
 HANDED_ON = (
-    "The change was handed on and may still be made; the same operation id gives the answer."
+    "The change was submitted and may still be made; retry with the same operation id to find out."
 )
 
 _Frame = TypeVar("_Frame")
@@ -108,7 +108,7 @@ def _parse(body: bytes, kind: type[_Frame]) -> _Frame:
     try:
         return msgspec.msgpack.decode(body, type=kind)
     except NOT_MSGPACK as error:
-        raise CodecError(f"no {kind.__name__.lower()}: {error}") from error
+        raise CodecError(f"a malformed {kind.__name__.lower()}: {error}") from error
 
 
 @dataclass(frozen=True, slots=True)

@@ -81,7 +81,7 @@ IDLE_S = 0.02
 _LEADER = core_module._RAFT_STATE.LEADER
 
 assert pysyncobj.version.VERSION == VERSION, (
-    f"pysyncobj is {pysyncobj.version.VERSION}; this release of dns-node is proven with {VERSION}"
+    f"pysyncobj is {pysyncobj.version.VERSION}; this release of dns-node requires {VERSION}"
 )
 
 

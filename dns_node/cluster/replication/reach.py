@@ -35,4 +35,4 @@ class Reach:
         if leader is None:
             return f"no leader for {leaderless_s:.0f} s; {count}.", hint
         why = f" ({refusal})" if refusal else ""
-        return f"node {leader} leads, but does not take the change{why}.", hint
+        return f"node {leader} is the leader, but does not accept the change{why}.", hint

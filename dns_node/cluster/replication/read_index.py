@@ -165,7 +165,7 @@ class ReadIndex:
             if timer.active():
                 timer.cancel()
             self._require(route)
-        raise NotServedError("no majority answers it")
+        raise NotServedError("it can't reach a majority")
 
     def _has_majority(self) -> bool:
         voters = self._quorum.find_voters()

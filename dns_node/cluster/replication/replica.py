@@ -637,7 +637,7 @@ class Replica:
 
     def _fault(self, error: Exception) -> None:
         log.failure("the raft core failed")
-        self._halt(f"a fault in the program: {error!r}")
+        self._halt(f"internal error: {error!r}")
 
     def _applied(self, applied: AppliedProgress) -> None:
         self._ticker.wake()

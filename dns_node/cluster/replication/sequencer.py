@@ -108,7 +108,7 @@ class Sequencer:
         if (route := self._route) is None:
             raise NotServedError("not the leader")
         if self._queue.is_full_for(node, actor):
-            raise NotServedError("too many changes wait")
+            raise NotServedError("too many changes are waiting")
         load_octets = max(size_octets, REQUEST_OCTETS_MIN)
         request = _Request(node, actor, load_octets, decide, self._seconds() + timeout_s)
         self._pending[request] = None
@@ -209,7 +209,7 @@ class Sequencer:
         now_s, batch = self._seconds(), self._batch
         for request in [each for each in self._pending if each.deadline_s <= now_s]:
             is_taken = batch is not None and request in batch.requests
-            self._fail(request, "its log does not advance", may_have_effect=is_taken)
+            self._fail(request, "its log is not making progress", may_have_effect=is_taken)
 
     def _fail(self, request: _Request, why: str, *, may_have_effect: bool) -> None:
         if request in self._pending:

@@ -165,11 +165,11 @@ def find_obstacle(
         return "There is no leader that reaches a majority."
     if leader == progress.node:
         # A leader that has lost its majority steps down only after a delay.
-        return "" if is_leading else "This node leads, but reaches no majority."
+        return "" if is_leading else "This node is the leader, but can't reach a majority."
     if not progress.is_heard(leader, REACH_S):
-        return f"Node {leader} leads, and is silent."
+        return f"The leader, node {leader}, is not responding."
     if leader in progress.low_on_disk:
-        return f"Node {leader} leads, and its disk is nearly full."
+        return f"Node {leader} is the leader, and its disk is nearly full."
     if max(commit_index, progress.applied_by(leader)) - progress.own_applied > NEAR_ENTRIES:
         return "This node has yet to catch up with the cluster."
     return ""

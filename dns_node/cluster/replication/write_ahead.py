@@ -41,9 +41,9 @@ def parse_records(octets: bytes, mark: bytes, reached: int) -> list[bytes]:
     truncated or does not start with *mark*, or if there is a gap in the sequence numbers.
     """
     if len(octets) < FILE_OCTETS:
-        raise DamageError("was cut off")
+        raise DamageError("is truncated")
     if not octets.startswith(mark):
-        raise DamageError("does not belong to it")
+        raise DamageError("belongs to another journal")
     payloads: list[bytes] = []
     for offset in range(BLOCK_OCTETS, FILE_OCTETS, BLOCK_OCTETS):
         start = offset + _checksum.size

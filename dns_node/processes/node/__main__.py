@@ -355,7 +355,7 @@ class NodeProcess:
             self._exit_status = EXIT_CONFIGURATION
             self.stop()
             return
-        _log.error("a fault in the program", exc_info=failure.value)
+        _log.error("internal error", exc_info=failure.value)
 
 
 def main() -> int:

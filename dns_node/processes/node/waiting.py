@@ -6,7 +6,7 @@ from pathlib import Path
 WAITING_S = 5.0
 """Delay before the waiting message is printed; nodes on one machine have connected by then."""
 
-STARTING = "The workers are starting: DNS is not answered yet."
+STARTING = "The workers are starting: DNS queries are not answered yet."
 
 
 def waiting_text(

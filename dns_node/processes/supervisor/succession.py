@@ -121,7 +121,7 @@ def take_over(
         except InputError as error:
             for problem in error.problems:
                 notes.say("warning", f"{problem.where}: {problem.what}")
-            notes.say("warning", "the addresses for DNS stay as they were until a restart")
+            notes.say("warning", "keeping the previous DNS addresses until a restart")
         addresses = tuple((bound.host, bound.port) for bound in sockets[0].udp)
     return Holdings(left["lock"], addresses, sockets, left["doors"], Predecessors(channels))
 

@@ -267,9 +267,9 @@ class Supervisor:
         what = f"worker {worker.number} ended by {process.end_text(returncode)}; "
         if worker.plan.is_failing:
             self._workers.rest(worker)
-            what += f"it is started again in {delay_s:g} s"
+            what += f"restarting it in {delay_s:g} s"
         else:
-            what += "it is started again"
+            what += "restarting it"
         self._notes.say("error", what)
 
     def _on_node_end(self, returncode: int, now_s: float) -> None:
@@ -287,7 +287,7 @@ class Supervisor:
         self._node.due_s = now_s + delay_s
         when = f"in {delay_s:g} s" if delay_s else "at once"
         self._notes.say("error", f"the node process ended by {process.end_text(returncode)}; "
-                                 f"it is started again {when}, the workers answer on")  # fmt: skip
+                                 f"restarting it {when}; the workers keep answering")  # fmt: skip
 
     # ---- messages and signals
 
@@ -327,7 +327,7 @@ class Supervisor:
                 elif self._stop_stage:
                     is_node = self._stop_stage == "node"
                     slots: Iterable[Any] = [self._node] if is_node else self._workers
-                    self._kill(slots, "is killed at once, by a second signal", time.monotonic())
+                    self._kill(slots, "is killed after a second stop signal", time.monotonic())
                 else:
                     pipe.send(self._node.pair.near, {"event": "stop"})
                     self._begin_stop(time.monotonic())
@@ -338,7 +338,7 @@ class Supervisor:
             elif number == signal.SIGHUP and self._node.child is not None:
                 self._node.child.send_signal(number)
             elif number == signal.SIGUSR2 and not self._stop_stage:
-                self._notes.say("info", "the installed release takes over")
+                self._notes.say("info", "switching to the installed release")
                 self._has_successor = True
                 self._begin_stop(time.monotonic())
 

@@ -300,7 +300,7 @@ class TestStrangersFrames(MemberCase):
         for _ in range(PROBES):
             await self.send_forward(leader, peer, b"")
         assert expelled == [other.replica.node] * PROBES
-        assert sum("values that fail here" in text for text in warnings) == 1
+        assert sum("invalid values" in text for text in warnings) == 1
         assert leader.replica.status().role == "leader", leader.replica.status().why
         await self.put(other, "still here")
         await self.all_have(members, "still here")
@@ -315,7 +315,7 @@ class TestStrangersFrames(MemberCase):
         self.patch(leader.replica, "_halt", halted.append)
         self.patch(leader.replica.proposer, "_queue", None)
         await self.send_forward(leader, peer, b"\1a\0")
-        assert "a fault in the program" in halted[0]
+        assert "internal error" in halted[0]
         assert self.flushLoggedErrors(AttributeError)
 
 

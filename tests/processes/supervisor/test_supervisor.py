@@ -180,7 +180,7 @@ def test_a_second_signal_kills_what_has_not_stopped_and_says_why(supervised: Sup
     os.kill(supervised.pid, signal.SIGINT)
     status, err = supervised.end()
     assert status == 0
-    assert "is killed at once, by a second signal" in err and "in time" not in err
+    assert "is killed after a second stop signal" in err and "in time" not in err
 
 
 def test_sighup_reaches_the_node(supervised: Supervised) -> None:
