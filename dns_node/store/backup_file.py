@@ -85,9 +85,8 @@ class Tail:
 
 
 FindKey = Callable[[LmdbReader], tuple[str, bytes]]
-"""A function that takes a snapshot of the store being backed up, and returns the id of the current
-cluster key and the authentication key derived from it. The result ('', b'') means that the backup
-is not authenticated. The function may raise InputError."""
+"""Returns (key id, HMAC key) for authenticating a backup of the given snapshot, or ('', b'') for an
+unauthenticated backup. May raise InputError."""
 
 
 def write_backup(
@@ -126,7 +125,6 @@ def write_backup(
 
 
 def _check_ready(tables: Tables, find_key: FindKey) -> None:
-    """Raise InputError if no backup can be made, before a possibly large store is copied."""
     snapshot = LmdbReader.over(lambda: tables)
     try:
         if not snapshot.cluster_uuid():

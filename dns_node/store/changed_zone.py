@@ -19,7 +19,7 @@ Row = tuple[bytes, bytes]
 
 
 class StoredRows(Protocol):
-    """The part of the store's interface that this module uses."""
+    """A store snapshot that can iterate over the encoded rows of a zone."""
 
     def stored_rows(self, zone_id: int, at_once: int) -> Iterator[list[Row]]:
         """Yield the rows of a zone, in canonical order, up to *at_once* in one list."""

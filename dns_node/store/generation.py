@@ -1,4 +1,5 @@
-"""Store generations: ``store/N/``, and ``store/CURRENT``, which names the current one.
+"""Store generations. Each version of the LMDB database is a directory ``store/N/``, and the file
+``store/CURRENT`` names the one in use.
 
 A snapshot is installed by switching CURRENT, durably, before any process opens the new store.
 """

@@ -80,7 +80,7 @@ class GeoCopy:
 
 
 def stamp_of(path: Path) -> Stamp:
-    """Return the stamp of the file at *path*; raises OSError."""
+    """Return (inode, size, mtime, ctime) of *path*, to detect changes; raises OSError."""
     status = path.stat()
     return status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
 
@@ -139,8 +139,8 @@ def _check(reader: "Reader") -> GeoContents:
 
 
 def _read_place(reader: "Reader", address: bytes) -> Place:
-    """Return the place of *address*. Raises ValueError if the database is damaged, or for an IPv6
-    address in an IPv4-only database."""
+    """Look up the geographic location of *address*. Raises ValueError if the database is damaged,
+    or for an IPv6 address in an IPv4-only database."""
     from maxminddb import InvalidDatabaseError
 
     try:

@@ -30,7 +30,7 @@ class FileEvent(msgspec.Struct, frozen=True):
 
 
 class SecretChanged(msgspec.Struct, frozen=True):
-    """The secret *name* was set or removed."""
+    """A history event: the secret *name* was set or removed."""
 
     name: str
 
@@ -124,8 +124,8 @@ class ZoneDiff(msgspec.Struct, frozen=True, array_like=True):
 
 
 class KeyDiff(msgspec.Struct, frozen=True, array_like=True):
-    """One key of the key-value store, or one cluster setting, *before* and *after* (None: the key
-    was absent, or the setting had its default)."""
+    """A change to one key of the key-value store, or to one cluster setting. A value of None means
+    that the key was absent, or that the setting had its default."""
 
     key: str
     before: str | None
@@ -133,9 +133,11 @@ class KeyDiff(msgspec.Struct, frozen=True, array_like=True):
 
 
 class HistoryRow(msgspec.Struct, frozen=True, array_like=True):
-    """One revision. *at_ms* is the time of the proposal (Unix time), *node* the member that
-    received the change. *others* holds text descriptions of other changes (members, tokens, imports
-    of zone files), which UNDO does not cover."""
+    """The history entry for one revision of the store: what changed, and who changed it.
+
+    *at_ms* is the Unix time of the proposal, and *node* the member that received it. *others*
+    describes, as text, the changes that UNDO can't revert (members, tokens, zone file imports).
+    """
 
     revision: int
     at_ms: int
@@ -192,7 +194,7 @@ def compose_history(row: HistoryRow) -> bytes:
 
 
 def parse_history(value: bytes) -> HistoryRow:
-    """Return the row that `compose_history` wrote."""
+    """Decode a value of the table `history`."""
     return _decoder.decode(value)
 
 

@@ -1,4 +1,5 @@
-"""Outcomes of operations: the store remembers the last million, in log order.
+"""Retention of command outcomes. The last million are kept, so that a retried command returns its
+original result instead of being applied twice.
 
 Table `recorded` has a row for each log entry that recorded outcomes. Outcomes at or before the
 horizon (a log index) become invisible immediately; `garbage` deletes them later.

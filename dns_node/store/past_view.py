@@ -20,7 +20,7 @@ class PastView:
         self.own = zone.overlays().get(view_name, {})
 
     def node(self, owner: WireName) -> Node:
-        """Return the RRsets that *owner* had."""
+        """Return the RRsets at *owner* as of the earlier revision."""
         return self._seen(owner, self._zone.node(owner))
 
     def _seen(self, owner: WireName, base: Node) -> Node:

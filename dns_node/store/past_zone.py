@@ -70,7 +70,7 @@ class PastZone:
         return dead is not None and dead.apex == self._apex
 
     def node(self, owner: WireName) -> Node:
-        """Return the RRsets that *owner* had."""
+        """Return the RRsets at *owner* as of the earlier revision."""
         return self._as_it_was(owner, self._snapshot.node(self.zone_id, owner) or {})
 
     def nodes(self) -> Iterator[tuple[WireName, Node]]:
@@ -87,12 +87,13 @@ class PastZone:
             yield owner, {} if is_still_there else self.node(owner)
 
     def overlays(self) -> dict[str, dict[WireName, Node]]:
-        """Return the user-edited records that each overlay of the zone had, by overlay name."""
+        """Return the records that users had entered for the zone's views and pools at the earlier
+        revision, by view name (pools share one entry)."""
         return find_past_overlays(self._snapshot, self._apex, self._changes) if self.zone_id else {}
 
     def changes_since(self) -> Iterator[RRsetDiff]:
-        """Yield the differences between the past RRsets and those now stored under the same zone
-        id, which may no longer be published."""
+        """Yield the RRset changes since the earlier revision. If the zone has since been deleted or
+        replaced, only the changes made before that are included."""
         for owner, rrsets in self._before.items():
             stored = self._snapshot.node(self.zone_id, owner) or {}
             for rrtype, before in rrsets.items():

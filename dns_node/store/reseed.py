@@ -66,8 +66,8 @@ def known_serials(snapshot: LmdbSnapshot) -> dict[WireName, int]:
 
 
 def reseed(transaction: WriteTransaction, seed: Seed, serials: dict[WireName, int]) -> None:
-    """Convert the store to the new cluster that *seed* describes, in one new revision. *serials*
-    are the `known_serials` from before any rewind."""
+    """Turn the store into that of the new single-member cluster *seed*, in one revision. Zone
+    serials are raised above *serials*, the highest ones that the old cluster published."""
     meta = transaction.meta()
     _raise_serials(transaction, serials, seed.serial_gap)
     for member in transaction.members():

@@ -17,7 +17,7 @@ from dns_node.wire.rrtypes import SOA
 
 
 def check_reach(snapshot: LmdbSnapshot, revision: int) -> None:
-    """Raise InputError, naming the available range, unless the history covers *revision*."""
+    """Raise InputError if the retained history can't restore *revision*."""
     meta = snapshot.meta()
     earliest = max(meta.history_horizon, 1) - 1
     if earliest <= revision <= meta.revision:

@@ -5,7 +5,7 @@ from dns_node.dns.zone.snapshot import Tally, ZoneHeader
 
 
 class Tallying:
-    """A `Tally` that is updated for every row that is removed or written."""
+    """Accumulates a zone's record counts and digest as rows are written and removed."""
 
     __slots__ = ("_names", "_records", "_cuts", "_dnames", "_wildcards", "_digest")
 
@@ -37,7 +37,7 @@ class Tallying:
             self._wildcards += sign * (flags & node_row.FLAG_WILDCARD != 0)
 
     def result(self) -> Tally:
-        """Return the current tally."""
+        """Return the accumulated counts and digest."""
         assert min(self._names, self._records, self._cuts, self._dnames, self._wildcards) >= 0
         digest = (self._digest % node_row.DIGEST_MODULUS).to_bytes(32, "big")
         return Tally(self._names, self._records, self._cuts, self._dnames, self._wildcards, digest)

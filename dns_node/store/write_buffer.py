@@ -78,7 +78,7 @@ class WriteBuffer(KnownRows):
         return self._transaction.cursor(table)
 
     def commit(self) -> None:
-        """Make everything visible at once."""
+        """Flush the buffered rows and commit the LMDB transaction."""
         self._make_room()
         try:
             self._transaction.commit()

@@ -1,4 +1,4 @@
-"""Write the store of a data directory; there is one writer."""
+"""The single writer of a node's store."""
 
 import threading
 from collections.abc import Iterator
@@ -176,7 +176,7 @@ class StoreWriter:
             raise StoreError(f"cannot read the store {self.path}: {error}.") from error
 
     def reusable_octets(self) -> int:
-        """Return how much of the store's file holds deleted pages.  Raises StoreError."""
+        """Return the total size of the free pages in the store's file. Raises StoreError."""
         return reusable_octets(self._tables)
 
     def collect_garbage(self, max_rows: int) -> int:

@@ -139,8 +139,8 @@ def lock(
 
 
 def note(lock: int, addresses: Iterable[tuple[str, int]]) -> None:
-    """Write this process's id into the lock file, and after it a line for each address where the
-    node answers DNS, for `listening`."""
+    """Write this process's id and the node's DNS *addresses* into the lock file, where command line
+    tools look them up."""
     lines = (str(os.getpid()), *(f"{host} {port}" for host, port in addresses))
     octets = "".join(f"{line}\n" for line in lines).encode()
     with contextlib.suppress(OSError):  # disk full: the lock works without them

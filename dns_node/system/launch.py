@@ -74,8 +74,8 @@ class SupervisedNode:
 
 @contextmanager
 def passed_start(description: Mapping[str, Any]) -> Iterator[tuple[str, tuple[int, ...]]]:
-    """Yield the value of `START_VARIABLE` for *description*, and the descriptors that the child
-    has to inherit for it.  Raises OSError."""
+    """Serialize a child process's start parameters. Yield the value for its environment variable
+    `START_VARIABLE`, and the descriptors that it must inherit. Raises OSError."""
     text = json.dumps(description, separators=(",", ":"))
     if len(text) <= START_SIZE_OCTETS_MAX:
         yield text, ()
@@ -87,7 +87,7 @@ def passed_start(description: Mapping[str, Any]) -> Iterator[tuple[str, tuple[in
 
 
 def read_start(environment: dict[str, str]) -> dict[str, Any]:
-    """Return the start description of this child, and remove it from *environment*.
+    """Return the start parameters passed by the parent process, and remove them from *environment*.
 
     Raises KeyError when no supervisor started this process.
     """

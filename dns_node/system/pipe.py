@@ -20,7 +20,7 @@ LONG_MESSAGE_OCTETS_MAX = 16 << 20
 
 @dataclass(frozen=True, slots=True)
 class Pair:
-    """The two ends of one channel."""
+    """A socket pair that serves as a control channel between two processes."""
 
     near: socket.socket
     far: socket.socket

@@ -118,7 +118,7 @@ def start_helper(
 
 
 def init_helper(title: str) -> dict[str, Any]:
-    """Tie this helper's life to its parent's, set its *title*, and return its start description."""
+    """Set up a helper process to die with its parent, and return its start parameters."""
     # The parent has threads, so it can't safely do this between fork and exec.
     start = read_start(os.environ)  # type: ignore[arg-type]
     die_with(start["parent"])

@@ -49,7 +49,7 @@ class BoundSocket:
     port: int
 
     def description(self) -> dict[str, object]:
-        """Return the socket in the form of a worker's start description."""
+        """Describe the socket as JSON for the worker process that inherits it."""
         return {
             "fd": self.socket.fileno(),
             "address": self.host,
@@ -81,7 +81,7 @@ class WorkerSockets:
 
     @property
     def all(self) -> tuple[BoundSocket, ...]:
-        """All sockets except the guards."""
+        """The sockets that serve queries, excluding those that only reserve a port."""
         return (*self.udp, *self.streams, *self.quic)
 
     def _encrypted(self, kind: socket.SocketKind) -> tuple[BoundSocket, ...]:
@@ -89,7 +89,7 @@ class WorkerSockets:
         return tuple(bound for bound in found if bound.socket.type == kind)
 
     def descriptions(self) -> dict[str, list[dict[str, object]]]:
-        """Return the sockets in the form of a worker's start description."""
+        """Describe the sockets as JSON, by transport, for the worker that inherits them."""
         kinds = {"udp": self.udp, "tcp": self.tcp, **self.encrypted}
         return {kind: [bound.description() for bound in found] for kind, found in kinds.items()}
 
@@ -104,7 +104,7 @@ class WorkerSockets:
             bound.socket.listen(BACKLOG)
 
     def close(self) -> None:
-        """Close all sockets, including the guards."""
+        """Close all sockets, including those that only reserve a port."""
         for bound in self.all:
             bound.socket.close()
         for guard in self.guards:

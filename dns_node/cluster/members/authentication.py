@@ -28,9 +28,9 @@ BAD_TOKEN = PeerRefusal(
 def evaluate_key(
     peer: Peer, kind: str, members: Mapping[str, Member], has_token: bool
 ) -> PeerRefusal | None:
-    """Return why *peer* may not open a connection of *kind*, None when it may.  *members* is the
-    member table, empty before there is one; *has_token* says that the peer has proved that it holds
-    a valid join token."""
+    """Authorize *peer* to open a connection of *kind*; return the refusal, or None to accept it.
+    *members* is the member table (empty until the cluster is formed). *has_token* means that the
+    peer has proved that it holds a valid join token."""
     member = members.get(peer.node)
     if member is not None and member.fingerprint == peer.fingerprint != "":
         return None

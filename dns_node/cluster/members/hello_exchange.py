@@ -32,9 +32,9 @@ class HelloExchange:
         self.founding_secret = b""
 
     def hello_to(self, peer: str, kind: str, token: str, location: str) -> Hello:
-        """Return the hello for the peer with the fingerprint *peer* on a connection of *kind*.
-        With *token*, it proves that this node holds the join token.  *location* is where this node
-        listens."""
+        """Build the opening message of a connection of *kind* to the peer whose key has the
+        fingerprint *peer*. It advertises this node's address *location* and, if *token* is given,
+        proves possession of that join token."""
         fields = {"raft_loc": location, **self.hello_fields()}
         if self.founding_secret:
             fields["founding"] = prove(self.founding_secret, self.fingerprint, peer)

@@ -7,7 +7,7 @@ from dns_node.store.rows import Member
 
 
 class Welcome(msgspec.Struct, frozen=True, array_like=True, tag="welcome"):
-    """The receiver is now a member of the cluster *cluster_uuid*.
+    """The reply that admits a joining node to the cluster *cluster_uuid*.
 
     *voters* are the Raft voters and *members* is the member table. For a node that joins with a
     token, *proof* shows that the sender knows the token too (`join_tokens.sign_claim`).
@@ -45,12 +45,12 @@ _decoder: msgspec.msgpack.Decoder[JoinReply] = msgspec.msgpack.Decoder(JoinReply
 
 
 def compose_join_reply(answer: JoinReply) -> bytes:
-    """Return the octets of *answer*."""
+    """Encode the reply to a join request."""
     return _encoder.encode(answer)
 
 
 def parse_join_reply(octets: bytes) -> JoinReply:
-    """Return the answer; raises WireError when it is malformed."""
+    """Decode the reply to a join request; raises WireError if it is malformed."""
     try:
         return _decoder.decode(octets)
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:

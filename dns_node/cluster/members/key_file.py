@@ -46,8 +46,8 @@ def compose_key_file(
     keys: dict[str, bytes], cluster_uuid: str, passphrase: str, salt: bytes, nonce: bytes,
     log2_n: int = LOG2_N,
 ) -> bytes:  # fmt: skip
-    """Return the file with *keys*, the current one last; *salt* (16 octets) and *nonce* (12) are
-    random."""
+    """Encrypt *keys* (the current one last) with *passphrase*, and return the file's contents.
+    *salt* (16 octets) and *nonce* (12 octets) must be random."""
     sealing = AESGCM(_derive(passphrase, salt, log2_n))
     sealed = sealing.encrypt(nonce, compose_keys(keys), _associated(cluster_uuid))
     file = _KeyFile(cluster=cluster_uuid, log2_n=log2_n, salt=salt, nonce=nonce, sealed=sealed)

@@ -1,4 +1,4 @@
-"""Side connections of kind ``lead``: a voter asks the leader to transfer leadership."""
+"""Leadership transfer requests, which a voter sends to the leader on a separate connection."""
 
 from collections.abc import Awaitable, Callable
 from typing import Any

@@ -238,8 +238,7 @@ class LocalMember:
         return {node: at for node, at in self.members.locations.items() if node not in here}
 
     def say_calm(self, *, is_calm: bool) -> None:
-        """Tell the connected peers whether this node is calm, which means that it has no alarms for
-        the other members to display."""
+        """Announce to the peers whether this node is free of alarms that they should display."""
         if is_calm != self._is_calm:
             self._is_calm = is_calm
             self.links.say_hello()

@@ -144,7 +144,7 @@ def find_locations(
 
 
 def find_unwelcomed(members: Mapping[str, Member], peers: Mapping[str, Peer]) -> tuple[str, ...]:
-    """Return the connected members that don't know yet that they are members."""
+    """Return the connected members that have an empty log and must be told of their admission."""
     return tuple(
         node
         for node, peer in sorted(peers.items())
@@ -153,7 +153,8 @@ def find_unwelcomed(members: Mapping[str, Member], peers: Mapping[str, Peer]) ->
 
 
 def find_founder(members: Mapping[str, Member], peers: Mapping[str, Peer]) -> Member | None:
-    """Return the row for a connected founder whose key is not in the member table yet."""
+    """Return the updated row for an initial member that has connected for the first time, so that
+    its key can be recorded; None if there is no such member."""
     for node, peer in sorted(peers.items()):
         if peer.is_founder and is_kept_for_founder(members.get(node)):
             known = members[node]

@@ -307,8 +307,8 @@ class MembershipDriver:
             self._on_founded()
 
     def _knows_others(self, member: Member, peers: Mapping[str, Peer]) -> bool:
-        """Return whether *member* no longer needs the founding secret because it knows the others'
-        keys."""
+        """Return whether *member* knows the other members' keys, and so no longer needs the shared
+        secret with which the cluster was bootstrapped."""
         if member.node == self._node or member.token:
             return True
         if member.role == self._role(self._node) == "edge":

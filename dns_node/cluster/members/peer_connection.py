@@ -113,7 +113,7 @@ class PeerConnection(TwistedProtocol):
     # Called by Twisted
 
     def connectionMade(self) -> None:
-        """Start the timer for the hello."""
+        """Configure the socket, and start the timeout for the peer's opening message."""
         address = self.transport.getPeer()
         # A socket bound to [::] reports IPv4-mapped addresses (RFC 4291 section 2.5.5.2).
         self.host = address.host.removeprefix("::ffff:")
@@ -187,7 +187,7 @@ class PeerConnection(TwistedProtocol):
         return self._send_frame(DATA, octets)
 
     def say_hello(self) -> None:
-        """Send the peer this node's current hello."""
+        """Send the peer a `Hello` message with this node's identity and current state."""
         self._send_frame(HELLO, compose_hello(self.owner.our_hello(self)))
 
     def accept(self, peer: Peer) -> None:

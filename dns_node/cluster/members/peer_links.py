@@ -221,7 +221,7 @@ class PeerLinks:
         return await self._sides.dialed(connection)
 
     def our_hello(self, connection: PeerConnection) -> Hello:
-        """Return this node's hello for *connection*."""
+        """Return the message with which this node introduces itself on *connection*."""
         return self.hello_exchange.hello_to(
             connection.fingerprint, connection.kind, connection.token, self._location
         )

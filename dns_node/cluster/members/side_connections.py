@@ -1,4 +1,4 @@
-"""Tracks side connections to other nodes, both pending and established."""
+"""Tracks side connections: short-lived connections between nodes for requests outside Raft."""
 
 from collections.abc import Callable, Coroutine
 from typing import Any

@@ -99,8 +99,8 @@ class SnapshotSender:
         shutil.rmtree(directory, ignore_errors=True)
 
     async def serve(self, channel: SideChannel) -> None:
-        """Answer one fetch.  Raises ChannelClosedError when the receiver disconnects; the copy then
-        stays for two minutes, so that the receiver can continue."""
+        """Send a snapshot to the peer on *channel*. Raises ChannelClosedError if the peer
+        disconnects; the snapshot is then kept for two minutes, so that the transfer can resume."""
         try:
             fetch = parse_snapshot_message(await channel.receive())
             if not isinstance(fetch, Fetch):
@@ -127,7 +127,7 @@ class SnapshotSender:
         channel.close()
 
     def stop(self) -> None:
-        """Remove all copies and end the transfers."""
+        """Delete the temporary snapshot files, which ends their transfers."""
         self._is_stopped = True
         for copy in list(self._copies.values()):
             self._remove(copy)

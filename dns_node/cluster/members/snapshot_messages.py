@@ -54,7 +54,7 @@ class NoSnapshot(msgspec.Struct, frozen=True, array_like=True, tag="none"):
 
 
 class Installed(msgspec.Struct, frozen=True, array_like=True, tag="installed"):
-    """The receiver has the snapshot on disk and continues from it."""
+    """The receiver's acknowledgement that it has installed the snapshot."""
 
 
 SnapshotMessage = Fetch | SnapshotManifest | Chunk | NoSnapshot | Installed

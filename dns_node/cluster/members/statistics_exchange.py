@@ -1,4 +1,4 @@
-"""Side connections of kind ``statistics``: the node that was dialed sends its counters."""
+"""The exchange of statistics between members, over short-lived connections."""
 
 from collections.abc import Awaitable, Callable
 

@@ -91,8 +91,8 @@ def _apply_once(
 
 
 def apply_command(transaction: WriteTransaction, command: Command) -> list[OperationOutcome]:
-    """Evaluate one command and write its effects.  Return its outcome, and the outcome of the
-    staged command that it ran, if any."""
+    """Evaluate *command* and write its effects. Return (operation id, outcome) for it and, if it
+    executes a large command that was uploaded in parts, for that command too."""
     outcome, effects = evaluate(transaction, command)
     if command.dry_run:
         # Dry runs are evaluated by the interface that receives them; one that reaches the log
@@ -106,7 +106,6 @@ def apply_command(transaction: WriteTransaction, command: Command) -> list[Opera
 
 
 def _write(transaction: WriteTransaction, effects: Effects) -> None:
-    """Write the *effects*; the transaction keeps the digests up to date."""
     if effects.new_rows:
         transaction.put_new_rows(effects.new_rows)
     for zone in effects.zones:

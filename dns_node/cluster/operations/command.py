@@ -140,7 +140,7 @@ class Unknown(msgspec.Struct, frozen=True, array_like=True, tag="unknown"):
 
 
 class Forgotten(Unknown, frozen=True, array_like=True, tag="unknown"):
-    """The operation is so old that the stores no longer remember whether it was applied."""
+    """An unknown outcome: the command is too old for the store to tell whether it was applied."""
 
 
 Outcome = Applied | Rejected
@@ -243,7 +243,7 @@ def parse_entry(payload: bytes) -> tuple[Command, ...]:
 
 
 def compose_command(command: Command) -> bytes:
-    """Return one command's encoding (for forwarding and staging)."""
+    """Encode *command* as msgpack."""
     return _encoder.encode(command)
 
 
@@ -257,11 +257,11 @@ def parse_command(octets: bytes) -> Command:
 
 
 def compose_outcome(outcome: Outcome) -> bytes:
-    """Return an outcome's encoding (for the operations table)."""
+    """Encode the *outcome* of a command for storage."""
     return _encoder.encode(outcome)
 
 
 def parse_outcome(octets: bytes) -> Outcome:
-    """Return the outcome that `compose_outcome` encoded."""
+    """Decode the stored outcome of a command."""
     outcome: Outcome = _outcome_decoder.decode(octets)
     return outcome

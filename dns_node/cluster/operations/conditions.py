@@ -109,8 +109,8 @@ class RRsetIs(Condition, frozen=True, tag="is"):
 
 
 class OverlayHas(Condition, frozen=True, tag="layer"):
-    """Holds when the user-edited RRset of *rrtype* at *owner*, in the *overlay* of the zone at
-    *apex*, equals *rrset* (None: absent)."""
+    """Holds when the RRset of *rrtype* at *owner* that users entered for a view or pool (*overlay*)
+    of the zone at *apex* equals *rrset* (None: absent)."""
 
     apex: WireName
     overlay: str
@@ -148,7 +148,7 @@ class ViewShows(Condition, frozen=True, tag="shows"):
     def now(
         cls, snapshot: ZoneSnapshot, apex: WireName, view_name: str, owner: WireName, rrtype: int
     ) -> "ViewShows":
-        """Return the condition that holds in *snapshot*."""
+        """Build a precondition that the view's RRset remains as it is in *snapshot*."""
         header = snapshot.zone(apex)
         overlay = header and header.overlay(view_name)
         base = without_signing(None if header is None else snapshot.node(header.zone_id, owner))
@@ -240,7 +240,7 @@ class SettingIs(Condition, frozen=True, tag="setting"):
 
 
 class SecretIs(Condition, frozen=True, tag="secret"):
-    """Holds when the secret *name* is *sealed* (None: it is absent)."""
+    """Holds when the encrypted value of the secret *name* equals *sealed* (None: it is absent)."""
 
     name: str
     sealed: str | None
@@ -251,7 +251,7 @@ class SecretIs(Condition, frozen=True, tag="secret"):
 
 
 class AccountIs(Condition, frozen=True, tag="account"):
-    """Holds when the account *name* is *account* (None: it is absent)."""
+    """Holds when the stored row of the account *name* equals *account* (None: it is absent)."""
 
     name: str
     account: AccountRow | None
@@ -315,7 +315,7 @@ Precondition = (
 
 
 def find_unmet(snapshot: StoreSnapshot, preconditions: tuple[Precondition, ...]) -> list[str]:
-    """Return one line for each precondition that does not hold, up to the limit for one answer."""
+    """Return an error message for each failed precondition, truncated after `wording.LINES_MAX`."""
     found: list[str] = []
     for condition in preconditions:
         objection = condition.find_objection(snapshot)

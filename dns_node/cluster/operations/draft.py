@@ -66,7 +66,7 @@ class DraftZone:
         return self.published is None or self.zone_id != self.published.zone_id
 
     def overlay(self, name: str) -> Overlay | None:
-        """Return the stored overlay called *name*, or None if the zone has none yet."""
+        """Return the header of the zone's extra records for the view or pools *name*, if any."""
         return next((each for each in self.overlays if each.name == name), None)
 
     def create(self, zone_id: int, flags: int, origin: str, tally: Tally | None = None) -> None:
@@ -76,7 +76,7 @@ class DraftZone:
         self._set(zone_id, tally or Tally(), flags, "primary", origin)
 
     def restore(self, header: ZoneHeader) -> None:
-        """Bring back the rows and the header of a zone that was published before."""
+        """Restore the deleted or replaced version of the zone that *header* describes."""
         self._forget_nodes()
         self._set_header(header)
         self.serial_floor = header.serial
@@ -155,7 +155,7 @@ class Draft:
         add_line(self.problems, self._numbered(why, self.number if number is None else number))
 
     def note(self, what: str) -> None:
-        """Add a note for the user."""
+        """Add an informational message to the command's outcome."""
         add_line(self.notes, self._numbered(what, self.number))
 
     def _numbered(self, text: str, number: int) -> str:
@@ -229,7 +229,7 @@ class Draft:
         return node
 
     def edit_overlay(self, zone: DraftZone, name: str, owner: WireName) -> dict[int, RRset]:
-        """Return the node at *owner* in the overlay *name*, to be modified in place."""
+        """Return the RRsets at *owner* for the view or pools *name*, to be modified in place."""
         nodes = zone.overlay_nodes.setdefault(name, {})
         if owner not in nodes:
             overlay = zone.overlay(name)

@@ -21,8 +21,9 @@ class RowsChange(Struct):
 
 
 class OverlayChange(Struct):
-    """The nodes to write into *overlay* (empty: delete the node).  The tallies in *overlay*
-    describe its state before the change."""
+    """A pending write to the records of one view, or of a zone's pools: as users entered them
+    (*edited*) and as they are served (*published*). An empty node is deleted. *overlay* has the
+    counts from before the write."""
 
     overlay: Overlay
     edited: Mapping[WireName, Node]
@@ -40,8 +41,8 @@ class ZoneChange(Struct):
 
 
 class SourceChange(Struct):
-    """The header of one managed zone file (None: delete it), and the rows to write under its zone
-    id."""
+    """A pending update to the stored copy of a zone file's last import. A *header* of None deletes
+    the copy."""
 
     key: SourceKey
     header: SourceHeader | None

@@ -142,8 +142,8 @@ def _finalize_zone(
 def _with_overlays(
     draft: Draft, store: ZoneSnapshot, zone: DraftZone, edits: Mapping[str, Nodes], diff: ZoneDiff
 ) -> ZoneDiff:
-    """Add the overlay changes of *zone* to its `ZoneChange`, the last one in the effects, and
-    return *diff* extended with them."""
+    """Add the changes to the views and pools of *zone* to the command's effects, and return the
+    history entry *diff* extended with them."""
     change = draft.effects.zones[-1]
     assert change.apex == zone.apex and change.rows is not None
     changed = {owner: node or {} for owner, node in change.rows.changed.items()}

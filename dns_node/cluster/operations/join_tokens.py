@@ -72,7 +72,7 @@ def read_limits(
 
 
 def make_token(voters_key: bytes, nonce: bytes) -> str:
-    """Return the join token for 16 random octets, as text that is safe in shells and files."""
+    """Derive a join token, in hexadecimal, from the voters' secret key and a random *nonce*."""
     assert len(nonce) == NONCE_OCTETS
     code = hmac.digest(voters_key, b"dns-node token\0" + nonce, "sha256")
     return (nonce + code[:NONCE_OCTETS]).hex()

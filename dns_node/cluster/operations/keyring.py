@@ -1,4 +1,4 @@
-"""The cluster's two encryption keys, and the resealing of secrets when the keys are renewed.
+"""The cluster's two encryption keys, and the re-encryption of secrets on key rotation.
 
 The *voters' key* seals secrets that only voters need, and authenticates backups.  The *members'
 key* seals secrets that learners and edges need too; it is stored in the keyring row, sealed with
@@ -82,7 +82,7 @@ def renew_keyring(
     fresh: FreshKeys,
     rewrites: Mapping[str, Rewrite] | None = None,
 ) -> PutKeyring:
-    """Return the operation that introduces new keys and seals every secret with them.
+    """Return the operation that rotates the cluster keys and re-encrypts every secret.
 
     *keys* are the available keys; secrets that none of them opens are lost.  *rewrites* maps secret
     names to functions that return the new plain value, for secrets that should change because a

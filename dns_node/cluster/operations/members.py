@@ -208,8 +208,8 @@ class DropTokens(LogOperation, frozen=True, tag="untoken"):
 
 
 class RaiseSchema(LogOperation, frozen=True, tag="schema"):
-    """Switch the cluster to *schema*, which every member can read.  Apply stops on a node that
-    can't."""
+    """Upgrade the cluster's storage format to *schema*. A node whose release does not support that
+    format stops applying the log."""
 
     schema: int
 

@@ -110,7 +110,7 @@ class AuthorizationContext:
             yield Need("apex", plain(found))
 
     def check_needs(self, apex: WireName, owner: WireName, pool: RRset | None) -> Iterator[Need]:
-        """Yield the ``checks`` right if storing *pool* at *owner* adds health checks."""
+        """Yield the permission to set up health checks, if storing *pool* adds any."""
         header = self._snapshot.zone(apex)
         overlay = header and header.overlay(POOLS)
         before = (overlay and self._snapshot.node(overlay.zone_id, owner)) or {}
@@ -118,8 +118,8 @@ class AuthorizationContext:
             yield Need(CHECKS, plain(apex), plain(owner))
 
     def restored_check_needs(self, apex: WireName, zone_id: int) -> Iterator[Need]:
-        """Yield `check_needs` for every pool that restoring the zone contents *zone_id* brings
-        back."""
+        """Yield the permissions needed for the health checks that would be added by restoring the
+        earlier zone version *zone_id*."""
         dead = self._snapshot.dead_zone(zone_id)
         overlay = dead and dead.header and dead.header.overlay(POOLS)
         for owner, row in self._snapshot.walk(overlay.zone_id) if overlay else ():

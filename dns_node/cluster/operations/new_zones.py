@@ -86,8 +86,6 @@ def evaluate_new_zones(snapshot: StoreSnapshot, command: Command) -> tuple[Outco
 def _add_zone(
     effects: Effects, source: SourceKey, serial: int, negative_ttl_s: int, tally: _Tally
 ) -> ZoneDiff:
-    """Add to *effects* a new zone for the zone file *source*, and return the zone's entry for the
-    history."""
     names, records, cuts, dnames, wildcards, digest = tally
     header = ZoneHeader(
         effects.next_zone_id, serial, 0, "primary", negative_ttl_s, names, records, cuts, dnames,

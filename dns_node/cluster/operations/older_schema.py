@@ -1,4 +1,4 @@
-"""Encode values as a schema 1 release sees them.
+"""Encode values as the release with the first storage format (schema 1) did.
 
 That release ignores the fields that were appended later, such as the letter case of names.  As long
 as any member may run it, all members must ignore those fields too.

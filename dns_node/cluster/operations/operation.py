@@ -92,11 +92,11 @@ class LogOperation(msgspec.Struct, frozen=True, array_like=True):
         return False
 
     def count_items(self) -> int:
-        """Return the operation's weight, as an equivalent number of short operations."""
+        """Estimate the work of applying this operation, in units of one simple record change."""
         return 1
 
     def staged_octets(self) -> int:
-        """Return the additional cost of processing the staged data that the operation refers to."""
+        """Estimate the cost, in octets, of applying data uploaded in earlier log entries."""
         return 0
 
     def find_read(self) -> tuple[WireName, bool] | None:
@@ -144,6 +144,6 @@ class LogOperation(msgspec.Struct, frozen=True, array_like=True):
         return self
 
     def beside_signed_rows(self) -> Self | None:
-        """Return what remains of this operation once a `PutSigned` operation writes its record
-        changes in signed form, or None if nothing remains."""
+        """Return the part of this operation that must still be logged after the signer has replaced
+        its record changes with signed ones (`PutSigned`); None if there is no such part."""
         return None

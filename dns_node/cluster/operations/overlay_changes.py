@@ -35,8 +35,8 @@ Nodes = Mapping[WireName, Node]
 
 
 def find_overlay_edits(draft: Draft, zone: DraftZone) -> dict[str, Nodes]:
-    """Return the nodes that the command has changed in the overlays of *zone*.  Reject the command
-    if they break a rule."""
+    """Validate and return the command's changes to the views and pools of *zone*, by overlay name.
+    An invalid change rejects the command."""
     found: dict[str, Nodes] = {}
     names = sum(overlay.edited.names for overlay in zone.overlays)
     growth = 0
@@ -76,8 +76,8 @@ def _check(draft: Draft, zone: DraftZone, name: str, owner: WireName, own: Node)
 
 
 def check_may_have_overlays(draft: Draft, zone: DraftZone) -> None:
-    """Reject the command if *zone* can't have overlays, because it is a secondary or externally
-    signed zone."""
+    """Reject the command if *zone* is a secondary or externally signed zone, which can't have
+    per-view records or pools."""
     name = name_text(zone.apex)
     if is_secondary(zone):
         why = "is copied from another server"
@@ -97,7 +97,7 @@ def check_may_have_overlays(draft: Draft, zone: DraftZone) -> None:
 def change_overlays(
     draft: Draft, store: ZoneSnapshot, zone: DraftZone, edits: Mapping[str, Nodes], changed: Nodes
 ) -> tuple[list[OverlayChange], tuple[OverlayDiff, ...]]:
-    """Return the changes and diffs of the overlays of *zone*.
+    """Return the writes and the history entries for the views and pools of *zone*.
 
     They follow from the overlays' own *edits* and from the nodes *changed* in the base zone,
     including its new SOA.  *store* has no read limit, because the overlays may have to be read in
@@ -197,7 +197,7 @@ def _nodes_at(
 
 
 def stays(store: ZoneSnapshot, overlay: Overlay, edited: Nodes) -> bool:
-    """Return whether *overlay* has anything left after its *edited* nodes are written."""
+    """Return whether the view or pools in *overlay* still have records after the edits."""
     before = _nodes_at(store, overlay.zone_id, edited)
     return bool(overlay.edited.names + sum(bool(edited[o]) - bool(before[o]) for o in edited))
 
@@ -205,7 +205,7 @@ def stays(store: ZoneSnapshot, overlay: Overlay, edited: Nodes) -> bool:
 def _derive(
     store: ZoneSnapshot, zone: DraftZone, overlay: Overlay, edited: Nodes, changed: Nodes
 ) -> Nodes:
-    """Recompute and return the published rows of *overlay* that may have changed."""
+    """Recompute the served records of a view or of the pools, for the names that have changed."""
     owners = dict.fromkeys((*changed, *edited))
     if zone.is_new or is_signed(zone.originals.get(zone.apex)):
         for zone_id in (overlay.zone_id, overlay.published_id):

@@ -33,8 +33,7 @@ _BAD_VIEW: Final = "the name of the view is malformed"
 
 
 class _OverlayOperation(LogOperation, frozen=True):
-    """An operation on the rows of an overlay that users edit. The rows from which queries are
-    answered (the published rows) are derived from them."""
+    """Base class of the operations that edit a zone's per-view records or its pools."""
 
     since = OVERLAYS_SINCE
     is_for_voters = False
@@ -188,9 +187,8 @@ class Hide(_OverlayOperation, frozen=True, tag="hide"):
 
 
 class PutInOverlay(_OverlayOperation, frozen=True, tag="layer"):
-    """Write *rrsets* verbatim into the *overlay* of the zone at *apex*.  Each is (owner, type,
-    RRset or None to delete).  Used for pools, for replacing all differences of a view, and for
-    UNDO."""
+    """Write *rrsets* verbatim into *overlay*: the records of one view, or the pools, of the zone at
+    *apex*. Each item is (owner, type, RRset or None to delete)."""
 
     apex: WireName
     overlay: str

@@ -30,7 +30,7 @@ class SerialConflict(msgspec.Struct, frozen=True):
 
 
 class AboutChange(msgspec.Struct, frozen=True):
-    """A *text* about one of the changes in a command; their *number* starts at 1."""
+    """A message about one change within a command; *number* is its position, starting at 1."""
 
     number: int
     text: str
@@ -40,7 +40,7 @@ class AboutChange(msgspec.Struct, frozen=True):
 
 
 def parse_reason(line: str) -> SerialConflict | AboutChange | str:
-    """Return the reason whose stored form is *line*, or *line* itself if no code acts on it."""
+    """Parse a stored rejection message into a typed reason; return *line* if it has no type."""
     if conflict := _SERIAL_CONFLICT.fullmatch(line):
         return SerialConflict(conflict[1], int(conflict[2]), int(conflict[3]))
     place, separator, text = line.partition(": ")
@@ -49,12 +49,12 @@ def parse_reason(line: str) -> SerialConflict | AboutChange | str:
 
 
 def compose_place(number: int) -> str:
-    """Return `Problem.where` for the change with this *number*.  Members send problems to each
-    other in this form."""
+    """Return the label ``change N`` that ties an error to one change of a command. The wording is
+    part of the protocol between members."""
     return f"change {number}"
 
 
 def parse_place(where: str) -> int | None:
-    """Return the number that `compose_place` encoded as *where*, or None for any other place."""
+    """Return N from the error label ``change N``, or None for any other text."""
     place = _PLACE.fullmatch(where)
     return int(place[1]) if place else None

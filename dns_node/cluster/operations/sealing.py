@@ -36,27 +36,25 @@ def authentication_key(key: bytes) -> bytes:
 
 
 def shared_cache_key(key: bytes) -> bytes:
-    """Return the 32 octets that authenticate entries of the shared cache, derived from the members'
-    *key* in the same way."""
+    """Derive the HMAC key for shared cache entries from the *key* that all members hold."""
     return hmac.digest(key, b"dns-node shared cache", "sha256")
 
 
 def sealing_key_id(sealed: str) -> str | None:
-    """Return the id of the key that sealed *sealed*, None when that is not a sealed text."""
+    """Return the id of the key that encrypted *sealed*, or None if the text is malformed."""
     match = _SEALED.fullmatch(sealed)
     return match[1] if match is not None else None
 
 
 def seal(plain: bytes, name: str, key: bytes, nonce: bytes) -> str:
-    """Return *plain* sealed as the secret *name*; *nonce* is 12 random octets, used once."""
+    """Encrypt *plain* as the value of the secret *name*; *nonce* is 12 fresh random octets."""
     assert len(key) == KEY_SIZE_OCTETS and len(nonce) == NONCE_SIZE_OCTETS
     octets = nonce + AESGCM(key).encrypt(nonce, plain, name.encode())
     return f"v1.{key_id(key)}.{base64.b64encode(octets).decode()}"
 
 
 def unseal(sealed: str, name: str, keys: Mapping[str, bytes]) -> bytes | None:
-    """Return the plain octets of the secret *name*, sealed with one of *keys* (by id); None when
-    none of them opens it."""
+    """Decrypt the secret *name* with the matching key in *keys* (by id); return None on failure."""
     match = _SEALED.fullmatch(sealed)
     key = keys.get(match[1]) if match is not None else None
     if match is None or key is None:

@@ -27,8 +27,8 @@ _OF_ACCOUNTS = TSIG_SECRETS, totp_secret("")
 
 
 class PutSecret(LogOperation, frozen=True, tag="secret"):
-    """Set the secret *name* to *sealed*.  It must be sealed with a current key, because a removed
-    member may know an earlier one."""
+    """Store the encrypted value *sealed* as the secret *name*. It must be encrypted with a current
+    key, because a removed member may know an earlier one."""
 
     name: str
     sealed: str
@@ -124,7 +124,6 @@ class PutAccount(LogOperation, frozen=True, tag="account"):
 
 
 def _describe(before: AccountRow | None, account: AccountRow | None) -> Iterator[str]:
-    """Yield the history messages that describe the change from *before* to *account*."""
     if account is None:
         yield "deleted"
         return

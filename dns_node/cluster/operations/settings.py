@@ -1,4 +1,4 @@
-"""Change a cluster setting, and read the limits that apply enforces."""
+"""The operation that changes a cluster setting, and the zone limits that settings define."""
 
 from collections.abc import Iterable, Iterator
 from functools import lru_cache

@@ -1,4 +1,4 @@
-"""Staged rows of a large zone, which stay encoded from the proposer until they are stored.
+"""Encoding and validation of the rows of a large zone that is uploaded over several log entries.
 
 The native module validates and converts rows in the common case.  This module and `staging` are the
 reference implementation, and decode all other rows.
@@ -30,20 +30,20 @@ _decoder = msgspec.msgpack.Decoder(Rows)
 
 @dataclass(frozen=True, slots=True)
 class ComposedRows:
-    """Rows in storage format. *of_zones* holds the same rows once per target zone id, each time as
-    a sorted list of (key, value). *tally* has the counts and the digest of one copy."""
+    """A batch of zone rows, encoded and ready for LMDB. *of_zones* has a sorted list of (key,
+    value) for each zone id that gets a copy; *tally* has the counts and digest of one copy."""
 
     of_zones: tuple[list[tuple[bytes, bytes]], ...]
     tally: Tally
 
     @property
     def first(self) -> bytes:
-        """The owner key of the first row."""
+        """The sort key of the first owner name in the batch."""
         return self.of_zones[0][0][0][KEY_PREFIX_OCTETS:]
 
     @property
     def last(self) -> bytes:
-        """The owner key of the last row."""
+        """The sort key of the last owner name in the batch."""
         return self.of_zones[0][-1][0][KEY_PREFIX_OCTETS:]
 
 
@@ -86,7 +86,7 @@ def compose_rows(
 
 
 def add_tallies(one: Tally, other: Tally) -> Tally:
-    """Return the sum of two tallies."""
+    """Combine the record counts and digests of two disjoint parts of a zone."""
     digest = int.from_bytes(one.digest, "big") + int.from_bytes(other.digest, "big")
     return Tally(
         one.names + other.names,

@@ -1,4 +1,5 @@
-"""Stage data that is too large for one log entry: commands as slices, zones as unpublished rows."""
+"""Staging: a command or zone that is too large for one log entry is uploaded in parts to a
+temporary area of the store (a *stage*), and then takes effect atomically."""
 
 from collections.abc import Iterable, Iterator
 from hashlib import sha256
@@ -43,7 +44,7 @@ _BAD_STAGE = f"a stage has 1 to {STAGE_OCTETS_MAX} octets"
 
 
 class StageSlice(LogOperation, frozen=True, tag="slice"):
-    """Slice *number* of the encoding of a command that is larger than an entry."""
+    """Upload part *number* of an encoded command that is too large for one log entry."""
 
     stage: bytes
     number: int
@@ -75,9 +76,8 @@ class StageSlice(LogOperation, frozen=True, tag="slice"):
 
 
 class RunStaged(LogOperation, frozen=True, tag="run"):
-    """Evaluate and apply the command whose encoding was staged as *slices* slices of *stage*.
-    Rejected if a slice is missing or the SHA-256 is not *digest*.  It is executed by `evaluate`,
-    not by `carry_out`."""
+    """Run a large command that was uploaded in *slices* parts under the id *stage*. Rejected if a
+    part is missing or the SHA-256 is not *digest*. `evaluate` handles this operation itself."""
 
     stage: bytes
     slices: int
@@ -94,12 +94,12 @@ class RunStaged(LogOperation, frozen=True, tag="run"):
         return max(0, self.slices) * SLICE_OCTETS * STAGED_FACTOR
 
     def is_staged(self, snapshot: StoreSnapshot) -> bool:
-        """Return whether the stage has exactly the number of slices that the operation says."""
+        """Return whether the store has this upload, with the expected number of parts."""
         stage = snapshot.stage(self.stage)
         return stage is not None and 0 < stage.slices == self.slices
 
     def read(self, snapshot: StoreSnapshot) -> bytes | str:
-        """Return the encoded staged command, or an error message.  Call `is_staged` first."""
+        """Reassemble the uploaded command, or return an error message. Call `is_staged` first."""
         slices: list[bytes] = []
         for number in range(self.slices):
             octets = snapshot.stage_slice(self.stage, number)
@@ -114,7 +114,7 @@ class RunStaged(LogOperation, frozen=True, tag="run"):
 
 
 class StageRows(LogOperation, frozen=True, tag="rows"):
-    """Write (owner, RRsets) rows of one zone under the new, unpublished zone ids of *stage*.
+    """Upload a batch of a large zone's rows. They are not served until `PublishRows`.
 
     The rows are written twice: as the zone's contents, and as the record of the zone file's last
     import.  The second copy is omitted if the stage's first operation has *is_single*.  An owner
@@ -137,7 +137,7 @@ class StageRows(LogOperation, frozen=True, tag="rows"):
         *,
         is_single: bool = False,
     ) -> "StageRows":
-        """Return the operation for *rows* that are not encoded yet."""
+        """Build the operation from (owner, RRsets) pairs."""
         return cls(stage, encode_rows(rows), is_single)
 
     def find_fault(self) -> str:
@@ -192,8 +192,7 @@ class StageRows(LogOperation, frozen=True, tag="rows"):
 
 
 class PublishRows(LogOperation, frozen=True, tag="publish"):
-    """Publish the rows staged in *stage* as the zone at *apex*, by switching the zone to their zone
-    id.
+    """Start serving the rows uploaded to *stage* (`StageRows`) as the zone at *apex*.
 
     If *source_node* is set, the rows are also recorded as the last import of the zone file
     *source_path* on that node. *digest* is the expected digest of the rows. *mode*, *has_serial*

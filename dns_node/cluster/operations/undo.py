@@ -227,9 +227,8 @@ def _undo_overlays(apex: WireName, overlays: Iterable[OverlayDiff]) -> Iterator[
 def _find_overlay_changes(
     snapshot: LmdbSnapshot, apex: WireName, past: PastZone
 ) -> Iterator[OverlayDiff]:
-    """Return the changes to views and pools that are still needed after the records of the zone at
-    *apex* are rolled back to its earlier version *past*. They are the differences between the
-    overlays of *past* and those that the zone would have at that point."""
+    """Return the changes to the zone's views and pools since its earlier version *past*, so that a
+    rollback can undo them too."""
     dead, now = snapshot.dead_zone(past.zone_id), snapshot.zone(apex)
     overlays = (dead and dead.header and dead.header.overlays) or (now and now.overlays) or ()
     stored = {overlay.name: dict(snapshot.walk(overlay.zone_id)) for overlay in overlays}

@@ -45,7 +45,7 @@ _encoder = msgspec.msgpack.Encoder()
 
 
 class Import(LogOperation, frozen=True, tag="import"):
-    """Apply the difference of one managed zone file to its zone, as one atomic change.
+    """Apply the changes in a zone file, or in a zone transfer, to a zone atomically.
 
     *adds* and *removes* are (owner, RRset) pairs relative to the source's last import; adding
     existing records and removing missing ones has no effect.  *mode* is one of:
@@ -208,7 +208,7 @@ class Import(LogOperation, frozen=True, tag="import"):
 
 
 def hand_over(apex: WireName, owner: Owner) -> Import:
-    """Return the operation that transfers the secondary zone at *apex* to a new *owner*."""
+    """Return the operation that makes *owner* the source of the secondary zone at *apex*."""
     return Import(SourceKey("", compose_owner(owner), apex), "hand-over", (), (), b"")
 
 

@@ -58,7 +58,7 @@ class DropZone(LogOperation, frozen=True, tag="drop"):
 
 
 class RestoreZone(LogOperation, frozen=True, tag="restore"):
-    """Publish the contents under *zone_id* at *apex* again (UNDO of a drop or a publish)."""
+    """Restore the deleted or replaced version *zone_id* of the zone at *apex*, for UNDO."""
 
     apex: WireName
     zone_id: int

@@ -30,8 +30,8 @@ _Result = TypeVar("_Result")
 
 
 class StateMachine(Protocol):
-    """The store as the replica uses it.  All calls except `find_outcome` and `members` are made in
-    the store's executor and raise StoreError when the disk fails."""
+    """The Raft state machine: the replica's interface to the store. All methods except
+    `find_outcome` and `members` run in the store thread, and raise StoreError on disk failure."""
 
     concerns_cluster: bool
     """Whether the entries applied last have changed members or settings."""

@@ -87,8 +87,7 @@ class ClusterLog:
         return {token: row for token, row in rows if is_in_time(row, now_ms)}
 
     def is_named(self, node: str, fingerprint: str) -> bool:
-        """Return whether *fingerprint* is the key of the member *node*
-        (`PeerPermissions.names`)."""
+        """Return whether *fingerprint* is the known key of the member *node*."""
         return self._replica.permissions.names(node, fingerprint)
 
     def lag(self, node: str) -> int | None:

@@ -36,7 +36,7 @@ class Digests:
         self.note(own)
 
     def note(self, own: Iterable[Digest]) -> list[str]:
-        """Remember the newest digests of this store; return new alarms."""
+        """Record this store's latest digests; return alarm texts for newly found mismatches."""
         for index, digest in own:
             self._own[index] = digest
             self.newest = index, digest

@@ -45,7 +45,7 @@ without a limit a faulty node could soon exhaust the range of terms."""
 
 
 class TermLog(Protocol):
-    """The part of the journal that the guard needs."""
+    """The journal interface needed to validate Raft messages: indexes, terms and durability."""
 
     first_index: int
     last_index: int
@@ -143,7 +143,7 @@ class Guard:
     def receive(
         self, node: str, envelope_term: int, message: RaftMessage, facts: Facts, log: TermLog
     ) -> list[GuardAction]:
-        """Return the actions that follow from *message*, which *node* sent in *envelope_term*."""
+        """Validate an incoming Raft *message*, and return the resulting deliveries and replies."""
         self._enter_term(facts)
         term = max(envelope_term, getattr(message, "term", 0))
         if term > facts.term + TERM_LEAP_MAX and facts.term:
@@ -176,7 +176,7 @@ class Guard:
     def send(
         self, node: str, message: RaftMessage, facts: Facts, log: TermLog
     ) -> list[GuardAction]:
-        """Return the actions that follow from *message*, which the core wants to send to *node*."""
+        """Check an outgoing Raft *message*; return what to send now or after the next flush."""
         self._enter_term(facts)
         match message:
             case RequestVote(term, index, index_term):

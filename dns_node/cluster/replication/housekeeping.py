@@ -20,7 +20,7 @@ class ReplicaSettings:
 
 
 class Housekeeping:
-    """Runs the periodic work on the replica's *parts*; *limits* bound the size of the log."""
+    """Periodically flushes the store, compacts the log within *limits*, and sends reports."""
 
     def __init__(self, parts: Parts, limits: ReplicaSettings):
         self._parts, self._limits = parts, limits

@@ -73,7 +73,7 @@ class Incoming:
         return envelope.kind == "memory"  # It may forbid this node to stand for election.
 
     def _hear(self, node: str, envelope: Envelope) -> None:
-        """Record the sender's progress and clock, which every envelope carries."""
+        """Record the applied index and clock that *node* reports in every frame."""
         parts, leadership = self._parts, self._parts.leadership
         parts.progress.hear(node, envelope.applied, envelope.durable_applied)
         parts.progress.clocks.hear(node, envelope.clock_ms)

@@ -216,7 +216,7 @@ class Journal:
         self._enqueue(DropFrom(index))
 
     def deleteEntriesTo(self, entryTo: int) -> None:  # noqa: N802, N803
-        """Remove entries before position *entryTo*, except those that `retain_from` protects."""
+        """Compact the log before position *entryTo*, keeping entries that members still need."""
         self.trim(min(self.retain_from, self.first_index + entryTo + 1))
 
     def __len__(self) -> int:

@@ -23,7 +23,7 @@ _RANDOM_BITS: Final = 40
 
 
 class LeaderAccess:
-    """Implements `leader_calls.Cluster` and `read_index.Quorum` for the replica of *node*.
+    """Gives the replica of *node* remote calls to the leader and linearizable reads.
 
     *find_parts()* returns None while the replica is closed or has failed.  *is_forked()* is as in
     `Replica`, *kick()* asks for a step, and *rng()* returns a random number below 1.

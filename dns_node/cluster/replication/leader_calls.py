@@ -49,7 +49,7 @@ class OlderLeaderError(NotServedError):
 
 
 class Cluster(Protocol):
-    """The state of the local replica, as far as calls depend on it."""
+    """The replica interface that `LeaderCalls` needs to find and reach the leader."""
 
     node: str
 
@@ -109,7 +109,7 @@ _replies: Final = msgspec.msgpack.Decoder(_Reply)
 
 
 class LeaderCalls:
-    """The client and server side of calls for one replica.
+    """The client and server for remote procedure calls from a member to the leader.
 
     *clock* is the reactor. *first_number* is the first call number. It must differ between runs of
     the node, so that a reply to a call from before a restart is ignored.
@@ -235,7 +235,7 @@ class LeaderCalls:
                 self._waits.pop(number).done.callback(None)
 
     def on_change(self) -> None:
-        """Reconsider all calls: the leader or the state of the replica may have changed."""
+        """Wake the pending calls that must retry or time out, as after a leader change."""
         self._end(list(self._waits))
 
     def on_applied(self) -> None:

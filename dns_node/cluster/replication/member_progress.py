@@ -59,8 +59,7 @@ class ProgressTracker:
         return self.clocks.now_ms(self.members)
 
     def take_members(self, roles: dict[str, str]) -> None:
-        """Set the *roles* of all members. For a member that has just joined or rejoined, the period
-        of silence is counted from now."""
+        """Set the members and their *roles*. A newly added member counts as just heard from."""
         before, self.members = self.members, roles
         now_s = self._seconds()
         for node in roles.keys() - before.keys() if before else ():
@@ -69,12 +68,11 @@ class ProgressTracker:
                 self._put(node, 0, 0, now_s)
 
     def begin_leading(self) -> None:
-        """Restart the silence timer for members not heard from yet; call when this node becomes the
-        leader."""
+        """On becoming leader, restart the inactivity timeout of members not heard from yet."""
         self._began_s = self._seconds()
 
     def hear(self, node: str, applied_index: int, durable_applied_index: int) -> None:
-        """Record the progress reported in an envelope from *node*."""
+        """Record the applied indexes that *node* has just reported."""
         self._put(node, applied_index, durable_applied_index, self._seconds())
 
     def learn(self, leader: str, table: ProgressTable) -> None:

@@ -98,7 +98,7 @@ _reminders = msgspec.msgpack.Decoder(Reminder)
 
 
 def parse_reminder(octets: bytes) -> Reminder:
-    """Return the reminder; raises CodecError when it is malformed."""
+    """Decode a peer's record of what this node has acknowledged; raises CodecError."""
     try:
         return _reminders.decode(octets)
     except NOT_MSGPACK as error:
@@ -185,8 +185,8 @@ class VoterMemory:
             self.known = max(self.known, mark)
 
     def keep(self, voters: Mapping[str, str]) -> None:
-        """Forget all nodes except *voters*, which maps ids to key fingerprints. The marks of a node
-        whose key has changed are forgotten too."""
+        """Forget the acknowledged log positions of nodes that were removed or have a new key.
+        *voters* maps the current voters to their key fingerprints."""
         for marks in (self._marks, self._own_marks):
             for node in list(marks):
                 known = self._keys.get(node, "")
@@ -219,8 +219,8 @@ class VoterMemory:
         return is_new
 
     def give_up(self, mark: Mark) -> None:
-        """Record that this node is replacing its forked history, which ends at *mark*, with the
-        leader's. Reminders up to *mark* then don't indicate a disk rollback."""
+        """Record that this node discards its diverged log, which ends at *mark*. The missing
+        entries are then not mistaken for a disk rollback."""
         self._given_up = mark
 
     def look(self, log: Log, now_s: float) -> bool:
@@ -240,7 +240,7 @@ class VoterMemory:
 
     def may_stand(self, log: Log) -> bool:
         """Return whether this node may stand for election: *log* must include every entry known to
-        be committed (M2)."""
+        be committed."""
         return self.known <= find_end(log)
 
     def is_lost(self, log: Log, connected: Iterable[str]) -> bool:

@@ -30,8 +30,7 @@ MemberTable = dict[str, tuple[str, str]]
 
 
 class Roster(msgspec.Struct, frozen=True, array_like=True):
-    """The body of a ``roster`` frame: the voters that the sender knows after entry *index*, as
-    {node: fingerprint}."""
+    """A message listing the voters, {node: key fingerprint}, as of the sender's applied *index*."""
 
     index: int
     voters: dict[str, str]
@@ -141,8 +140,8 @@ class PeerPermissions:
         return None
 
     def is_confirmed(self, node: str) -> bool:
-        """Return whether a majority of the voters that this node knows regard the peer *node* as a
-        voter.
+        """Return whether a majority of the known voters regard the peer *node* as a voter. Log
+        entries are accepted only from such a peer.
 
         - If this node's own member table lists the peer as a voter, that counts as one
           confirmation.
@@ -161,8 +160,8 @@ class PeerPermissions:
         return (is_named or agreeing > 0) and (has_vote + is_named + agreeing) * 2 > len(voters)
 
     def names(self, node: str, fingerprint: str) -> bool:
-        """Return whether *fingerprint* is the key of the member *node*, according to this node's
-        table or to a newer roster from a voter in that table."""
+        """Return whether *fingerprint* is the key of the member *node*, according to the local
+        member table or to a newer list received from a known voter."""
         if self.table.get(node, ("", ""))[0] == fingerprint != "":
             return True
         return any(
@@ -229,8 +228,8 @@ class PeerPermissions:
         return roster.voters.get(node) == self.peers[node].fingerprint
 
     def _is_newer(self, other: str) -> bool:
-        """Return whether the roster of *other* is newer than this node's table. After a fork, the
-        history with the later term is newer even if it is shorter (rule M5 in `memory`)."""
+        """Return whether the voter list received from *other* is newer than the local member table.
+        A later term counts as newer even at a lower index, since logs may have diverged."""
         is_further = self.rosters[other].index > self.applied_index
         return is_further or self._roster_terms[other] > self.applied_term
 

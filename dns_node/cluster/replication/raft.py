@@ -307,7 +307,7 @@ class RaftCore:
             raise
 
     def facts(self) -> Facts:
-        """Return the core's state."""
+        """Return the current Raft state: term, commit and applied indexes, role and voters."""
         core, voters = self._core, self._others.ids
         return Facts(
             self._seconds(),
@@ -393,7 +393,7 @@ class RaftCore:
         return known > core._SyncObj__raftLastApplied
 
     def deliver(self, node: str, message: RaftMessage, is_rollback: bool = False) -> None:
-        """Give a message to the core; the guard has approved it."""
+        """Pass a Raft message from *node* to pysyncobj, once `Guard` has validated it."""
         is_new = self._core._SyncObj__raftLeader != node or isinstance(message, TimeoutNow)
         if self._reported_readonly and isinstance(message, AppendEntries):
             self._withdraw_readonly(message, is_rollback)

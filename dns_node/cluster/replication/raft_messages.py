@@ -82,9 +82,9 @@ ALIVE = Ack(0, reset=False, success=False)
 
 
 class Envelope(msgspec.Struct, frozen=True, array_like=True):
-    """One frame between members.  *term*, *applied*, *durable_applied* and *clock_ms* (Unix time)
-    are the sender's; *table* is the leader's `log_compaction.ProgressTable`; *kind* says what
-    *body* is.  *applied_term* is the term of the entry *applied* (0 from an older release)."""
+    """The wrapper of every replication message, which piggybacks the sender's term, applied indexes
+    and clock (Unix time). *kind* is the type of *body*. Only the leader sends *table*, the progress
+    of all members. Older releases omit *applied_term*."""
 
     term: Number
     applied: Number
@@ -147,8 +147,8 @@ def parse_health_report(octets: bytes) -> HealthReport | None:
 
 
 def from_core(message: dict[str, Any]) -> RaftMessage | None:
-    """Return the message that the core wants to send, None for messages that our nodes never send
-    (forwarded commands, partial entries)."""
+    """Convert a pysyncobj message dict to a typed message. Return None for the kinds that are never
+    sent (forwarded commands, partial entries)."""
     match message["type"]:
         case "request_vote":
             return RequestVote(message["term"], message["last_log_index"], message["last_log_term"])
@@ -180,7 +180,7 @@ def _append_from_core(message: dict[str, Any]) -> RaftMessage | None:
 
 
 def to_core(message: RaftMessage) -> dict[str, Any]:
-    """Return *message* as the dict that the core expects."""
+    """Convert *message* to the dict that pysyncobj expects."""
     match message:
         case RequestVote(term, last_log_index, last_log_term):
             return {

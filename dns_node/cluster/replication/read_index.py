@@ -34,7 +34,7 @@ has answered by then, the read fails."""
 
 
 class Quorum(Protocol):
-    """The state of the local replica, as far as reads depend on it."""
+    """The replica interface that `ReadIndex` needs to confirm leadership with a majority."""
 
     node: str
 

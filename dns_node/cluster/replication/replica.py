@@ -214,7 +214,6 @@ class Replica:
             self._begin()
 
     def _assemble(self) -> None:
-        """Create the components that use the newly opened journal and store."""
         self.consensus = Consensus(
             self.node,
             self._directory,
@@ -407,7 +406,7 @@ class Replica:
             self.progress.pins[name] = index
 
     def set_losses(self, losses: tuple[LostRevisions, ...]) -> None:
-        """Set the lost changes that this node reports to all other nodes."""
+        """Announce to all peers the revisions that this node applied but the cluster has lost."""
         if losses != self.losses:
             self.losses = losses
             self._ticker.wake()
@@ -499,7 +498,7 @@ class Replica:
         self._peer_changed(peer.node)
 
     def peer_changed(self, peer: IdentifiedPeer) -> None:
-        """Note that a connected peer has sent a new hello."""
+        """Update the description of a connected *peer*, for example after its role has changed."""
         self.peer_connected(peer)
 
     def peer_disconnected(self, peer: IdentifiedPeer) -> None:
@@ -560,8 +559,7 @@ class Replica:
             self._on_frame(node, kind, body)
 
     def _forked(self, leader: str) -> None:
-        """Record that this node's history differs from that of *leader*, and request a snapshot
-        (rule M6 in `memory`)."""
+        """Record that this node's log has diverged from the leader's, and request a snapshot."""
         if self.forked_from is None:
             what = "this node has applied changes that its leader, node {leader}, does not have"
             log.error(what, leader=leader)

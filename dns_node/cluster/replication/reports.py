@@ -75,7 +75,7 @@ class Reports:
         self._questions.take(node, body, applied_index)
 
     def ask(self) -> None:
-        """Send progress requests to the members that a caller is waiting for."""
+        """Ask lagging members to report as soon as they apply the entry that clients wait for."""
         index, members = self._progress.awaited()
         self._questions.ask(index, [node for node in members if node in self._permissions.up])
 
@@ -89,7 +89,7 @@ class Reports:
             self._told_disk_low = is_disk_low
 
     def tell_table(self) -> None:
-        """On the leader: broadcast the progress table if it has changed."""
+        """On the leader: broadcast every member's applied index, if an update is due."""
         if self._leadership.is_leading and self._progress.is_table_new():
             for node in list(self._permissions.up):
                 self._tell(node)
@@ -113,7 +113,7 @@ class Reports:
         self._next_roster_s = 0.0
 
     def repeat(self, is_resting: bool) -> None:
-        """Send the outstanding `Reminder` messages and, once a second, the list of voters.
+        """Retry unsent reports on disk rollbacks and, once a second, send the list of voters.
 
         While the cluster is idle (*is_resting*), the leader and its followers don't exchange that
         list: they agree already, and heartbeats show that they are alive.

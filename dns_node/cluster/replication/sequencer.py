@@ -70,7 +70,7 @@ class _Batch:
 
 
 class Sequencer:
-    """Queues requests on the leader and decides them in batches.
+    """Queues change requests on the leader and evaluates them serially, in batches.
 
     *seconds* is a monotonic clock, *kick()* schedules a step of the replica, and *confirm(route)*
     is `ReadIndex.confirm`.
@@ -176,7 +176,7 @@ class Sequencer:
         return payload
 
     def on_outcomes(self, outcomes: Outcomes) -> None:
-        """Report the decisions of the batch if its entry is among those that were just applied."""
+        """Complete the current batch's requests if *outcomes* shows that its entry was applied."""
         batch = self._batch
         if batch is None or not batch.is_appended:
             return
@@ -220,8 +220,8 @@ class Sequencer:
 def _decide(
     requests: Sequence[_Request], native: Any, transaction: WriteTransaction
 ) -> tuple[int, bytes | None]:
-    """Decide *requests* in order until the entry is full.  Return how many were decided, and the
-    entry (None: there are no commands)."""
+    """Evaluate *requests* in order until their commands fill a log entry. Return the number
+    evaluated, and the entry (None if there are no commands)."""
     meta = transaction.meta()
     commands: list[msgspec.Raw] = []
     count = size_octets = 0

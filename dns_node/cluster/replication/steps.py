@@ -1,4 +1,4 @@
-"""The steps of a replica: proposals go to the core, and committed entries to the store."""
+"""A replica's main loop: passes proposals to Raft, and committed entries to the store."""
 
 from collections.abc import Callable
 
@@ -69,8 +69,8 @@ class Steps:
             core.set_voter(is_voter)
 
     def _append(self, core: RaftCore) -> None:
-        """Append waiting work to the log. The sequencer's batches alternate with the proposer's
-        commands, so neither can starve the other."""
+        """Append pending changes to the log. Requests evaluated by the leader alternate with
+        commands proposed directly, so that neither can starve the other."""
         sequencer = self._sequencer
         if sequencer.is_deciding:
             return

@@ -73,7 +73,7 @@ class WriteAhead:
         self._sequence = 0
 
     def create(self) -> None:
-        """Make the file durably empty, with a new mark.  The caller syncs the directory."""
+        """Create an empty file with a new random marker. The caller must sync the directory."""
         self._open(os.O_CREAT)
         mark = os.urandom(MARK_OCTETS)
         # Real zeros: the first write into a hole or a reserved extent would have to flush metadata.
@@ -120,8 +120,8 @@ class WriteAhead:
         return self._sequence
 
     def rewind(self) -> None:
-        """Start a new lap at the beginning of the file. The existing records and the result of
-        `end_lap` must already be durable elsewhere."""
+        """Resume writing at the start of the file. The existing records, and the sequence number
+        returned by `end_lap`, must already be durable elsewhere."""
         self._offset = BLOCK_OCTETS
 
     def close(self) -> None:

@@ -122,7 +122,7 @@ class Interfaces:
         }
 
     async def answer(self, request: HttpRequest) -> HttpReply:
-        """Return the reply; never raises."""
+        """Dispatch *request* to the API that its path selects, and return the reply."""
         if request.target.startswith("/v1/"):  # The common case.
             return await self._own.answer(request)
         first = request.target.partition("?")[0].split("/")[1:2]

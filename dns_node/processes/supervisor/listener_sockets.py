@@ -21,7 +21,7 @@ class ListenerSockets:
     skipped; the node reports that and runs without it."""
 
     def __init__(self, addresses: Addresses, inherited: Iterable[Mapping[str, Any]] = ()):
-        """Listen at *addresses*; *inherited* is what `hand_over` returned in an earlier release."""
+        """Listen at *addresses*, reusing the sockets *inherited* across an in-place upgrade."""
         self._wanted = [
             (listener, place) for listener, places in addresses.items() for place in places
         ]
@@ -42,8 +42,8 @@ class ListenerSockets:
                     self._open[wanted] = listen(*wanted[1])
 
     def hand_over(self) -> list[dict[str, object]]:
-        """Retry the addresses that were in use, and return the open sockets in the form of the
-        node's start description."""
+        """Describe the listening sockets as JSON for the process that inherits them. Addresses that
+        were in use earlier are tried again first."""
         self._listen()
         return [
             {"door": listener, "address": host, "port": port, "fd": made.fileno()}

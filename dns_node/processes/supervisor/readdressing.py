@@ -71,8 +71,8 @@ def _pick(sockets: Sequence[BoundSocket], places: Places) -> list[BoundSocket]:
 
 
 def _hand_on(old: WorkerSockets, new: WorkerSockets) -> None:
-    """Move the guards that are still needed from *old* to *new*, and close the sockets of *old*
-    that *new* does not reuse."""
+    """Close the sockets of *old* that *new* does not reuse. Sockets that reserve a port still in
+    use are moved to *new*."""
     kept: set[socket.socket] = {bound.socket for bound in new.all}
     guarded = {bound.socket.getsockname() for bound in new.streams}
     for guard in old.guards:

@@ -14,7 +14,8 @@ from dns_node.system.sockets import WorkerSockets
 
 @dataclass(slots=True)
 class NodeSlot:
-    """The slot of the node process; `pair.near` is the supervisor's end."""
+    """The supervisor's state for the node process, kept across restarts of that process.
+    `pair.near` is the supervisor's end of the control channel."""
 
     pair: Pair
     listeners: ListenerSockets
@@ -37,8 +38,8 @@ class NodeSlot:
 
 @dataclass(slots=True)
 class WorkerSlot:
-    """The slot of one worker: its sockets, its channel to the node (`pair.near` is the worker's
-    end), and its block of counters.
+    """The supervisor's state for one worker, kept across restarts: sockets, shared counters, and
+    the control channel to the node process (`pair.near` is the worker's end).
 
     A slot with *is_resting* set gets no queries. That is the case while its worker is in a crash
     loop, is new and not ready yet (*is_new*), or is not supposed to run (*is_spare*).
@@ -57,7 +58,7 @@ class WorkerSlot:
 
     @classmethod
     def make(cls, number: int, sockets: WorkerSockets) -> "WorkerSlot":
-        """Return the slot of a worker with these *sockets* and zeroed counters."""
+        """Allocate the counters and the control channel for worker *number*."""
         counters = os.memfd_create(f"dns-node-counters-{number}", os.MFD_CLOEXEC)
         os.ftruncate(counters, BLOCK_SIZE_OCTETS)
         return cls(number, sockets, make_pair(), counters)
@@ -68,7 +69,7 @@ class WorkerSlot:
         return f"worker {self.number}"
 
     def close(self) -> None:
-        """Close all of its descriptors."""
+        """Close the worker's sockets, control channel and counters."""
         self.sockets.close()
         self.pair.near.close()
         self.pair.far.close()

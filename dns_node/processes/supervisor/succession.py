@@ -40,8 +40,8 @@ on an overloaded machine."""
 
 
 class Predecessors:
-    """The workers of the previous release: process ids, each with the supervisor's end of its
-    channel, which must stay open while the worker lives."""
+    """Retires the previous release's workers after an in-place upgrade. *channels* maps their
+    process ids to their control sockets, which must stay open until they exit."""
 
     def __init__(self, channels: dict[int, socket.socket] | None = None):
         self._channels = channels or {}

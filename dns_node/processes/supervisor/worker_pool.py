@@ -1,4 +1,4 @@
-"""The slots of a node's workers, and which of them get queries."""
+"""Tracks which worker processes should run, and which of them receive queries."""
 
 from collections.abc import Iterable, Iterator
 

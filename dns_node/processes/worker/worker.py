@@ -107,7 +107,7 @@ REPORT_S: Final = 60.0
 
 
 class Worker:
-    """One worker, built from the start description *start*. `run` returns when it has stopped.
+    """A worker process that answers DNS queries; *start* has the supervisor's parameters.
 
     *core* is a native core that was created during startup, if any. It must not have a store open.
     """
@@ -207,7 +207,7 @@ class Worker:
         self._control.send({"loaded": True})  # the workers of the previous release may end
 
     def say_ready(self) -> None:
-        """Tell the node that this worker answers."""
+        """Report to the node process that this worker is ready to answer queries."""
         failed = {"unapplied": self._unapplied} if self._unapplied else {}
         self._control.send({
             "ready": True, "worker": self._number, "pid": os.getpid(),
@@ -284,7 +284,7 @@ class Worker:
         self.say_ready()
 
     def follow_generation(self) -> None:
-        """Switch to the current generation of the store."""
+        """Open the store, or reopen it if a Raft snapshot has replaced it."""
         reader = self._answering.reader
         try:
             if reader is None:
@@ -493,8 +493,8 @@ def run_worker(
     datagrams: "Datagrams",
     streams: "Iterable[Stream]",
 ) -> None:
-    """Run a worker with the start description *start* until it stops; see `Worker` and `Worker.run`
-    for the other arguments."""
+    """Run a worker until it stops, taking over the native *core*, the unanswered *datagrams* and
+    the open *streams* from early startup."""
     allow_descriptors(DESCRIPTORS)
     logs.redirect_twisted()
     Worker(start, core).run(datagrams, streams)

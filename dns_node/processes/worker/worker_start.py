@@ -27,14 +27,14 @@ if TYPE_CHECKING:
 REST: Final = ("dns_node.processes.worker.worker", "dns_node.resolver.service.worker_resolver")
 
 ROUND_MS: Final = 10
-"""How often to look whether everything is loaded."""
+"""Interval between checks whether the imports have finished."""
 
 
 def main() -> int:
     """Run a worker as the supervisor describes it; return the exit status."""
     start = read_start(os.environ)  # type: ignore[arg-type]
     set_title(f"dns-worker-{start['worker']}")
-    gc.disable()  # Nearly everything that is loaded stays; the worker switches it on.
+    gc.disable()  # Imports create little garbage. The worker enables the collector again.
     settings = start.get("settings", {})
     core = None
     left: tuple[Datagrams, list[Stream]] = {}, []
@@ -55,7 +55,7 @@ def _answer_and_load(start: dict[str, Any], core: "Core") -> "tuple[Datagrams, l
     core.configure_expired(list(ExpiredZones(Path(start["store"]).parent).read()))
     answers = FirstAnswers(start, core)
     answers.answer(wait_ms=0)
-    # Only now: these modules would hold up the first answer.
+    # Imported late, so that they don't delay the first answer.
     from threading import Thread
 
     from dns_node.system import pipe
@@ -65,7 +65,7 @@ def _answer_and_load(start: dict[str, Any], core: "Core") -> "tuple[Datagrams, l
     pipe.tell(start["control"], {"answering": True})
     loading = Thread(target=_load, args=(start,), daemon=True)
     loading.start()
-    with contextlib.suppress(BaseException):  # a panic of the core is no Exception
+    with contextlib.suppress(BaseException):  # A Rust panic is not an Exception.
         while loading.is_alive():
             answers.answer(ROUND_MS)
     loading.join()
@@ -73,7 +73,7 @@ def _answer_and_load(start: dict[str, Any], core: "Core") -> "tuple[Datagrams, l
 
 
 def _load(start: dict[str, Any]) -> None:
-    with contextlib.suppress(Exception):  # It fails again where it is needed.
+    with contextlib.suppress(Exception):  # The later, regular import reports the error.
         for name in REST:
             importlib.import_module(name)
         from dns_node.transports.stream_ports import load_encrypted
