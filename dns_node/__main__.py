@@ -95,9 +95,9 @@ def _run(words: list[str]) -> int:
     )  # fmt: skip
     parser.add_argument(
         "--query-loc", metavar="HOST:PORT", action="append", default=[],
-        help=f"where it answers DNS; may be repeated (default with --join: {JOINER_QUERY_LOC})",
+        help=f"a DNS listen address; may be repeated (default with --join: {JOINER_QUERY_LOC})",
     )  # fmt: skip
-    parser.add_argument("--version", action=_Version, nargs=0, help="print the version and end")
+    parser.add_argument("--version", action=_Version, nargs=0, help="print the version and exit")
     environment = dict(os.environ)
     if "DNS_NODE_INHERITED" in environment and (unknown := drop_unknown(os.environ)):
         # The previous release accepted these variables; don't stop a serving node over them.
@@ -191,8 +191,8 @@ def _ctl(words: list[str]) -> int:
 def _health(words: list[str]) -> int:
     parser = new_parser(
         "dns-node health",
-        "Say whether the node on this machine answers DNS, whatever the state of the cluster is.\n"
-        "A witness, which answers none, is asked for its status. For health checks of containers.\n"
+        "Check whether the node on this machine answers DNS, regardless of the cluster's state.\n"
+        "A witness serves no DNS, so its status is checked. Meant for container health checks.\n"
         "Exit status: 0 it answers, 1 it does not.",
     )
     add_node_options(parser)
@@ -211,7 +211,7 @@ def _check(words: list[str]) -> int:
     add_node_options(parser)
     options = parser.parse_args(words)
     if options.config is None:
-        parser.error("-c FILE is needed")
+        parser.error("-c FILE is required")
     from dns_node.config.ineffective import find_ineffective
     from dns_node.config.load import load
 

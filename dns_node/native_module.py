@@ -65,7 +65,7 @@ def why_not_built() -> str:
     try:
         return _REASON.read_text().strip()
     except OSError:
-        return "the native one is not built"
+        return "the native module is not built"
 
 
 def checksum(sources: Path) -> str:

@@ -23,9 +23,9 @@ def backup_command(words: list[str]) -> int:
     """Copy the records of a node into a file, or verify such a file; returns the exit status."""
     parser = new_parser(
         "dns-node backup",
-        "Copy the records of a node, running or stopped, into FILE, as of one moment;\n"
+        "Write a consistent backup of a running or stopped node to FILE;\n"
         "`dns-node backup verify FILE` checks whether a backup is intact and authentic.\n"
-        "Exit status: 0 done, 78 not.",
+        "Exit status: 0 done, 78 failed.",
     )
     parser.add_argument("file", metavar="FILE", nargs="+", help="the backup; never overwritten")
     add_node_options(parser)
@@ -60,21 +60,21 @@ def restore_command(words: list[str]) -> int:
     parser = new_parser(
         "dns-node restore",
         "Start a new cluster in an empty data directory, with the records of a backup.\n"
-        "--key verifies the backup and restores its secrets too; otherwise say --unverified.\n"
-        "Exit status: 0 done, 78 not.",
+        "--key verifies the backup and restores its secrets too; otherwise pass --unverified.\n"
+        "Exit status: 0 done, 78 failed.",
     )
     from dns_node.features.backups import restore
 
     _add_key(parser)
     parser.add_argument(
         "--unverified", action="store_true",
-        help="restore only zones and the key-value store, whoever made the backup",
+        help="restore only zones and the key-value store, without authenticating the backup",
     )  # fmt: skip
     parser.add_argument("file", metavar="FILE", help="the backup")
     add_node_options(parser)
     parser.add_argument(
         "--as-of", metavar="REVISION|TIME",
-        help="an earlier revision, or a time such as 2026-11-21T04:30:00Z (UTC without a zone)",
+        help="an earlier revision, or a time such as 2026-11-21T04:30:00Z (default zone: UTC)",
     )  # fmt: skip
     _add_serial_gap(parser)
     options = parser.parse_args(words)
@@ -94,7 +94,7 @@ def key_command(words: list[str]) -> int:
         "Export the cluster key, so that secrets survive the loss of every node. `export` writes\n"
         "it to a new FILE (-: standard output), encrypted with a passphrase; `import` returns it\n"
         "to a node when the cluster has lost it.\n"
-        "Exit status: 0 done, 78 not.",
+        "Exit status: 0 done, 78 failed.",
     )
     parser.add_argument("action", choices=("export", "import"))
     parser.add_argument("file", metavar="FILE", help="the exported key")
@@ -157,8 +157,8 @@ def _add_passphrase(parser: argparse.ArgumentParser) -> None:
     """Add ``--passphrase-file``."""
     parser.add_argument(
         "--passphrase-file", metavar="FILE",
-        help="a file whose first line is its passphrase (-: standard input; default: the variable "
-             "DNS_NODE_PASSPHRASE, else the terminal is asked)",
+        help="a file whose first line is the passphrase (-: standard input; default: the variable "
+             "DNS_NODE_PASSPHRASE, or else a prompt)",
     )  # fmt: skip
 
 

@@ -51,12 +51,12 @@ def export(
     _write_new(file, compose_key_file(keys, cluster_uuid, passphrase, salt, nonce))
     said = io.StringIO()
     if run_ctl(data_dir, ["KEY-EXPORTED", keyring.voters], said, said) == 0:
-        noted = "STATUS no longer reminds you of it."
+        noted = "STATUS no longer reminds you to export the key."
     else:
         noted = f"No node runs here. To end STATUS's reminder, run KEY-EXPORTED {keyring.voters}"
     return [
         f"{file}: key {keyring.voters} of cluster {cluster_uuid}, encrypted with the passphrase.",
-        "Store it away from the nodes, and the passphrase somewhere else again.",
+        "Store it away from the nodes, and keep the passphrase in a separate place.",
         noted,
     ]
 
@@ -88,7 +88,7 @@ def import_keys(
         keyring, cluster_uuid, _ = _keyring_in(directory)
     exported = read_exported(file, passphrase_file)
     if keyring is None or keyring.voters not in exported:
-        what = f"does not hold the key that is in force in cluster {cluster_uuid or '(none)'}."
+        what = f"does not contain the current key of cluster {cluster_uuid or '(none)'}."
         raise InputError([Problem(file, what, "Use a later export, or one of that cluster.")])
     key = {keyring.voters: exported[keyring.voters]}
     with acting_as(owner):

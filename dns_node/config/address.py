@@ -73,12 +73,12 @@ def parse_address(text: str, *, may_be_name: bool = False) -> Address:
         if not may_be_name:
             why = f'"{host}" is not an IP address (names are not looked up here)'
         elif not _NAME.fullmatch(host) or host.replace(".", "").isdigit():
-            why = f'"{host}" is neither an IP address nor the name of a host'
+            why = f'"{host}" is neither an IP address nor a host name'
         else:
             return Address(host.lower().rstrip("."), int(port_text))
         raise ValueError(why) from None
     if (address.version == 6) != is_bracketed:
-        raise ValueError(f'"{text}": an IPv6 address, and only that, stands in [brackets]')
+        raise ValueError(f'"{text}": write IPv6 addresses in [brackets], and IPv4 without them')
     return Address(canonical_host(address), int(port_text))
 
 

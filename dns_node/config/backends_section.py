@@ -72,7 +72,7 @@ class BackendSection:
     )
     port: int | None = setting(
         optional(whole(1, 65535)),
-        "The port there; null: 3306. Required for servers that get zone files.",
+        "The backend's port; null: 3306. Required for servers that get zone files.",
         None,
         is_live=True,
     )
@@ -139,7 +139,9 @@ def _backend() -> Shape:
                 return reading.refuse(f"{path}.host", f"must be an address: {found.type} needs it.")
             for key in ("port", "tls"):
                 if getattr(found, key):
-                    return reading.refuse(f"{path}.{key}", "is not for sockets.", "Remove it.")
+                    return reading.refuse(
+                        f"{path}.{key}", "does not apply to Unix sockets.", "Remove it."
+                    )
         return found
 
     return Shape("a backend", read)
@@ -164,7 +166,7 @@ def _find_conflict(one: BackendSection, other: BackendSection) -> tuple[str, str
     """Return (reason, hint) if the two backends conflict with each other, else None."""
     both = f"{one.name} and {other.name}"
     if one.name == other.name:
-        return f"{one.name} is there twice.", "Give each backend a name of its own."
+        return f"{one.name} is listed twice.", "Give each backend a unique name."
     if _server_of(one) != _server_of(other):
         return None
     if one.type in NAME_SERVERS or one.database == other.database:
@@ -217,14 +219,14 @@ class BackendsSection:
     )
     rndc: tuple[str, ...] = setting(
         list_of(text("a word of the command"), least=1),
-        "The command that controls a BIND beside the node. `{name}` stands for the name of the "
+        "The command that controls BIND on the node's machine. `{name}` stands for the name of the "
         "backend.",
         ["rndc"],
         is_live=True,
     )
     nsd_control: tuple[str, ...] = setting(
         list_of(text("a word of the command"), least=1),
-        "The command that controls an NSD beside the node. `{name}` stands for the name of the "
+        "The command that controls NSD on the node's machine. `{name}` stands for the name of the "
         "backend.",
         ["nsd-control"],
         is_live=True,

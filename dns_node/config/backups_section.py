@@ -11,7 +11,7 @@ class BackupsSection:
 
     every: str | None = setting(
         optional(duration()),
-        "How often each voter backs itself up, such as `6h` or `1d`; null: only when you ask.",
+        "How often each voter backs itself up, such as `6h` or `1d`; null: only on request.",
         None,
         is_live=True,
     )

@@ -50,7 +50,7 @@ def _block_list_hint(text: str) -> str:
     if re.match(r"file:|[~.]{0,2}/.*[^/]\Z", text):
         return _TO_UPLOAD
     if "://" in text:
-        return "Write an http or https address in ASCII, without blanks, user name or password."
+        return "Write an http or https address in ASCII, without spaces, user name or password."
     if re.fullmatch(r"[\w.:-]+/\S*", text) and not text.startswith("."):
         return "Begin a web address with https://."
     if not text.isascii() and not name_hint(text):
@@ -102,7 +102,7 @@ def parse_allowed_name(text: str) -> tuple[WireName, float]:
     none). Raises ValueError."""
     words = text.split()
     if not words or len(words) not in (1, 3) or (len(words) == 3 and words[1].lower() != "until"):
-        raise ValueError("it is a name, or NAME until TIME")
+        raise ValueError("the format is NAME, or NAME until TIME")
     try:
         name = parse_name(words[0])
     except BadText as error:

@@ -31,12 +31,12 @@ def check_consistency(settings: Settings) -> tuple[list[Problem], list[str]]:
 def _check_query_locs(settings: Settings) -> Iterator[Problem]:
     for node_id, entry in settings.nodes.items():
         if bool(entry.query_loc) == (entry.role == "witness"):
-            what = "a witness answers no DNS." if entry.query_loc else "has no address."
+            what = "a witness does not serve DNS." if entry.query_loc else "has no address."
             hint = "Leave it out." if entry.query_loc else 'For example "192.0.2.1:53".'
             yield Problem(f"nodes.{node_id}.query_loc", what, hint)
         for key in (each.port_key for each in ENCRYPTED):
             if getattr(entry, key) and entry.role == "witness":
-                what = "a witness answers no DNS."
+                what = "a witness does not serve DNS."
                 yield Problem(f"nodes.{node_id}.{key}", what, "Leave it out.")
 
 
@@ -185,7 +185,7 @@ def advise_voters(voters: Sequence[str]) -> str:
         failures = len(voters) // 2 - 1
         return (
             f"{len(voters)} voters tolerate {failures} failure{'s' * (failures > 1)}, as "
-            f"{len(voters) - 1} do, and wait for more of them. An odd number is better: add a "
+            f"{len(voters) - 1} do, but need a larger majority. An odd number is better: add a "
             "voter, or make one of them a learner or an edge."
         )
     return ""

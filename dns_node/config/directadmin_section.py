@@ -29,7 +29,7 @@ class DirectAdminServer:
         text("the name of an account"), "The account with which it sends its zones.", is_live=True
     )
     url: str = setting(
-        web_address(), "Its address, such as `https://da1.example.net:2222`.", is_live=True
+        web_address(), "The server's URL, such as `https://da1.example.net:2222`.", is_live=True
     )
     username: str = setting(text("a user name"), "An administrator on the server.", is_live=True)
     password: str | None = setting(
@@ -60,8 +60,8 @@ class DirectAdminSection:
     )
     look_every_s: int = setting(
         whole(1, 604_800, "seconds"),
-        "How often to check them. A zone is removed after two checks without its domain; the very "
-        "first check only reports.",
+        "How often the servers are checked. A zone is removed after two checks without its "
+        "domain; the very first check only reports.",
         3600,
         is_live=True,
     )

@@ -91,14 +91,14 @@ def _refuse(name: str, reading: Reading) -> None:
     plain = name.removesuffix("_FILE")
     for setting in SETTINGS:
         if plain == _variable(tuple(setting.split("."))):
-            hint = f"Say on the console of any node: SETTINGS {setting} VALUE."
+            hint = f"Run this on the console of any node: SETTINGS {setting} VALUE."
             reading.refuse(name, "is a setting of the whole cluster, not of one node.", hint)
             return
     import difflib  # slow to import, and only needed for errors
 
     nearest = difflib.get_close_matches(plain, [*variables(), *_OTHERS], n=1, cutoff=0.5)
     hint = f"Did you mean {nearest[0]}? " if nearest else ""
-    reading.refuse(name, "is no variable of dns-node.", f"{hint}Correct it, or remove it.")
+    reading.refuse(name, "is not a known variable.", f"{hint}Correct it, or remove it.")
 
 
 def _variable(path: tuple[str, ...]) -> str:

@@ -35,7 +35,7 @@ def find_key_without_certificate(certificate: str | None, key: str | None) -> It
     """Yield the warning for a section that names a *key*, but no *certificate*."""
     if key and not certificate:
         hint = "Set certificate too. If one file has both, set only certificate."
-        yield Problem("key", f"{key} is named without a certificate.", hint)
+        yield Problem("key", f"{key} is set without a certificate.", hint)
 
 
 @dataclass(frozen=True, slots=True)

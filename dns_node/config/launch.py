@@ -139,7 +139,7 @@ def data_dir_of(arguments: Arguments) -> str:
 
 def _settings(arguments: Arguments) -> Settings:
     if arguments.node_id is not None and not is_node_id(arguments.node_id):
-        raise _refusal("--node", "a node's id is 1 to 32 of A-Z, a-z, 0-9, _ and -.")
+        raise _refusal("--node", "a node id must be 1 to 32 ASCII letters, digits, _ or -.")
     if arguments.join:
         _address("--join", arguments.join)
     if arguments.config is not None:
@@ -158,8 +158,8 @@ def _settings(arguments: Arguments) -> Settings:
     if arguments.join is None:
         raise _refusal(
             "--node", "does not say where the node's settings are.",
-            "Add -c FILE, or for a node that is in no configuration --join HOST:PORT and its "
-            "addresses, as when it joined (without a token).",
+            "Add -c FILE. For a node that is not in a configuration file, repeat --join "
+            "HOST:PORT and the addresses that it joined with; no token is needed.",
         )  # fmt: skip
     general = _read_environment(arguments).general
     return parse_settings(general, base_dir=os.path.abspath(arguments.home), may_lack_nodes=True)

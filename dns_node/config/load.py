@@ -70,7 +70,7 @@ def _refuse_foreign(path: str, program: str) -> None:
     if not program:
         return
     words = "import --directdnsonly" if program == DIRECTDNSONLY else "import"
-    hint = f"Start the node without it, then take it over: dns-node {words} {shlex.quote(path)}"
+    hint = f"Start the node without it, then import it: dns-node {words} {shlex.quote(path)}"
     raise InputError([Problem(path, f"this is the configuration of {program}.", hint)])
 
 
@@ -114,7 +114,7 @@ def embedded(
         if taker := find_tcp_listener(chosen, places):
             advice[key] = (
                 f"port {places[0].port} is taken by {taker}, so {_BUILT_IN_SERVICES[key]} is off. "
-                f"To have it, set DNS_NODE_{key.upper()}=127.0.0.1:{places[0].port + 100}."
+                f"To enable it, set DNS_NODE_{key.upper()}=127.0.0.1:{places[0].port + 100}."
             )
     settings = parse_without(advice)
     return dataclasses.replace(settings, advice=(*settings.advice, *advice.values()))
@@ -177,13 +177,13 @@ def _read_nodes(
     if not isinstance(nodes, dict) or not (nodes or may_lack_nodes):
         found = "nothing" if nodes is None else "none" if nodes == {} else shown_json(nodes)
         hint = 'For example {"0": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}}.'
-        reading.refuse("nodes", f"expected an object of at least one node, found {found}.", hint)
+        reading.refuse("nodes", f"expected an object with at least one node, found {found}.", hint)
         return {}
     entries = {}
     for node_id, raw in nodes.items():
         path = f"nodes.{node_id}"
         if not is_node_id(node_id):
-            reading.refuse(path, "a node's id is 1 to 32 of A-Z, a-z, 0-9, _ and -.")
+            reading.refuse(path, "a node id must be 1 to 32 ASCII letters, digits, _ or -.")
         if isinstance(raw, dict) and raw.get("role") == "witness":
             raw = {"query_loc": [], **raw}
         entry = read_section(NodeEntry, raw, path, reading)

@@ -124,8 +124,8 @@ class NodeEntry:
     )
     metrics_loc: tuple[Address, ...] = setting(
         list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "The addresses where anybody who can reach them gets the node's metrics (`/metrics`) and "
-        "its health, without a token.",
+        "The addresses at which the node serves its metrics (`/metrics`) and its health without "
+        "authentication.",
         [],
     )
     directadmin_loc: tuple[Address, ...] = setting(

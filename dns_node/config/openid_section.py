@@ -47,7 +47,7 @@ def _issuer() -> Shape:
             what = "must begin with https://, unless the provider runs on the node's machine."
             return reading.refuse(path, what)
         if "?" in url or "#" in url or "/.well-known/" in url:
-            return reading.refuse(path, "must end before /.well-known, ? and #.")
+            return reading.refuse(path, "must not contain /.well-known, ? or #.")
         if _ENDPOINT.search(url):
             hint = "Write the issuer, as in the provider's .well-known/openid-configuration."
             reading.warn(path, f'"{url}" is the address of an endpoint.', hint)
@@ -98,9 +98,9 @@ def _groups() -> Shape:
 class Provider:
     """`openid.provider`."""
 
-    issuer: str = setting(_issuer(), "The provider's address, as it calls itself.", is_live=True)
+    issuer: str = setting(_issuer(), "The provider's issuer URL.", is_live=True)
     client_id: str = setting(
-        _exact("a client id"), "The name of this cluster at the provider.", is_live=True
+        _exact("a client id"), "The client id registered with the provider.", is_live=True
     )
     password: str | None = setting(
         optional(password()),
@@ -128,7 +128,7 @@ class Provider:
     )
     groups_claim: str = setting(
         _claim(),
-        "The claim with a person's groups. Dots lead into objects: `realm_access.roles`.",
+        "The claim with a person's groups. Use dots for nested claims: `realm_access.roles`.",
         "groups",
         is_live=True,
     )

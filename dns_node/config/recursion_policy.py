@@ -118,7 +118,9 @@ def policy_zone() -> Shape:
         if found is UNREADABLE:
             return found
         if found.file is not None and found.primaries:
-            return reading.refuse(path, "has a file and primaries.", 'Give "file" or "primaries".')
+            return reading.refuse(
+                path, "has both a file and primaries.", 'Give "file" or "primaries".'
+            )
         if found.tsig_key is not None and not found.primaries:
             what = f"the key of {found.name} is not used, because the zone is not transferred."
             reading.warn(f"{path}.tsig_key", what, 'Give "primaries", or remove the key.')
@@ -237,7 +239,7 @@ def policy_shape() -> Shape:
         names = [zone.name for zone in found.zones]
         twice = sorted({name for name in names if names.count(name) > 1})
         if twice:
-            return reading.refuse(f"{path}.zones", f"{twice[0]} is there twice.")
+            return reading.refuse(f"{path}.zones", f"{twice[0]} is listed twice.")
         return found
 
     return Shape(inner.expected, read)

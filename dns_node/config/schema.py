@@ -111,7 +111,7 @@ class Kv:
     )  # fmt: skip
     size_max_mib: int = setting(
         whole(1, 1_048_576, "MiB"),
-        "How much all keys, values and comments may take together. Accounts that may not set every "
+        "The maximum total size of all keys, values and comments. Accounts that may not set every "
         "key can fill half of it. Small guaranteed shares remain when it is full.", 64,
         is_live=True,
     )  # fmt: skip
@@ -128,8 +128,8 @@ class History:
     )
     size_max_mib: int = setting(
         whole(1, 1_048_576, "MiB"),
-        "How much disk space the history takes at most. If a quarter of the file system is less "
-        "than this, the quarter applies. Changes of keys alone get a quarter of it.",
+        "The maximum disk space for the history, capped at a quarter of the file system. Changes "
+        "that affect only the key-value store may use a quarter of this space.",
         1024,
     )
 
@@ -193,7 +193,7 @@ class General:
     )  # fmt: skip
     views: tuple[ViewSection, ...] = setting(
         view_list(),
-        "Groups of clients that get answers of their own. A client belongs to the first that fits.",
+        "Groups of clients that get their own answers. The first matching view applies.",
         [],
         is_live=True,
     )
@@ -216,9 +216,9 @@ class General:
     logging: Logging = setting(section_shape(Logging), "Logs.", {})
     cluster: Cluster = setting(section_shape(Cluster), "How the nodes talk to each other.", {})
     members: MembersSection = setting(
-        section_shape(MembersSection), "Who leads, and who stays a member.", {}
+        section_shape(MembersSection), "Leadership and membership.", {}
     )
-    http: Http = setting(section_shape(Http), "HTTPS, and proxies before the node.", {})
+    http: Http = setting(section_shape(Http), "HTTPS and reverse proxies.", {})
     openid: OpenIdSection = setting(
         section_shape(OpenIdSection), "Logins through an identity provider.", {}
     )
@@ -247,7 +247,7 @@ class General:
     )
     leave_on_stop: bool = setting(
         boolean(),
-        "Whether a node leaves the cluster for good when it is stopped. A node that crashes "
+        "Whether a node leaves the cluster permanently when it is stopped. A node that crashes "
         "remains a member.",
         False,
     )

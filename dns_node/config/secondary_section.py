@@ -103,15 +103,15 @@ class SecondarySection:
     )
     catalog: bool = setting(
         boolean(),
-        "Whether the zone is a catalog (RFC 9432): the zones that it lists are then copied from "
-        "the same servers, and removed when it lists them no more.",
+        "Whether the zone is a catalog (RFC 9432): the zones that it lists are then transferred "
+        "from the same servers, and removed when they are no longer listed.",
         False,
         is_live=True,
     )
     own_catalog: bool = setting(
         boolean(),
-        "The same for a catalog that is a zone of this cluster, which you edit here: for lists of "
-        "many zones.",
+        "Like `catalog`, but the catalog zone is edited in this cluster. Use it to list many "
+        "secondary zones.",
         False,
         is_live=True,
     )
@@ -134,7 +134,7 @@ def secondaries() -> Shape:
             for name in names:
                 if names.count(name) > 1:
                     hint = "Name all its primaries in one entry."
-                    return reading.refuse(path, f"{name} is there twice.", hint)
+                    return reading.refuse(path, f"{name} is listed twice.", hint)
             for one in found:
                 if one.catalog and one.own_catalog:
                     what = f'"catalog" has no effect for {one.zone}, which is an "own_catalog".'

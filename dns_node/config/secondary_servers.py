@@ -124,6 +124,6 @@ def _read_entry(value: Any, path: str, reading: Reading) -> Any:
 def _spelling_hint(text: str) -> str:
     found = parse_foreign(text)
     if found is None:
-        return "Write one IP address in each entry; names and networks are not possible."
+        return "Write one IP address in each entry; names and networks are not supported."
     address, key, zones = found
     return f'Write "{address}{f" key {key}" if key else ""}{zones}".'

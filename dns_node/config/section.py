@@ -37,14 +37,14 @@ def refuse_unknown_key(name: str, known: Mapping[str, Any], path: str, reading: 
     or the right place for the setting."""
     here = join_path(path, name)
     if here in SETTINGS:
-        hint = f"Remove it here, and say on the console of any node: SETTINGS {here} VALUE."
+        hint = f"Remove it here, and run this on the console of any node: SETTINGS {here} VALUE."
         reading.refuse(here, "is a setting of the whole cluster, not of one node.", hint)
         return
     import difflib  # slow to import, and only needed for errors
 
     nearest = difflib.get_close_matches(name, known, n=1, cutoff=0.5)
-    hint = f'Did you mean "{nearest[0]}"?' if nearest else f"Known here: {', '.join(known)}."
-    reading.refuse(here, "is no key of the configuration.", hint)
+    hint = f'Did you mean "{nearest[0]}"?' if nearest else f"Valid keys: {', '.join(known)}."
+    reading.refuse(here, "is not a configuration key.", hint)
 
 
 def section_shape(section: type) -> Shape:

@@ -63,7 +63,7 @@ def parse_json(path: str, source_text: str) -> Any:
         problem = Problem(path, "this is nested too deeply to be a configuration.")
         raise InputError([problem]) from None
     except ValueError:
-        raise InputError([Problem(path, "a number in it has thousands of digits.")]) from None
+        raise InputError([Problem(path, "a number in the file has too many digits.")]) from None
     if doubled:
         raise InputError(
             [Problem(path, f'the key "{name}" appears twice in one object.', "Remove one of them.")

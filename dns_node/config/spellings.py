@@ -51,7 +51,7 @@ def network_hint(text: str) -> str:
             return "Write the range as networks."
         return f"Write {_quoted(networks)}."
     if re.search(r"[\s,;]", text):
-        return "Write only networks, each as an item of its own, with commas between them."
+        return "Write one network per item, with commas between the items."
     return ""
 
 
@@ -126,7 +126,7 @@ def pattern_hint(text: str) -> str:
     if text.lower() in ("any", "all"):
         return 'For all names, write "*".'
     if text.startswith("!"):
-        return "A pattern can't exclude names: list only those that are meant."
+        return "A pattern can't exclude names: list only the names to include."
     if re.fullmatch(r"\.[\w.-]+", text):
         return f'For the names below {text[1:]}, write "*{text}".'
     try:

@@ -47,8 +47,8 @@ class TransfersSection:
     rules: tuple[str, ...] = setting(
         list_of(text("a rule", size_max=1000)),
         "What clients without a TSIG key may do, as rules of accounts: for example `allow transfer "
-        "on example.com from 192.0.2.53`. Anyone can claim to be at another address in a message "
-        "over UDP, so give keys to clients that change records.",
+        "on example.com from 192.0.2.53`. Source addresses can be spoofed over UDP, so give keys "
+        "to clients that change records.",
         [],
         is_live=True,
     )
@@ -76,15 +76,15 @@ class TransfersSection:
     )
     catalog: str | None = setting(
         optional(_catalog_name()),
-        "The name of a catalog zone (RFC 9432) that lists all zones, for other nameservers that "
-        "copy them; null: none. The leader makes it and keeps it up to date.",
+        "The name of a catalog zone (RFC 9432) that lists all zones, for secondary servers; "
+        "null: none. The leader creates and updates it.",
         None,
         is_live=True,
     )
     secondaries: tuple[SecondarySection, ...] = setting(
         secondaries(),
-        "Zones that are copied from other nameservers, and kept up to date. A zone that is taken "
-        "out of the list stays, and can be changed here from then on.",
+        "Secondary zones, which are transferred from other nameservers. A zone that is removed "
+        "from the list is kept, and becomes editable here.",
         [],
         is_live=True,
     )

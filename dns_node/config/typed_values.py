@@ -167,7 +167,7 @@ def text(expected: str = "a string", *, size_max: int = 255) -> Shape:
 
     def read(value: Any, path: str, reading: Reading) -> Any:
         if value is not None and not isinstance(value, str | list | Mapping):
-            return _refused(value, expected, path, reading, "text like this needs quotes")
+            return _refused(value, expected, path, reading, "this value needs quotes")
         if not isinstance(value, str) or not value or not value.isprintable():
             return _refused(value, expected, path, reading)
         if len(value.encode()) > size_max:
@@ -246,7 +246,7 @@ def web_address() -> Shape:
     def read(value: Any, path: str, reading: Reading) -> Any:
         if not isinstance(value, str) or not re.fullmatch(r"[!-~]{1,2000}", value):
             is_unicode = isinstance(value, str) and not value.isascii()
-            hint = "Write a Unicode host as its xn-- name, and other characters with %."
+            hint = "Write a Unicode host as its xn-- name, and percent-encode other characters."
             return _refused(value, expected, path, reading, hint=hint if is_unicode else "")
         try:
             parts = urlsplit(value)
@@ -299,7 +299,7 @@ def address(*, is_wildcard_allowed: bool, may_be_name: bool = False) -> Shape:
             hint = spellings.address_hint(str(value))
             return _refused(value, expected, path, reading, str(error), hint=hint)
         if found.is_wildcard and not is_wildcard_allowed:
-            return _refused(value, expected, path, reading, "the others can't reach a wildcard")
+            return _refused(value, expected, path, reading, "a wildcard address is unreachable")
         if lacks_interface(found.host):
             hint = f'Write it like "[{found.host}%eth0]:{found.port}".'
             reading.warn(path, f"{shown_json(value)} is link-local, but names no interface.", hint)

@@ -111,7 +111,7 @@ def _check_upstream(text: str, server: Upstream) -> tuple[str, str] | None:
     if _PORT_AFTER_HASH.fullmatch(text.partition("#")[2]):
         return "has a port after #, where the name for TLS belongs", f'Write "{server}".'
     if not _HOST_NAME.fullmatch(server.tls_name):
-        return "has no host name after #", "Write the name in its certificate there, and no more."
+        return "has no host name after #", "Write only the name from its certificate after #."
     if server.tls_name and server.port == DNS_PORT:
         hint = f'For TLS, write "{Upstream(server.host, 0, server.tls_name)}"'
         return "asks for TLS on port 53", f'{hint}; for clear text, "{Upstream(server.host)}".'
@@ -154,7 +154,7 @@ def hints_file() -> Shape:
                 if rrtype in (A, AAAA)
             ]
             if not hints:
-                raise ValueError("there is no address in it")
+                raise ValueError("it contains no addresses")
         except (OSError, ValueError) as error:
             return reading.refuse(path, f"{name} can't be read: {_reason(error)}.")
         return tuple(hints)
@@ -174,10 +174,10 @@ def anchors_file() -> Shape:
             anchors = []
             for owner, rrtype, rdata in _records(name):
                 if rrtype not in (DS, DNSKEY):
-                    raise ValueError(f"there is a record of another type at {owner}")
+                    raise ValueError(f"the record at {owner} is neither DS nor DNSKEY")
                 anchors.append(Anchor(owner, int(rrtype), rdata.to_wire().hex()))
             if not anchors:
-                raise ValueError("there is no record in it")
+                raise ValueError("it contains no records")
         except (OSError, ValueError) as error:
             return reading.refuse(path, f"{name} can't be read: {_reason(error)}.")
         return tuple(anchors)

@@ -66,10 +66,12 @@ class ViewSection:
 
     name: str = setting(
         _matching(VIEW_NAME, 'a name like "office", in lower case'),
-        "What the view is called.",
+        "The name of the view.",
         is_live=True,
     )
-    networks: Networks = setting(list_of(_quick_network()), "Its clients.", [], is_live=True)
+    networks: Networks = setting(
+        list_of(_quick_network()), "The networks of the view's clients.", [], is_live=True
+    )
     countries: tuple[str, ...] = setting(
         list_of(country()),
         "Countries whose clients belong to it.",
@@ -102,19 +104,20 @@ class ViewSection:
     )
     block_lists: tuple[str, ...] | None = setting(
         optional(list_of(block_list())),
-        "Its lists, in place of `recursion.policy.block_lists`; null: those.",
+        "The view's block lists; null: `recursion.policy.block_lists` applies.",
         None,
         is_live=True,
     )
     allowed_names: tuple[str, ...] = setting(
         list_of(allowed_name()),
-        "Its exceptions, besides `recursion.policy.allowed_names`.",
+        "Names that are never blocked in this view, in addition to "
+        "`recursion.policy.allowed_names`.",
         [],
         is_live=True,
     )
     routes: tuple[RouteSection, ...] | None = setting(
         optional(route_list()),
-        "Its routes, in place of `recursion.routes`; null: those.",
+        "The view's routes; null: `recursion.routes` applies.",
         None,
         is_live=True,
     )

@@ -18,7 +18,7 @@ class _Constructor(SafeConstructor):
     def construct_mapping(self, node: MappingNode, deep: bool = False) -> Any:
         for key, _ in node.value:
             if not isinstance(key, ScalarNode):
-                what = "the name of a key is text, not a list or an object"
+                what = "a key must be text, not a list or an object"
                 raise ConstructorError(None, None, what, key.start_mark)
             if key.tag != _MERGE:
                 key.tag = _TEXT

@@ -123,7 +123,7 @@ class LineLimit:
         found = []
         if now_s - self._began_s >= self.WINDOW_S:
             if self._left_out:
-                found.append(f"{self._left_out} more within a minute are not shown")
+                found.append(f"{self._left_out} more messages within a minute are not shown")
             self._began_s, self._left_out = now_s, 0
             self._subjects.clear()
         if subject in self._subjects:

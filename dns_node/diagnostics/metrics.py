@@ -78,14 +78,14 @@ COUNTERS: Final = {counter.name: counter for counter in (
     Counter(21, "tcp_idle_closed", "TCP connections closed because they were idle",
             'tcp_connections_closed_total{reason="idle"}'),
     Counter(270, "tls_handshakes", "TLS handshakes that were completed", "tls_handshakes_total"),
-    Counter(271, "tls_resumed", "of these, those that resumed an earlier session",
+    Counter(271, "tls_resumed", "TLS handshakes that resumed an earlier session",
             "tls_handshakes_resumed_total"),
     Counter(272, "tls_failed", "TLS handshakes that failed", "tls_handshakes_failed_total"),
     Counter(276, "quic_handshakes", "QUIC handshakes that were completed", "quic_handshakes_total"),
     Counter(277, "quic_failed", "QUIC handshakes that failed", "quic_handshakes_failed_total"),
     Counter(278, "quic_retries", "QUIC clients that had to prove their address first",
             "quic_retries_total"),
-    Counter(279, "quic_errors", "QUIC connections closed because the client broke a rule",
+    Counter(279, "quic_errors", "QUIC connections closed because of a client's protocol error",
             "quic_protocol_errors_total"),
     # Queries
     Counter(0, "queries_udp", "datagrams received", 'queries_total{transport="udp"}',
@@ -93,13 +93,13 @@ COUNTERS: Final = {counter.name: counter for counter in (
     Counter(1, "queries_tcp", "messages received over TCP or QUIC",
             'queries_total{transport="tcp"}', "worker: tcp", is_native=True),
     Counter(2, "queries_ipv6", "messages received over IPv6", "queries_ipv6_total", is_native=True),
-    Counter(268, "queries_tls", "of the messages over TCP, those by TLS",
+    Counter(268, "queries_tls", "messages received over TLS",
             'encrypted_queries_total{transport="tls"}', "tcp: by tls"),
-    Counter(269, "queries_https", "of the messages over TCP, those by HTTPS",
+    Counter(269, "queries_https", "messages received over HTTPS",
             'encrypted_queries_total{transport="https"}', "tcp: by https"),
-    Counter(274, "queries_quic", "of the messages over connections, those by QUIC",
+    Counter(274, "queries_quic", "messages received over QUIC",
             'encrypted_queries_total{transport="quic"}', "tcp: by quic"),
-    Counter(275, "queries_http3", "of the messages over connections, those by HTTP/3",
+    Counter(275, "queries_http3", "messages received over HTTP/3",
             'encrypted_queries_total{transport="http3"}', "tcp: by http3"),
     Counter(15, "edns_queries", "queries with EDNS", "queries_edns_total", is_native=True),
     Counter(26, "received_octets", "octets received over UDP and TCP", "received_bytes_total",
@@ -132,7 +132,7 @@ COUNTERS: Final = {counter.name: counter for counter in (
     Counter(27, "sent_octets", "octets sent over UDP and TCP", "sent_bytes_total", is_native=True),
     Counter(16, "send_failures", "replies that the kernel did not take",
             "reply_send_failures_total", is_native=True),
-    Counter(17, "answer_faults", "queries that ended in an internal fault and got SERVFAIL",
+    Counter(17, "answer_faults", "queries that got SERVFAIL because of an internal error",
             "reply_faults_total"),
     Counter(5, "dropped", "messages that get no answer (responses, fewer than 12 octets, port 0)",
             "queries_ignored_total", "worker: dropped", is_native=True),
@@ -140,7 +140,7 @@ COUNTERS: Final = {counter.name: counter for counter in (
             "native_punts_total", "worker: punts", is_native=True),
     Counter(36, "native_panics", "queries at which the native core failed; Python answered them",
             "native_panics_total", is_native=True),
-    Counter(24, "log_dropped", "query log and dnstap events that did not fit into the ring",
+    Counter(24, "log_dropped", "query log and dnstap events dropped because the buffer was full",
             "log_events_dropped_total"),
     # Limits
     Counter(28, "rate_dropped", "answers that were not sent because of rate_limit",
@@ -191,7 +191,7 @@ COUNTERS: Final = {counter.name: counter for counter in (
             "recursion_blocked_total", is_native=True),
     Counter(95, "recursion_prefetches", "cached replies that were refreshed before they expired",
             "recursion_prefetches_total", "recursion: refreshed"),
-    Counter(96, "recursion_faults", "questions that ended in an internal fault and got SERVFAIL",
+    Counter(96, "recursion_faults", "questions that got SERVFAIL because of an internal error",
             "recursion_faults_total"),
     # Caches, and queries to other servers
     Counter(37, "message_cache_hits", "queries answered from the message cache",
@@ -213,7 +213,7 @@ COUNTERS: Final = {counter.name: counter for counter in (
             "recursion: upstream", is_native=True),
     Counter(102, "upstream_in_flight", "queries to servers that are waiting for a reply now",
             "upstream_in_flight", "recursion: upstream in flight", is_gauge=True),
-    Counter(98, "upstream_joined", "queries that shared the reply to an equal one",
+    Counter(98, "upstream_joined", "queries that shared the reply to an identical query",
             "upstream_joined_total"),
     Counter(99, "upstream_timeouts", "queries to servers that were not answered in time",
             'upstream_failures_total{reason="timeout"}', "recursion: timeouts", is_native=True),
@@ -225,18 +225,18 @@ COUNTERS: Final = {counter.name: counter for counter in (
             "upstream_near_misses_total", "recursion: near misses", is_native=True),
     Counter(104, "message_cache_entries", "replies in the message caches",
             'cache_entries{cache="message"}', "recursion: messages", is_gauge=True),
-    Counter(105, "message_cache_octets", "their size in octets",
+    Counter(105, "message_cache_octets", "cache size in octets",
             'cache_size_bytes{cache="message"}', is_gauge=True),
     Counter(106, "rrset_cache_entries", "entries in the RRset caches",
             'cache_entries{cache="rrset"}', "recursion: rrsets", is_gauge=True),
-    Counter(107, "rrset_cache_octets", "their size in octets", 'cache_size_bytes{cache="rrset"}',
+    Counter(107, "rrset_cache_octets", "cache size in octets", 'cache_size_bytes{cache="rrset"}',
             is_gauge=True),
     Counter(108, "janitor_removed", "expired entries removed in the background",
             "cache_expired_total"),
     # Histograms
     Counter(39, "latency_sum_us", "total microseconds from receipt to reply", is_native=True),
     *(Counter(40 + number, f"latency_{bound_us}us",
-              f"replies sent within {bound_us} us and no bound before")
+              f"replies sent within {bound_us} us, excluding the lower buckets")
       for number, bound_us in enumerate(LATENCY_BOUNDS_US)),
     Counter(80, "latency_over", "replies that took longer than all bounds"),
     *(Counter(109 + number * len(_STAGE_PARTS) + place, f"stage_{stage}_{part}",
@@ -276,7 +276,7 @@ INDEX: Final = {name: counter.place for name, counter in COUNTERS.items()}
 
 GAUGES: Final = frozenset(name for name, counter in COUNTERS.items() if counter.is_gauge)
 
-assert sorted(INDEX.values()) == list(range(len(NAMES))), "a place has no counter, or two"
+assert sorted(INDEX.values()) == list(range(len(NAMES))), "counter indexes have gaps or duplicates"
 
 BLOCK_SIZE_OCTETS: Final = 4096
 """The size of a block: one page, with room for future counters."""

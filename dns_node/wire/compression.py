@@ -114,7 +114,7 @@ class NameReader:
             raise WireError(f"the name at octet {start} is longer than {NAME_OCTETS_MAX} octets")
         self._size_octets_left -= len(name)
         if self._size_octets_left < 0:
-            raise WireError("the names are too long together")
+            raise WireError("the decompressed names are too long in total")
         known_names[start] = name
         return name, end or offset
 
@@ -127,7 +127,7 @@ class NameReader:
         if place == _ONE_NAME:  # fast path for the most frequent types
             name, offset = self.read_name(offset)
             if offset != end:
-                raise WireError(f"the data at octet {start} of type {rrtype} has a wrong size")
+                raise WireError(f"the data at octet {start} of type {rrtype} has the wrong size")
             return name
         offset += before
         if rrtype == NAPTR:
@@ -138,7 +138,7 @@ class NameReader:
             name, offset = self.read_name(offset)
             rdata += name if rrtype in SPELLED_TYPES else name.lower()
         if not rest_min <= end - offset <= rest_max:
-            raise WireError(f"the data at octet {start} of type {rrtype} has a wrong size")
+            raise WireError(f"the data at octet {start} of type {rrtype} has the wrong size")
         return rdata + octets[offset:end] if rest_max else rdata
 
 

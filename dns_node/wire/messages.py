@@ -125,7 +125,7 @@ def parse(octets: bytes, limits: MessageLimits = RESPONSE_LIMITS) -> Message:
     except (IndexError, struct.error):
         raise WireError("the message is cut short") from None
     if offset != len(octets):
-        raise WireError("there are octets behind the last record")
+        raise WireError("trailing data after the last record")
     rcode = word & RCODE_MASK | reader.rcode_high << 4
     return Message(
         message_id, opcode, word & _FLAGS_MASK, rcode, question, answer, authority, additional,
@@ -181,7 +181,7 @@ class _Reader(NameReader):
                 rdata = octets[offset:end]
                 # An UPDATE names RRsets by records without data (RFC 2136 sections 2.4 and 2.5).
                 if rdata_size != _SIZES_OCTETS[rrtype] and (rdata or not self.is_update):
-                    raise WireError(f"the address at octet {offset} has a wrong size")
+                    raise WireError(f"the address at octet {offset} has the wrong size")
             elif rrtype in RDATA_NAMES:
                 is_there = rdata_size or not self.is_update
                 rdata = self.read_rdata(rrtype, offset, end) if is_there else b""
@@ -218,11 +218,11 @@ class _Reader(NameReader):
             self.tsig = parse_tsig(owner, octets[offset:end])
             return
         if self.edns is not None or not is_additional or owner != b"\0":
-            raise WireError("OPT stands twice, or where it may not (RFC 6891 section 6.1.1)")
+            raise WireError("duplicate or misplaced OPT record (RFC 6891 section 6.1.1)")
         self.rcode_high = octets[offset - 6]
         self.edns, is_whole = parse_opt(octets, offset, end)
         if not is_whole:
-            raise WireError("the options of OPT are cut short or too many")
+            raise WireError("truncated or too many EDNS options")
 
 
 def compose(message: Message) -> bytes:

@@ -80,9 +80,11 @@ def _parse_unusual(text: str, origin: bytes | None) -> bytes:
     if text == ".":
         return ROOT
     if not _SPELLED.fullmatch(text):
-        raise BadName(f'{_shown(text)} is no domain name: blanks and ()"; need a backslash before')
+        raise BadName(
+            f'{_shown(text)} is not a domain name: escape spaces and ()"; with a backslash'
+        )
     if why := describe_octet(text):
-        raise BadName(f"{_shown(text)} is no domain name: {why}")
+        raise BadName(f"{_shown(text)} is not a domain name: {why}")
     try:
         name = dns.name.from_text(text, None, dns.name.IDNA_2008_Practical)
     except (dns.exception.DNSException, ValueError) as error:
@@ -97,7 +99,7 @@ def _why(error: Exception) -> str:
 
     match error:
         case dns.name.EmptyLabel():
-            return "has an empty label (two dots in a row, or one first)"
+            return "has an empty label (two dots in a row, or a leading dot)"
         case dns.name.LabelTooLong():
             return f"has a label of more than {LABEL_OCTETS_MAX} octets"
         case dns.name.NameTooLong():
@@ -105,8 +107,8 @@ def _why(error: Exception) -> str:
         case dns.name.BadEscape():
             return "has a bad escape; write \\. or \\032, three digits"
         case dns.name.IDNAException():
-            return f"is no internationalized name: {error}"
-    return f"is no domain name: {error}"
+            return f"is not a valid internationalized name: {error}"
+    return f"is not a domain name: {error}"
 
 
 def _shown(text: str) -> str:

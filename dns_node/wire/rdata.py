@@ -82,8 +82,8 @@ def parse_type(text: str) -> int:
     except (dns.exception.DNSException, ValueError):
         pass
     near = difflib.get_close_matches(text.upper(), dns.rdatatype.RdataType.__members__, n=1)
-    hint = f"; did you mean {near[0]}?" if near else "; an unknown one is written like TYPE65534"
-    raise BadType(f'"{text[:40]}" is no record type{hint}')
+    hint = f"; did you mean {near[0]}?" if near else "; write unknown types like TYPE65534"
+    raise BadType(f'"{text[:40]}" is not a record type{hint}')
 
 
 @lru_cache(maxsize=128)
@@ -107,7 +107,7 @@ def check_data_type(rrtype: int, *, signatures: bool = False) -> None:
     """Raise BadType if a zone can't store *rrtype*. Meta types are always rejected, and RRSIG is
     rejected unless *signatures* is true."""
     if is_meta_type(rrtype):
-        raise BadType(f"{type_text(rrtype)} is a type of messages and can't be stored in a zone")
+        raise BadType(f"{type_text(rrtype)} is a meta type and can't be stored in a zone")
     if rrtype == RRSIG and not signatures:
         raise BadType("RRSIG records come from signing or from a signed zone file, not by hand")
 
@@ -133,7 +133,7 @@ def spell_rdata(rrtype: int, text: str, origin: bytes | None = None) -> bytes:
         return plain
     check_data_type(rrtype)
     if "\n" in text:  # The following lines would be left out silently.
-        raise BadRdata("the data of a record stand on one line")
+        raise BadRdata("record data must be on one line")
     if text.startswith("[") and rrtype in (MX, SOA):
         return _parse_list(rrtype, text, origin)
     if rrtype not in (TXT, SPF) or is_quoted(text):
@@ -185,7 +185,7 @@ def spell_master_rdata(
             reason = "a quote is not closed"
         raise BadRdata(_wrong_form(rrtype, text.strip(), reason)) from None
     if len(octets) > RDATA_OCTETS_MAX:
-        raise BadRdata(f"{type_text(rrtype)} data of {len(octets)} octets; at most 65535 fit")
+        raise BadRdata(f"{type_text(rrtype)} data of {len(octets)} octets; the limit is 65535")
     return octets
 
 
@@ -245,10 +245,10 @@ def _from_wire(rrtype: int, octets: bytes) -> dns.rdata.Rdata:
         # A compression pointer into the rdata itself would be followed silently.
         if rdata.to_wire() == octets:
             return rdata
-        reason = "names inside must not be compressed"
+        reason = "embedded names must not be compressed"
     except (dns.exception.DNSException, ValueError) as error:
         reason = str(error)
-    raise BadRdata(f"{len(octets)} octets are no {type_text(rrtype)} data: {reason}")
+    raise BadRdata(f"{len(octets)} octets are not valid {type_text(rrtype)} data: {reason}")
 
 
 def _parse_list(rrtype: int, text: str, origin: WireName | None) -> bytes:
@@ -259,14 +259,14 @@ def _parse_list(rrtype: int, text: str, origin: WireName | None) -> bytes:
         if rrtype == MX:
             exchange, preference = items
             if type(preference) is not int or not 0 <= preference <= 65_535:
-                raise ValueError(f"the preference {preference!r} is no number of 0 to 65535")
+                raise ValueError(f"the preference {preference!r} is not a number from 0 to 65535")
             return preference.to_bytes(2) + spell_name(exchange, origin)
         mname, rname, *rest = items
         # Timers may follow one by one or as one list.
         timers = rest[0] if len(rest) == 1 and isinstance(rest[0], list) else rest
         timers = timers or SOA_TIMERS
         if len(timers) != 5 or any(type(n) is not int or not 0 <= n < 1 << 32 for n in timers):
-            raise ValueError("after the two names come five numbers or nothing")
+            raise ValueError("expected five numbers or none after the two names")
         _check_mailbox(rrtype, f"{mname} {rname}")
         numbers = b"".join(n.to_bytes(4) for n in timers)
         return spell_name(mname, origin) + spell_name(rname, origin) + numbers
@@ -332,7 +332,7 @@ def _octets(text: str) -> bytes:
     try:
         return text.encode("utf-8", "surrogateescape")
     except UnicodeEncodeError:
-        raise BadRdata("TXT: the text has half of a surrogate pair") from None
+        raise BadRdata("TXT: the text contains an unpaired surrogate") from None
 
 
 def _compose_strings(rrtype: int, text: str, strings: list[bytes]) -> bytes:
@@ -344,7 +344,7 @@ def _compose_strings(rrtype: int, text: str, strings: list[bytes]) -> bytes:
             part = string[at : at + STRING_OCTETS_MAX]
             octets += bytes((len(part),)) + part
     if len(octets) > RDATA_OCTETS_MAX:
-        raise BadRdata(f"{type_text(rrtype)} data of {len(octets)} octets; at most 65535 fit")
+        raise BadRdata(f"{type_text(rrtype)} data of {len(octets)} octets; the limit is 65535")
     return octets
 
 

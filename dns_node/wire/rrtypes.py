@@ -27,7 +27,7 @@ class RRType:
 
     code: int
     name: str
-    needs: str = "its own data or the form of RFC 3597"
+    needs: str = "data in its own format or the generic format of RFC 3597"
     example: str = r"\# 4 0a000001"
 
     layout: Layout | None = None

@@ -36,9 +36,9 @@ ALGORITHMS: Final = {
 
 PEER_ERRORS: Final = {
     BADKEY: "it does not know the TSIG key, or knows it with another algorithm",
-    BADSIG: "it has another secret for the TSIG key",
+    BADSIG: "it has a different secret for the TSIG key",
     BADTIME: "its clock differs from that of this machine by minutes",
-    BADTRUNC: "it finds the TSIG signature too short",
+    BADTRUNC: "it rejects the TSIG signature as too short",
 }
 """Explanations of the TSIG errors in another server's reply (RFC 8945 section 5.4)."""
 
@@ -183,13 +183,13 @@ def check(
     mac = _mac(unsigned + signed, tsig, key, earlier_mac, is_continuation)
     size = len(tsig.mac)
     if size > len(mac) or size < max(MAC_SIZE_OCTETS_MIN, len(mac) // 2):
-        raise WireError("the MAC has a wrong size")
+        raise WireError("the MAC has the wrong size")
     if not hmac.compare_digest(mac[:size], tsig.mac):
         raise TsigError("the signature is wrong", BADSIG)
     if abs(now_s - tsig.signed_at_s) > tsig.fudge_s:
         raise TsigError("the clocks are too far apart", BADTIME)
     if size < len(mac):
-        raise TsigError("the signature is shortened", BADTRUNC)
+        raise TsigError("the signature is truncated", BADTRUNC)
 
 
 def _mac(

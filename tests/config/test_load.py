@@ -118,7 +118,7 @@ def test_a_configuration_without_nodes_is_refused(nodes):
 
 def test_a_raft_address_that_nobody_could_reach_is_refused():
     [problem] = problems_of({"nodes": {"0": {**NODE, "raft_loc": "0.0.0.0:4321"}}})
-    assert "can't reach a wildcard" in problem
+    assert "wildcard" in problem
 
 
 def test_kv_off_loopback_needs_a_list_of_who_may_use_it():
@@ -277,7 +277,7 @@ def test_text_that_is_not_utf_8_is_refused_by_key(tmp_path):
         ("[]", "conf.json: expected an object"),
         ('{"workers": 1, "workers": 2}', 'the key "workers" appears twice'),
         ("[" * 100_000, "nested too deeply"),
-        ('{"workers": ' + "9" * 5000 + "}", "thousands of digits"),
+        ('{"workers": ' + "9" * 5000 + "}", "too many digits"),
     ],
 )
 def test_a_file_that_is_no_configuration_says_where(tmp_path, written, said):

@@ -53,9 +53,9 @@ def test_prefixes_of_dns64_are_those_of_rfc6052():
 
 def test_a_policy_zone_has_one_source():
     both = {"name": "rpz.", "file": "a", "primaries": ["192.0.2.1"]}
-    assert "has a file and primaries" in problem_of(zones=[both])
+    assert "a file and primaries" in problem_of(zones=[both])
     once = {"name": "rpz.", "file": "a"}
-    assert "rpz. is there twice" in problem_of(zones=[once, dict(once, name="RPZ")])
+    assert "rpz. is listed twice" in problem_of(zones=[once, dict(once, name="RPZ")])
 
 
 def test_policy_zones_reach_policy_and_its_feed_through_plain_values():

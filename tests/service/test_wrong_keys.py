@@ -87,10 +87,10 @@ def test_a_signer_with_the_wrong_key_publishes_nothing_and_raises_an_alarm(node,
     assert isinstance(asyncio.run(node.store.change(ME, Edits((PutSecret(name, sealed),)))), Done)
     before = records(node)
     answer = add(node, parse_name("new.de.example"))
-    assert isinstance(answer, Refused) and "does not fit its DNSKEY record" in answer.reasons[0]
+    assert isinstance(answer, Refused) and "does not match its DNSKEY record" in answer.reasons[0]
     SignatureRenewer(lambda: 1000.0, node, lambda: True).look()
     [alarm] = node.alarms.texts()
-    assert "de.example. can't be signed" in alarm and "does not fit" in alarm
+    assert "de.example. can't be signed" in alarm and "does not match" in alarm
     assert records(node) == before
 
 

@@ -283,7 +283,7 @@ def test_the_names_of_a_message_have_a_budget_together():
         parse(message + b"\0")  # too many MINFO for one RRset, at least
     mixed = b"".join(record(b"\xc0\x21", 14, b"\xc0\x21\xc0\x21") for _ in range(90))
     third = header(91, 90, 90) + ASKED + first + mixed * 3
-    with pytest.raises(WireError, match="long together"):
+    with pytest.raises(WireError, match="long in total"):
         parse(third)
     assert parse(header(91) + ASKED + first + mixed)
 

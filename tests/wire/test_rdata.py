@@ -213,7 +213,7 @@ def test_a_master_file_parts_words_without_quotes_into_strings():
         ("AAAA", "1.2.3.4", 'AAAA needs an IPv6 address such as 2001:db8::1, not "1.2.3.4"'),
         ("MX", "mail", "MX needs a preference and a mail server such as 10 mail.example.com."),
         ("MX", '["a"]', 'MX as a list looks like ["mx.example.", 10], not ["a"]'),
-        ("MX", '["a", 70000]', "no number of 0 to 65535"),
+        ("MX", '["a", 70000]', "not a number from 0 to 65535"),
         ("MX", '["a"', "MX as a list looks like"),
         ("SOA", "ns. admin@example.com 1 2 3 4 5", "SOA: write the mailbox with a dot"),
         ("SOA", '["ns.", "a@b.c"]', "write the mailbox with a dot: a.b.c"),

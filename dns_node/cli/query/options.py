@@ -30,21 +30,21 @@ usage: dns-node query [@SERVER[:PORT]] NAME [TYPE] [+OPTION...] [--count N] [--p
 Query a DNS server and show the reply. Without @SERVER: the node on this machine,
 127.0.0.1 port 10053; with it, port 53 (853 with +tls) unless one is given.
 
-  -x ADDRESS           the name of an address: PTR in in-addr.arpa or ip6.arpa
-  -p PORT              the server's port; with +trace that of all servers
+  -x ADDRESS           reverse lookup: PTR in in-addr.arpa or ip6.arpa
+  -p PORT              the server's port; with +trace, the port of all servers
   --count N            ask N times and show timing statistics
-  --parallel P         queries at the same time (default: 10, and 1 for --count below 10)
-  +tcp  +tls           over TCP; over TLS, to a certificate for +tls-host=NAME if that is given,
-                       by the certificates of +tls-ca=FILE or of the system
-  +trace               from the root servers down, as a resolver goes; @SERVER is asked for what
-                       is needed besides: the root servers, addresses of name servers
-  +dnssec              ask for signatures (DO); they are shown
+  --parallel P         concurrent queries (default: 10, and 1 for --count below 10)
+  +tcp  +tls           use TCP; use TLS. With +tls-host=NAME, verify the certificate for NAME
+                       against +tls-ca=FILE or the system's CA certificates
+  +trace               follow the delegations from the root servers; @SERVER is only asked for
+                       the root servers and the addresses of name servers
+  +dnssec              request and show signatures (DO)
   +cd  +ad  +nord      set CD; set AD; do not ask for recursion
-  +nsid  +cookie       ask who answers; send a client cookie
+  +nsid  +cookie       request the server's identifier; send a client cookie
   +bufsize=N  +noedns  the UDP size to offer (default 1232); no EDNS
   +ignore              show a truncated reply, do not ask again over TCP
   +timeout=S  +tries=N seconds to wait (default 5), tries over UDP (default 2)
-  +short  +json        the data alone, one record a line; JSON
+  +short  +json        print only the record data; print JSON
 
 Exit status: 0 a reply with NOERROR (with --count: all were answered with NOERROR or NXDOMAIN),
 1 a reply with another rcode (some failed), 2 no reply (all failed), 64 usage.
@@ -131,14 +131,14 @@ def _question(reading: _Reading) -> QueryOptions:
     plain = reading.plain
     if reading.reverse:
         if plain:
-            raise UsageError(f"-x is the whole question; what is {plain[0]}?")
+            raise UsageError(f"unexpected argument with -x: {plain[0]}")
         try:
             name = dns.reversename.from_address(reading.reverse)
         except (dns.exception.DNSException, ValueError):
             raise UsageError(f"{reading.reverse} is not an IP address") from None
         return QueryOptions(name, dns.rdatatype.PTR)
     if not 1 <= len(plain) <= 3:
-        raise UsageError("no name to ask for" if not plain else f"what is {plain[3]}?")
+        raise UsageError("no name to query" if not plain else f"unexpected argument: {plain[3]}")
     if _is_address(plain[0]):
         raise UsageError(f"{plain[0]} is an IP address; -x {plain[0]} asks for its name")
     try:
@@ -168,7 +168,7 @@ def _is_address(text: str) -> bool:
 
 def _server(text: str) -> dict[str, object]:
     if not text:
-        raise UsageError("@ wants a server")
+        raise UsageError("@ requires a server")
     bare = text[1:-1] if text.startswith("[") and text.endswith("]") else text
     try:
         return {"host": str(ipaddress.ip_address(bare)), "is_default_server": False}
@@ -188,10 +188,10 @@ def _server(text: str) -> dict[str, object]:
 def _dashed(word: str, rest: list[str], reading: _Reading) -> None:
     name, has_value, value = word.partition("=")
     if name not in ("-x", "-p", "--count", "--parallel"):
-        raise UsageError(f"there is no option {word}")
+        raise UsageError(f"unknown option {word}")
     if not has_value:
         if not rest:
-            raise UsageError(f"{name} wants a value")
+            raise UsageError(f"{name} requires a value")
         value = rest.pop(0)
     if name == "-x":
         reading.reverse = value
@@ -205,7 +205,7 @@ def _dashed(word: str, rest: list[str], reading: _Reading) -> None:
 
 def _whole(name: str, text: str, least: int, most: int) -> int:
     if not text.isdigit() or not least <= int(text) <= most:
-        raise UsageError(f"{name} wants a whole number from {least} to {most}, not {text}")
+        raise UsageError(f"{name} requires a whole number from {least} to {most}, not {text}")
     return int(text)
 
 
@@ -215,7 +215,7 @@ def _seconds(text: str) -> float:
     except ValueError:
         found = 0.0
     if not 0.001 <= found <= 3600:
-        raise UsageError(f"+timeout wants seconds, not {text}")
+        raise UsageError(f"+timeout requires a number of seconds, not {text}")
     return found
 
 
@@ -253,11 +253,11 @@ def _plus(word: str, found: dict[str, object]) -> None:
     name, has_value, value = word.partition("=")
     if name in _VALUES:
         if not value:
-            raise UsageError(f"+{name} wants a value, as in +{name}=…")
+            raise UsageError(f"+{name} requires a value, as in +{name}=…")
         key, read = _VALUES[name]
         found[key] = read(value)
     elif name in _FLAGS and not has_value:
         key, flag = _FLAGS[name]
         found[key] = flag
     else:
-        raise UsageError(f"there is no option +{word}")
+        raise UsageError(f"unknown option +{word}")

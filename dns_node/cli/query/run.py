@@ -42,7 +42,7 @@ def run(words: Sequence[str]) -> int:
         say(HELP.rstrip())
         return OK
     except UsageError as error:
-        say(f"dns-node query: {error}; --help says more", sys.stderr)
+        say(f"dns-node query: {error}; see --help", sys.stderr)
         return USAGE
     try:
         if options.is_trace:

@@ -62,12 +62,12 @@ class Tracer:
                     yield f"more than {ALIASES_MAX} aliases"
                     return
                 name, zone, servers = target, dns.name.root, self._root_servers()
-                yield f"on with {name}"
+                yield f"following the alias to {name}"
                 continue
             zone = referral.name
             servers = self._servers_of(message, referral)
             if not servers:
-                yield f"no address of a server of {zone} can be found"
+                yield f"no address found for any server of {zone}"
                 self.rcode = None
                 return
         yield f"more than {STEPS_MAX} steps"

@@ -431,7 +431,7 @@ def _refuse_signature(octets: bytes, now_s: float) -> Reply:
         check_signature(octets, {}, int(now_s))
     except BadSignature as bad:
         return Reply(bad.reply)
-    raise AssertionError("no signature holds without a key")
+    raise AssertionError("a signature can't verify without a key")
 
 
 def _is_relayed(query: Query) -> bool:

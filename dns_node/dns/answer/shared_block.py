@@ -61,7 +61,7 @@ class SharedBlock:
     def __init__(self, buffer: "bytearray | memoryview | object", worker: int | None = None):
         octets = memoryview(buffer).cast("B")  # type: ignore[arg-type]
         found, self.hash_key = HEAD.unpack_from(octets)
-        assert found == FORMAT, "processes of one node are of one release"
+        assert found == FORMAT, "unknown format of the shared memory block"
         answers_at = len(octets) - (
             ANSWERS_SIZE_OCTETS if len(octets) > block_size_octets(1) else 0
         )

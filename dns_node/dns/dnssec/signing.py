@@ -105,7 +105,7 @@ def read_key(algorithm: int, secret: bytes) -> SigningKey:
         key = load_der_private_key(secret, None)
     pair = pair_of(key)
     if pair.algorithm != algorithm:
-        raise ValueError("it is of another algorithm")
+        raise ValueError("the key uses a different algorithm")
     return pair
 
 
@@ -122,7 +122,7 @@ def pair_of(key: Any, role: str = CSK) -> SigningKey:
         exponent, modulus = _octets(numbers.e), _octets(numbers.n)
         public = bytes((len(exponent),)) + exponent + modulus  # RFC 3110 section 2.
     else:
-        raise ValueError("zones can't be signed with such a key here")
+        raise ValueError("this key type or size is not supported for signing")
     octets = key.private_bytes(Encoding.DER, PrivateFormat.PKCS8, NoEncryption())
     head = FLAGS[role].to_bytes(2, "big") + bytes((3, algorithm))
     return SigningKey(head + public, octets, role)
@@ -252,7 +252,7 @@ class LoadedKey:
             self._unchecked_left -= 1
         elif not self._is_usable or not self.public.has_made(signature, data):
             raise BadSignatureError(
-                f"{name_text(apex)} can't be signed: the private key does not fit its DNSKEY "
+                f"{name_text(apex)} can't be signed: the private key does not match its DNSKEY "
                 f"record with the tag {self.public.tag}. Nothing was changed."
             )
         elif self.public.algorithm == P256:

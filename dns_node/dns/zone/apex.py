@@ -38,7 +38,9 @@ def candidate_apex(owner: WireName) -> WireName:
         digits, length = reverse
         if len(parts) < digits + 2:
             kind = "in-addr.arpa" if digits == 3 else "ip6.arpa"
-            raise _refusal(owner, f"is above the {length} that a zone below {kind} is made for")
+            raise _refusal(
+                owner, f"is above the {length} level at which zones in {kind} are created"
+            )
         return _without_wildcard(owner, parts[-digits - 2 :])
     if len(parts) < 2:
         raise _refusal(owner, "is a single label" if parts else "is the root")
@@ -89,7 +91,7 @@ def _without_wildcard(owner: WireName, parts: tuple[bytes, ...]) -> WireName:
 
 def _refusal(owner: WireName, what: str) -> InputError:
     hint = "Load a zone file with a SOA record for the zone that you mean (LOAD file)."
-    why = f"{what}; no zone encloses it and none is made for it"
+    why = f"{what}; no zone encloses it, and none is created automatically"
     return InputError([Problem("", f"{name_text(owner)} {why}.", hint)])
 
 

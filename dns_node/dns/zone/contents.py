@@ -23,7 +23,7 @@ PROBLEMS_MAX = 1000
 WARNINGS_MAX = 1000
 _LINE_BITS = 40
 _NOT_UTF_8 = re.compile("[\udc80-\udcff]")
-ZERO_OCTET = "a zero octet: this is not text"
+ZERO_OCTET = "unexpected zero octet: this is not text"
 
 
 @dataclass(frozen=True, slots=True)
@@ -194,7 +194,7 @@ class ZoneBuilder:
 
     def warn_of_signature(self, owner: WireName, rrtype: int, place: int) -> None:
         """Warn of a signature that covers no records."""
-        text = f"{name_text(owner)} RRSIG covers {type_text(rrtype)}, which is not here"
+        text = f"{name_text(owner)} RRSIG covers {type_text(rrtype)}, which does not exist"
         self.warn(place, f"{text}; it is left out.")
 
     def soa_owners(self) -> list[WireName]:

@@ -204,7 +204,7 @@ def _reverse_zone(network: ipaddress.IPv4Network | ipaddress.IPv6Network) -> Wir
             f" provider delegates to you, such as {first}/{network.prefixlen}.{parent} (RFC 2317)"
         )
     raise BadName(
-        f"{network} takes {len(zones)} zones, from {zones[0]} to {zones[-1]}; create each of them"
+        f"{network} spans {len(zones)} zones, from {zones[0]} to {zones[-1]}; create each of them"
     )
 
 

@@ -122,7 +122,7 @@ def read_fields(rrtype: int, fields: Sequence[str], context: Context) -> bytes:
     kinds = FIELDS.get(rrtype)
     count = len(kinds) if kinds else 1
     if len(fields) != count:
-        raise BadRdata(f"{type_text(rrtype)} data have {count} fields, not {len(fields)}")
+        raise BadRdata(f"{type_text(rrtype)} data has {count} fields, not {len(fields)}")
     if kinds is None or (_GENERIC.match(fields[0]) and not any(fields[1:])):
         return read_value(rrtype, fields[0], context)
     words = []
@@ -211,7 +211,7 @@ def _read_text(text: str, context: Context) -> str:
     if "\n" in text:
         raise BadRdata("the text has several lines; join them, or enter each value separately")
     if "\\" in text or text.count('"') % 2:
-        context.warn("Backslashes and quotes within the text are published as they stand.")
+        context.warn("Backslashes and quotes within the text are published literally.")
     return quote(text)
 
 

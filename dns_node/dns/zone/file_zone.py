@@ -38,7 +38,7 @@ def find_file_zone(file_name: str, text: str, allowance: Allowance) -> WireName:
         raise BadName(f"{error.problems[0].what} Enter the name of the zone") from None
     zone = reader.apex() or reader.state.origin
     if zone is None or (zone == ROOT and reader.apex() is None):
-        raise BadName("nothing says which zone this file holds. Enter the name of the zone")
+        raise BadName("cannot determine which zone this file holds. Enter the name of the zone")
     return zone.lower()
 
 

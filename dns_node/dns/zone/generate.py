@@ -34,7 +34,7 @@ def generated_lines(
         raise BadText("$GENERATE looks like: $GENERATE 1-254 host-$ A 192.0.2.$")
     start, stop, step = int(match[1]), int(match[2]), int(match[3] or 1)
     if stop < start or step < 1:
-        raise BadText(f"$GENERATE {fields[0]}: the range goes upwards in steps of 1 or more")
+        raise BadText(f"$GENERATE {fields[0]}: the range must ascend in steps of 1 or more")
     count = (stop - start) // step + 1
     if count > left:
         raise BadText(f"$GENERATE {fields[0]} makes {count} records; {left} are left for this file")
@@ -67,7 +67,7 @@ def substitute(template: str, number: int) -> str:
 def _modified(modifier: str, number: int) -> str:
     match = _MODIFIER.fullmatch(modifier)
     if match is None or int(match[2] or 0) > _WIDTH_MAX:
-        raise BadText(f"$GENERATE: ${{{modifier}}} is no ${{offset,width,base}} such as ${{0,3,d}}")
+        raise BadText(f"$GENERATE: ${{{modifier}}} must be ${{offset,width,base}}, like ${{0,3,d}}")
     value, width, base = number + int(match[1]), int(match[2] or 0), match[3] or "d"
     if value < 0 and base != "d":
         value &= 0xFFFFFFFF  # as in BIND

@@ -116,7 +116,7 @@ def _check_encoding(record: str) -> None:
 def _parse(record: str) -> tuple[bytes, int, int, bytes]:
     host, *rest = record.split(None, 2)
     if len(rest) < 2:
-        raise BadRdata('a line of this format is "<host> <TYPE> <data>"; here a part is missing')
+        raise BadRdata('expected "<host> <TYPE> <data>", but a part is missing')
     if is_ttl(rest[0]) or rest[0].upper() == "IN":
         raise BadRdata(f'this format has no column for TTL or class; remove "{rest[0]}"')
     if (reverse := reverse_name(host)) is not None:

@@ -75,10 +75,10 @@ def read_rdata(rrtype: int, text: str, origin: bytes | None) -> tuple[bytes, str
     warning or ''.  Raises BadType if a zone can't store the type, and BadRdata if *text* is
     invalid."""
     if rrtype == NS and text != "@" and _NO_HOST.search(text.removesuffix(".@")):
-        raise BadRdata(f"{text[:60]} is no host; write the name of your name server")
+        raise BadRdata(f"{text[:60]} is not a host name; write the name of your name server")
     if (plain := replace_at_sign(rrtype, text, origin)) != text:
         rdata, _ = read_rdata(rrtype, plain, origin)
-        return rdata, f"the @ behind other labels in {text[:60]} stands for the origin."
+        return rdata, f"the trailing @ in {text[:60]} stands for the origin."
     try:
         rdata = spell_master_rdata(rrtype, text, origin, signatures=True)
     except BadRdata as error:
@@ -89,12 +89,12 @@ def read_rdata(rrtype: int, text: str, origin: bytes | None) -> tuple[bytes, str
         )
         if odd is None:
             raise
-        return odd, f"{error}; it is served as it stands."
+        return odd, f"{error}; it is served unchanged."
     if rrtype in OBSOLETE:
         return rdata, f"the type {type_text(rrtype)} is obsolete (RFC 1035 section 3.3)."
     if rrtype == SOA and has_at_sign(text):
         mailbox = text.split()[1]
-        what = f"the SOA's mailbox {mailbox} has an @, which is served as it stands"
+        what = f"the SOA's mailbox {mailbox} has an @, which is served unchanged"
         return rdata, f"{what}; write {mailbox.replace('@', '.', 1)} (RFC 1035 section 8)."
     return rdata, ""
 

@@ -178,7 +178,7 @@ class MasterFileReader:
         for number in changed:
             self.draft.warn(base + number, "typographic quotes count as straight ones.")
         if (found := find_other_encoding(text)) is not None:
-            what = f"octet 0x{found[1]:02x} is not UTF-8; in records it is served as it stands."
+            what = f"octet 0x{found[1]:02x} is not UTF-8; in records it is served unchanged."
             self.draft.warn(base + found[0], what)
         lines = self.draft.lines(text, base, self.state, self.allowance)
         for number, line in lines:
@@ -250,7 +250,7 @@ class MasterFileReader:
             state.last_ttl_s = ttl_s
         if rrtype == NS and rdata == ROOT:
             # Keep an NS record: without one, secondaries reject the zone, or a delegation is lost.
-            self.draft.warn(place, "the root is not a server; the name invalid. takes its place.")
+            self.draft.warn(place, 'the root is not a server; the name "invalid." is used instead.')
             rdata = parse_name("invalid.")  # It never resolves either (RFC 6761 section 6.4).
         self.draft.add(state.owner, rrtype, ttl_s, rdata, place)
 
@@ -266,7 +266,7 @@ class MasterFileReader:
             )
         elif self.lua_records is None or self.state.owner is None:
             what = "LUA records only work on PowerDNS; this one is left out."
-            hint = "POOL and views do the same here, and dns-node import makes them from PowerDNS."
+            hint = "Use POOL and views instead; dns-node import creates them from PowerDNS."
             self.draft.warn(place, f"{what} {hint}")
         else:
             at = fields.upper().index(kind)
@@ -280,7 +280,7 @@ class MasterFileReader:
         before."""
         if warning and not self.has_noted:
             self.has_noted = True
-            self.draft.warn(place, f"{warning}  So are all others.")
+            self.draft.warn(place, f"{warning}  Later ones are left out too.")
         return value
 
     def note(self, place: int, value: T, warning: str) -> T:
@@ -303,7 +303,7 @@ class MasterFileReader:
         if origin == ROOT and text == "@" and self.below_root is not None:
             return self.below_root
         if text.endswith(".@"):
-            self.draft.warn(place, f"the @ behind other labels in {text} stands for the origin.")
+            self.draft.warn(place, f"the trailing @ in {text} stands for the origin.")
         if rrtype != SOA or origin is None or self.draft.soa_owners():
             return spell_name(text, origin)
         owner, warning = self.names.find_apex(text, origin.lower(), self.draft.where(place))
@@ -320,7 +320,7 @@ class MasterFileReader:
         if reverse is not None and (self.state.origin or ROOT).lower() != parse_name(
             "in-addr.arpa"
         ):
-            what = f"{owner_text} is an IP address, not a name, so the record is that of"
+            what = f"{owner_text} is an IP address, not a name, so the record's owner is"
             self.draft.warn(place, f"{what} {name_text(owner)}; write {reverse}. instead.")
 
     def implied_ttl_s(self) -> int:
@@ -374,7 +374,7 @@ class MasterFileReader:
         name, origin_text = split_field(rest)
         name = name.strip('"')
         if not name:
-            raise BadText("$INCLUDE takes a file name and, if need be, an origin")
+            raise BadText("$INCLUDE takes a file name and an optional origin")
         path = self.included_path(name)
         outer = self.state
         origin = self.name_of("$INCLUDE", origin_text) if origin_text.strip() else outer.origin
@@ -420,13 +420,13 @@ class MasterFileReader:
         contents = ZoneContents(apex, draft.finish(), has_serial=True)
         if self.configured is not None and apex != self.configured:
             place = draft.place_of(apex, SOA) or 0
-            what = f"the SOA is that of {name_text(apex)}, not of {name_text(self.configured)}"
+            what = f"the SOA is for {name_text(apex)}, not for {name_text(self.configured)}"
             problems.add(draft.where(place), what)
         if limits is not None:
             names = len(contents.nodes)
             draft.evaluate(contents, problems, is_legacy=False, limits=limits)
             if names > len(contents.nodes) == 1 and list(contents.nodes[apex]) == [SOA]:
-                what = f"the SOA is that of {name_text(apex)}, but no other record is in this zone."
+                what = f"the SOA is for {name_text(apex)}, but no other record is in this zone."
                 what += " Correct $ORIGIN or the owner of the SOA."
                 problems.add(draft.where(draft.place_of(apex, SOA) or 0), what)
         problems.raise_if_any()

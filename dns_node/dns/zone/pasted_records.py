@@ -176,7 +176,7 @@ class _PasteReader(MasterFileReader):
             state.owner, self._owner_line = b"", number
             state.owner = read_owner(row.name or "", context)
         if not state.owner:
-            raise BadText("the line continues a name that was refused")
+            raise BadText("the line inherits an owner name that was refused")
         if row.rrtype == RRSIG:
             warn("RRSIG records are left out: signatures come from signing the zone.")
             return

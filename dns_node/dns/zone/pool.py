@@ -123,7 +123,7 @@ def _member_problems(pool: Pool) -> Iterator[Problem]:
         if any(other.address == address for other in pool.members[:number]):
             yield Problem(address, "the pool has this member twice.")
         if member.view and (member.location or member.locate):
-            yield Problem(address, "a member has one place.", "Give a view or a location.")
+            yield Problem(address, "a member can't have both a view and a location.", "Remove one.")
         if member.view and not re.fullmatch(VIEW_NAME, member.view):
             yield Problem(address, f'"{member.view}" is not the name of a view.')
         if pool.check and (why := why_not_checkable(address)):

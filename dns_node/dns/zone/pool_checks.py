@@ -91,7 +91,7 @@ class CheckedUrl(NamedTuple):
 def parse_url(url: str) -> CheckedUrl:
     """Return the parts of the *url* of a check.  Raises ValueError with the reason."""
     if not re.fullmatch("[!-~]+", url):
-        raise ValueError("it has blanks or characters beyond ASCII; write them with %")
+        raise ValueError("it has spaces or non-ASCII characters; percent-encode them")
     parts = urlsplit(url)
     if parts.scheme not in ("http", "https"):
         raise ValueError("it must begin with http:// or https://")
@@ -149,9 +149,9 @@ class HttpCheck(Struct, frozen=True):
             yield Problem("check", f"the URL can't be used: {error}.")
         for status in self.statuses:
             if not 200 <= status <= 599:
-                yield Problem("check", f"no reply ends with status {status}.", "Use 200 to 599.")
+                yield Problem("check", f"{status} is not a final HTTP status.", "Use 200 to 599.")
         if self.text and self.statuses and set(self.statuses) <= _WITHOUT_BODY:
-            yield Problem("check", f"a reply with status {self.statuses[0]} never has a text.")
+            yield Problem("check", f"a reply with status {self.statuses[0]} has no body.")
 
     @property
     def port(self) -> int:

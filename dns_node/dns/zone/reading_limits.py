@@ -54,9 +54,8 @@ class Allowance:
         """Count a file of this size before it is read; raises InputError above the limit."""
         self._octets += octets
         if self._octets > self.limits.octets:
-            what = (f"the zone file has more than {self.limits.octets / 2**20:g} MiB, with what it "
-                    "includes, and is refused whole.")  # fmt: skip
-            hint = "If it is meant to be so large, raise limits.zone_file_mib."
+            what = f"the zone file has more than {self.limits.octets / 2**20:g} MiB with includes."
+            hint = "To allow larger files, raise limits.zone_file_mib."
             raise InputError([Problem(path, what, hint)])
 
     @property
@@ -75,9 +74,9 @@ class Allowance:
         self._unseen += characters
         if self._records > self.limits.records:
             raise TooLongError(
-                f"here the zone file exceeds {self.limits.records} records, with what it includes"
-                " and generates; it is refused whole. If it is meant to be so large, raise"
-                " limits.zone_file_records."
+                f"the zone file exceeds {self.limits.records} records, counting included and "
+                "generated ones, and is not loaded. To allow larger files, raise "
+                "limits.zone_file_records."
             )
         if self._unseen >= CHARACTERS_PER_LOOK:
             self._unseen = 0
@@ -87,8 +86,8 @@ class Allowance:
         used_s = self.seconds() - self._began_s
         if used_s > self.limits.processor_s:
             raise TooLongError(
-                f"up to here the zone file took {self.limits.processor_s:g} s of processor time; it"
-                " is refused whole. If it is meant to be so large, raise limits.zone_file_s."
+                f"reading the zone file exceeded {self.limits.processor_s:g} s of processor time, "
+                "so it is not loaded. To allow larger files, raise limits.zone_file_s."
             )
         if self.is_postponed(used_s, self._octets):
             raise PostponedError

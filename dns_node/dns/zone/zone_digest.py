@@ -109,7 +109,7 @@ def find_wrong_digest(apex: WireName, apex_node: Node, rows: Rows) -> str:
     possible = []
     for record in known:
         if kinds.count((record.scheme, record.algorithm)) > 1:
-            problem = "it has several ZONEMD records of one kind"
+            problem = "it has several ZONEMD records with the same scheme and algorithm"
         elif record.serial != serial:
             problem = f"its ZONEMD record is for serial {record.serial}, and its SOA has {serial}"
         else:

@@ -145,7 +145,7 @@ class ZoneNaming:
         if owner == (literal := parse_name(text, origin)):
             return owner, ""
         why = "is the root" if literal == ROOT else "lacks its final dot"
-        return owner, f"{text}, the owner of the SOA, {why}; it is taken for {name_text(owner)}"
+        return owner, f"{text}, the owner of the SOA, {why}; it is read as {name_text(owner)}"
 
     def _gather(self) -> Evidence:
         return gather(self._path, self._text, self._was_loaded)
@@ -154,7 +154,7 @@ class ZoneNaming:
         if not isinstance(zone, Unclear):
             return zone
         zones = _texts(zone.zones)
-        what = "nothing says which zone this file holds."
+        what = "cannot determine which zone this file holds."
         if zones:
             what = f"this file may hold the zone {' or '.join(zones)}"
         if self.given is not None:

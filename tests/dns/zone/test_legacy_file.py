@@ -94,12 +94,12 @@ def test_every_bad_line_is_named():
         HEAD + "example.com\nexample.com 300 A 1.2.3.4\nexample.com AA 1\nexample.com MX 5 \n"
         "www.example.org A 1.2.3.4\nexample.com A 1.2.3.4\na..b A 1.2.3.4\n"
     ) == [
-        'zf.txt:3: a line of this format is "<host> <TYPE> <data>"; here a part is missing',
+        'zf.txt:3: expected "<host> <TYPE> <data>", but a part is missing',
         'zf.txt:4: this format has no column for TTL or class; remove "300"',
-        'zf.txt:5: "AA" is no record type; did you mean CAA?',
+        'zf.txt:5: "AA" is not a record type; did you mean CAA?',
         "zf.txt:6: MX needs a preference and a mail server such as 10 mail.example.com.,"
         ' not "5" (expecting an identifier)',
-        'zf.txt:9: "a..b" has an empty label (two dots in a row, or one first)',
+        'zf.txt:9: "a..b" has an empty label (two dots in a row, or a leading dot)',
         "zf.txt:7: www.example.org. is outside the zones of this file (example.com.)",
     ]
 

@@ -180,19 +180,19 @@ def test_the_exceptions_are_exceptions(folder: Path, name: str) -> None:
 @pytest.mark.parametrize(
     ("name", "warning"),
     [
-        ("Latin-1 in a string", ":6: octet 0xfc is not UTF-8; in records it is served as it"),
+        ("Latin-1 in a string", ":6: octet 0xfc is not UTF-8; in records it is served unchanged"),
         ("TTL 2^31", ":6: the TTL 2147483648 is above 2147483647; it counts as 0"),
         ("default TTL above 2^31", ":2: the TTL 3000000000 is above 2147483647; it counts as 0"),
         ("@ in the mailbox", r":3: .* write hostmaster.example.com. \(RFC 1035 section 8\)"),
         ("MINFO", ":6: the type MINFO is obsolete"),
         ("outside the zone", ":6: www.example.org. is outside the zone .* it is left out"),
-        ("TLSA of another length", ":6: TLSA needs .* it is served as it stands"),
+        ("TLSA of another length", ":6: TLSA needs .* it is served unchanged"),
         ("string in typographic quotes", ":6: typographic quotes"),
         ("root as a server", ":6: the root is not a server"),
         ("time stamps of Windows", r":6: \[AGE:3636449\], a time stamp"),
         ("WINS", ":7: WINSR records only work on Windows"),
         ("LUA", ":6: LUA records only work on PowerDNS"),
-        ("@ behind other labels", ":6: the @ behind other labels"),
+        ("@ behind other labels", ":6: the trailing @"),
         ("no NS", ": example.com. has no NS record at its apex"),
     ],
 )

@@ -194,8 +194,8 @@ def test_the_origin_is_the_first_directive_else_the_soas_owner_else_the_files_na
     ("path", "what", "zone"),
     [
         ("/zones/shop.zone", "may hold the zone shop. or shop.zone.", "shop."),
-        ("/zones/records", "nothing says which zone", "example.com."),
-        ("/zones/17", "nothing says which zone", "example.com."),
+        ("/zones/records", "which zone", "example.com."),
+        ("/zones/17", "which zone", "example.com."),
     ],
 )
 def test_a_file_whose_zone_is_not_certain_is_refused_with_what_to_write(path, what, zone):
@@ -218,7 +218,7 @@ def test_an_ip_address_in_place_of_the_owner_brings_a_warning_with_the_name_to_u
 
 def test_a_configured_origin_must_be_the_soas_owner():
     (problem,) = problems_of(HEAD, origin=parse_name("example.org"))
-    assert problem == "zone.txt:3: the SOA is that of example.com., not of example.org."
+    assert problem == "zone.txt:3: the SOA is for example.com., not for example.org."
 
 
 def test_signatures_lie_beside_the_records_that_they_cover():
@@ -228,7 +228,7 @@ def test_signatures_lie_beside_the_records_that_they_cover():
     assert set(node) == {1}
     assert len(node[1].signatures) == 1
     (warning,) = read(HEAD + signature).warnings
-    assert warning.startswith("zone.txt:5: a.example.com. RRSIG covers A, which is not here")
+    assert warning.startswith("zone.txt:5: a.example.com. RRSIG covers A, which does not exist")
 
 
 def test_every_bad_line_is_named_once_with_its_place():

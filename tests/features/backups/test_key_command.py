@@ -80,5 +80,5 @@ def test_the_key_of_another_time_or_cluster_is_not_imported(node):
     file = exported(node)
     with store_in(node.parent / "later") as store:
         store.do(renew_keyring(first_keyring()[0], {}, KEYS, fresh(1, True)))
-    with pytest.raises(InputError, match="does not hold the key that is in force"):
+    with pytest.raises(InputError, match="does not contain the current key"):
         import_keys(str(node.parent / "later"), str(file), str(node.parent / "passphrase"))
