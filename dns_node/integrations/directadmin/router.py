@@ -103,7 +103,7 @@ class PanelRouter:
             status, body = 503, replies.refusal(str(error))
         except Exception as error:
             _log.error("a request failed", exc_info=error)
-            status, body = 500, replies.refusal("a fault in the program; the log has more")
+            status, body = 500, replies.refusal("internal error; see the node's log")
         return HttpReply(status, body, "text/plain; charset=utf-8", headers)
 
     def find_account(self, headers: Mapping[str, str]) -> str:
@@ -284,7 +284,7 @@ class PanelRouter:
                 if not self._turns[apex].locked:
                     del self._turns[apex]
         if isinstance(answer, Unknown):
-            raise PanelError(503, f"{answer.why}; whether it was made is not known: send it again")
+            raise PanelError(503, f"{answer.why}; the outcome is not known: send it again")
         if isinstance(answer, Refused):
             raise PanelError(_STATUSES[answer.code], "; ".join(answer.reasons))
 

@@ -65,7 +65,7 @@ async def negotiate(call: Call) -> HttpReply:
     with call.api.store.snapshot() as snapshot:
         zones = [plain(apex) async for apex, _ in _search_zones(call, snapshot)]
     if not zones:
-        raise ActionError.of(Code.FORBIDDEN, f"{call.actor.name} may change no zone that is there.")
+        raise ActionError.of(Code.FORBIDDEN, f"{call.actor.name} may not change any existing zone.")
     return _reply(DomainFilter(zones))
 
 
@@ -141,7 +141,7 @@ async def change_records(call: Call) -> HttpReply:
     if outside:
         # For example the TXT ownership record for a zone apex, if its prefix has no dot.
         text = ", ".join(plain(owner) for owner in outside[:LOGGED_MAX])
-        _log.warning("in no zone here: %s", printable(text[:LOGGED_MAX]))
+        _log.warning("skipping names outside all zones: %s", printable(text[:LOGGED_MAX]))
     for batch in _batches(names):
         faults += await _make(call, batch)
     if faults:
@@ -179,9 +179,7 @@ async def _make(call: Call, names: Sequence[Name]) -> list[str]:
             return faults
         answer = await _change(call, good)
     if isinstance(answer, Unknown):
-        raise ActionError.of(
-            Code.OUTCOME_UNKNOWN, f"{answer.why}; whether it was made is not known."
-        )
+        raise ActionError.of(Code.OUTCOME_UNKNOWN, f"{answer.why}; the outcome is not known.")
     if isinstance(answer, Refused) and answer.is_temporary:
         raise ActionError.of(Code.UNAVAILABLE, "; ".join(answer.reasons))
     return [*faults, *answer.reasons] if isinstance(answer, Refused) else faults

@@ -186,7 +186,7 @@ def answered(answer: Answer) -> Done:
             return answer
         case Unknown(why=why):
             raise ActionError.of(
-                Code.OUTCOME_UNKNOWN, f"{why}; whether it was made is not known.", "Send it again."
+                Code.OUTCOME_UNKNOWN, f"{why}; the outcome is not known.", "Send it again."
             )
         case Refused(Code.NEEDS_FORCE):
             items = [ProblemItem(each.what, cure=_HOW_TO_FORCE) for each in answer.problems]

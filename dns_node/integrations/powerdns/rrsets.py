@@ -223,7 +223,7 @@ def spell_content(rrtype: int, text: str) -> bytes:
     """Parse the record content *text* to case-preserving rdata. Raises BadText unless it follows
     the syntax of PowerDNS: names with their final dots, strings in quotes."""
     if "\n" in text or "\r" in text:
-        raise BadText("the data of a record stand on one line")
+        raise BadText("record content must not contain line breaks")
     if rrtype in ADDRESSES:
         return parse_rdata(rrtype, text)
     if rrtype in (TXT, SPF):

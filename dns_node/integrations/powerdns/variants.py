@@ -74,9 +74,9 @@ def _check_new(call: Call, snapshot: LmdbReader, body: ZoneBody) -> dict[int, RR
     except ActionError as error:
         if error.code is not Code.NOT_FOUND:
             raise
-        hint = "Create it first; list it in the view's `zones` if no other client may ask it."
+        hint = "Create it first; list it in the view's `zones` if no other client may query it."
         raise ActionError.of(
-            Code.INVALID, f"A variant differs from the zone {name}, which is missing.", hint
+            Code.INVALID, f"A variant needs the base zone {name}, which is missing.", hint
         ) from None
     if body.view_name in find_variant_names(snapshot, apex, header):
         raise ActionError.of(Code.ALREADY_EXISTS, "Conflict")

@@ -94,7 +94,7 @@ async def add_zone(call: Call) -> HttpReply:
                 Code.INVALID, f"The view has a variant of this zone; delete {own} first"
             )
         if not views_in_force(snapshot, call.api.settings).is_visible(apex, view_name):
-            what = f"Only other views may ask {name_text(apex)}"
+            what = f"Only other views may query {name_text(apex)}"
             raise ActionError.of(
                 Code.INVALID, f"{what}; list it in this view's `zones` in the setting views"
             )

@@ -315,7 +315,7 @@ async def delete_zone(call: Call) -> HttpReply:
         await delete_variant(call)
         return replies.NO_CONTENT
     if variants and not call.query.force:
-        what = f"The variants of this zone would go with it: {', '.join(variants)}."
+        what = f"The variants of this zone would be deleted with it: {', '.join(variants)}."
         raise ActionError.of(
             Code.INVALID, what, "Delete them first, or add force=true to the query."
         )

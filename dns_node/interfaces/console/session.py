@@ -145,7 +145,7 @@ class Session:
         # A bug: log the traceback and keep the session alive.
         _log.error("a console line failed", exc_info=error)
         return VerbReply(
-            ("ERROR this line met a fault in the program; the log has it. Whether anything was"
+            ("ERROR this line caused an internal error; see the log. Whether anything was"
              " changed is not known: see HISTORY.",),
             UNKNOWN,
         )  # fmt: skip
@@ -189,9 +189,7 @@ class Session:
                 return await self._collect(request, transaction)
         except Exception as error:
             transaction.lines += 1
-            reason = (
-                _one_line(error) if isinstance(error, DnsNodeError) else "a fault in the program"
-            )
+            reason = _one_line(error) if isinstance(error, DnsNodeError) else "internal error"
             transaction.problems.append(f"line {transaction.lines}: {reason}")
             if isinstance(error, DnsNodeError):
                 raise bad_line(f"{reason} (line {transaction.lines} of the transaction)") from None
@@ -228,7 +226,7 @@ class Session:
                                "COMMIT or ABORT comes first.")  # fmt: skip
             return await self._run(request)
         if request.given:
-            raise bad_line("options stand at COMMIT or BEGIN: they are the whole transaction's.")
+            raise bad_line("options apply to the whole transaction; give them at COMMIT or BEGIN.")
         if len(transaction.changes) >= TRANSACTION_LINES_MAX:
             raise bad_line(f"a transaction has {TRANSACTION_LINES_MAX} changes at most.")
         transaction.lines += 1
@@ -238,7 +236,7 @@ class Session:
     def _parse(self, line: str) -> Request | None:
         octets_max = LONG_LINE_OCTETS_MAX if _IS_SETTINGS.match(line) else LINE_SIZE_OCTETS_MAX
         if len(line.encode(errors="replace")) > octets_max:
-            most = f"at most {octets_max} octets are taken."
+            most = f"at most {octets_max} octets are allowed."
             raise bad_line(f"line {self.talk.lines} is too long; {most}")
         return self.table.parse(line, self.talk.api.settings.default_ttl_s)
 
@@ -276,7 +274,7 @@ class Session:
     async def _begin(self, call: Call) -> VerbReply:
         self.talk.transaction = Transaction(self.talk.lines, options_of(call), call.body)
         line = (
-            "Transaction begun: COMMIT makes the lines that follow one change, ABORT forgets them."
+            "Transaction begun: COMMIT makes the lines that follow one change, ABORT discards them."
         )
         return VerbReply(() if self.talk.is_silent else (line,))
 

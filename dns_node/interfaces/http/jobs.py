@@ -80,5 +80,7 @@ async def show_job(call: Call) -> Job:
         if job.number == call.path["id"]:
             return describe_job(job)
     raise ActionError.of(
-        Code.NOT_FOUND, "This node has no such job.", "It knows the last ones since its start."
+        Code.NOT_FOUND,
+        "This node has no such job.",
+        "Only recent jobs are kept, until it restarts.",
     )

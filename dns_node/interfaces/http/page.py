@@ -26,7 +26,7 @@ _FOR_EVER: Final = ("Cache-Control", "public, max-age=31536000, immutable")
 _NOT_YET: Final = b"""<!doctype html>
 <html lang="en"><meta charset="utf-8"><meta http-equiv="refresh" content="3"><title>dns-node</title>
 <p>The web page is being built: this takes less than a minute. Everything else works already, such
-as the <a href="/v1/openapi.json">HTTP interface</a>. If this lasts, look into
+as the <a href="/v1/openapi.json">HTTP interface</a>. If this persists, see
 <code>.venv/page.log</code>.</p>
 </html>
 """

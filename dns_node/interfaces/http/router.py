@@ -322,7 +322,7 @@ def _find(
     """Return the endpoint for a request and the variable parts of its path."""
     if not path.isascii():
         raise ActionError.of(
-            Code.MALFORMED, "The path has octets beyond ASCII.", "Escape them, as in %C3%BC."
+            Code.MALFORMED, "The path has non-ASCII octets.", "Escape them, as in %C3%BC."
         )
     try:
         parts = path.split("/")
@@ -362,7 +362,7 @@ def _parameters(endpoint: Endpoint, query: str) -> Any:
             pairs = parse_qsl(query, keep_blank_values=True, errors="strict", max_num_fields=50)
             found = dict(pairs)
             if len(found) < len(pairs):
-                raise ActionError.of(Code.MALFORMED, "A parameter is there twice.")
+                raise ActionError.of(Code.MALFORMED, "A parameter is given twice.")
         return msgspec.convert(found, endpoint.query, strict=False)
     except msgspec.ValidationError as error:
         raise from_validation(error) from None

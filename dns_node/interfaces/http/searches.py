@@ -25,9 +25,9 @@ class Searches:
         turns = self._turns.setdefault(account, DeferredSemaphore(AT_ONCE))
         self._turns.move_to_end(account)
         if len(turns.waiting) >= WAITING_MAX:
-            what = "Too many such requests of this account wait for their turn."
+            what = "This account has too many expensive requests queued."
             raise ActionError.of(
-                Code.RATE_LIMITED, what, "Send the next one when another is answered."
+                Code.RATE_LIMITED, what, "Try again when one of them has finished."
             )
         await turns.acquire()
         try:

@@ -101,7 +101,7 @@ class Call(msgspec.Struct, frozen=True):
         """Raise ActionError unless the actor has this right."""
         if not self.may(need):
             what = f"{need.verb} {need.name or need.zone or ''}".strip()
-            what = "do this: it takes the rule `allow all`" if need.verb == "all" else what
+            what = "do this: it requires the rule `allow all`" if need.verb == "all" else what
             raise ActionError.of(Code.FORBIDDEN, f"{self.actor.name} has no right to {what}.")
 
     def may(self, need: Need) -> bool:

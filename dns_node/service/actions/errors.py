@@ -82,18 +82,18 @@ def from_exception(error: Exception) -> ActionError:
         case DnsNodeError():
             return ActionError.of(Code.CONFLICT, str(error))
         case CancelledError():
-            return ActionError.of(Code.UNAVAILABLE, "The client has left.")
+            return ActionError.of(Code.UNAVAILABLE, "The client disconnected.")
         case RecursionError():
             return ActionError.of(Code.INVALID, "The request is nested too deeply.")
     _log.error("a request failed", exc_info=error)
-    what = "The log of the node has more. Whether anything was changed is not known."
+    what = "See the node's log for details. Whether anything was changed is not known."
     return ActionError.of(Code.INTERNAL, what)
 
 
 def from_answer(answer: Refused | Unknown) -> ActionError:
     """Return the error for a change that was not made, or whose outcome is unknown."""
     if isinstance(answer, Unknown):
-        hint = "Send the same request with the same Idempotency-Key: it is made only once."
+        hint = "Send the same request with the same Idempotency-Key: it is applied at most once."
         item = ProblemItem(answer.why, cure=hint)
         return ActionError(
             Code.OUTCOME_UNKNOWN, item, operation=answer.operation_id.hex(), answer=answer
@@ -102,7 +102,7 @@ def from_answer(answer: Refused | Unknown) -> ActionError:
     ways = answer.ways or (Way(FORCE, "make it"),) * (answer.code is Code.NEEDS_FORCE)
     for member, way in ((way.option.replace("-", "_"), way) for way in ways):
         hint = f"Set {member} to {way.effect}."
-        items.append(ProblemItem("The change takes much away.", f"/{member}", hint))
+        items.append(ProblemItem("The change is destructive.", f"/{member}", hint))
     return ActionError(answer.code, *items, answer=answer)
 
 

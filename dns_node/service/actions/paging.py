@@ -47,7 +47,7 @@ def read_place(after: str | None) -> Place | None:
     def read(text: str) -> Place:
         found = _PLACE.fullmatch(text)
         if found is None:
-            raise BadText(f'"{text[:80]}" is not what the last page gave as next')
+            raise BadText(f'"{text[:80]}" is not the "next" value of a previous page')
         return place_of(int(found[1]), parse_name(found[2]))
 
     return read_parameter("after", read, after)

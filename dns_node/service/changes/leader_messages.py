@@ -20,7 +20,7 @@ a list of lock keys."""
 
 LOCKED: Final = Refused.because(
     Code.UNAVAILABLE,
-    "TOO BUSY: the change waited too long for a large one of the same zone or setting. It was not "
+    "TOO BUSY: the change timed out behind a large change to the same zone or setting. It was not "
     "made; try again.",
 )
 

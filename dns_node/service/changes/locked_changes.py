@@ -38,7 +38,7 @@ the lock."""
 
 _OVERTAKEN: Final = Refused.because(
     Code.CONFLICT,
-    "TOO BUSY: other changes came first again and again. This one was not made; try again.",
+    "TOO BUSY: the change kept conflicting with other changes. It was not made; try again.",
 )
 
 _Result = TypeVar("_Result")

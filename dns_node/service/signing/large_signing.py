@@ -136,7 +136,7 @@ class LargeSigning:
         for zone in edits.large:
             if zone.is_followed and zone.apex in self.under_way:
                 name = name_text(zone.apex)
-                why = f"{name} is being signed; DNSSEC {name} shows how far it is"
+                why = f"{name} is being signed; DNSSEC {name} shows the progress"
                 code = Code.CONFLICT if zone.edited is None else Code.UNAVAILABLE
                 return Refused.because(code, why)
         try:
@@ -162,7 +162,9 @@ class LargeSigning:
                     return answer
                 except ReplacedError:
                     pass
-            return Refused.because(Code.CONFLICT, "the zone is replaced all the time; try again")
+            return Refused.because(
+                Code.CONFLICT, "the zone was replaced repeatedly during signing; try again"
+            )
         finally:
             self.under_way = {}
             if not isinstance(answer, Done):
@@ -200,7 +202,7 @@ class LargeSigning:
         self._process = process
         try:
             begun = await _in_thread(partial(process.take, Begun))
-            assert begun is not None, "it begins with that"
+            assert begun is not None, "the first message is Begun"
             ahead.since = begun.revision
             while (signed := await _in_thread(partial(process.take, Signed))) is not None:
                 for octets in signed.slices:
