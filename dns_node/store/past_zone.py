@@ -71,7 +71,7 @@ class PastZone:
 
     def node(self, owner: WireName) -> Node:
         """Return the RRsets at *owner* as of the earlier revision."""
-        return self._as_it_was(owner, self._snapshot.node(self.zone_id, owner) or {})
+        return self._past_node(owner, self._snapshot.node(self.zone_id, owner) or {})
 
     def nodes(self) -> Iterator[tuple[WireName, Node]]:
         """Yield the owner names with the RRsets that they had.
@@ -81,7 +81,7 @@ class PastZone:
         have no RRsets the second time.
         """
         for owner, node in self._snapshot.walk(self.zone_id):
-            yield owner, self._as_it_was(owner, node)
+            yield owner, self._past_node(owner, node)
         for owner in self._before:
             is_still_there = self._snapshot.node_row_octets(self.zone_id, owner)
             yield owner, {} if is_still_there else self.node(owner)
@@ -112,7 +112,7 @@ class PastZone:
         for owner, node in other.nodes():
             yield owner if node and not self.node(owner) else None
 
-    def _as_it_was(self, owner: WireName, node: Node) -> Node:
+    def _past_node(self, owner: WireName, node: Node) -> Node:
         before = self._before.get(owner)
         if before is None:
             return node

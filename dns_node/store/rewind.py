@@ -80,14 +80,14 @@ def rewind(transaction: WriteTransaction, revision: int) -> None:
         if row is None:
             raise _gap(number)
         for zone in reversed(row.zones):
-            _go_back(transaction, number, zone)
+            _undo_zone_diff(transaction, number, zone)
         for key in row.keys:
             transaction.put_value(key.key, key.before)
         for setting in row.settings:
             transaction.put_setting(setting.key, setting.before)
 
 
-def _go_back(transaction: WriteTransaction, revision: int, zone: ZoneDiff) -> None:
+def _undo_zone_diff(transaction: WriteTransaction, revision: int, zone: ZoneDiff) -> None:
     header = transaction.zone(zone.apex)
     if (0 if header is None else header.zone_id) != zone.zone_id_after:
         raise _misfit(revision, zone)

@@ -50,7 +50,7 @@ class WriteBuffer(KnownRows):
         self._known[table][key] = self._changed[table][key] = value
         self._octets += ROW_OCTETS + len(value or b"")
         if self._octets > ROOM_OCTETS:
-            self._make_room()
+            self._flush()
 
     def put_all(self, tables: TableRows, octets: int) -> None:
         """Write or delete rows of several *tables*; *octets* is the size of their values."""
@@ -60,7 +60,7 @@ class WriteBuffer(KnownRows):
             octets += ROW_OCTETS * len(rows)
         self._octets += octets
         if self._octets > ROOM_OCTETS:
-            self._make_room()
+            self._flush()
 
     def put_new(self, rows: list[tuple[bytes, bytes]], table: Any) -> None:
         """Bulk-insert *rows* into *table*. The keys must be sorted and must not exist yet."""
@@ -79,7 +79,7 @@ class WriteBuffer(KnownRows):
 
     def commit(self) -> None:
         """Flush the buffered rows and commit the LMDB transaction."""
-        self._make_room()
+        self._flush()
         try:
             self._transaction.commit()
         except lmdb.Error as error:
@@ -92,7 +92,7 @@ class WriteBuffer(KnownRows):
         self._transaction.abort()
         self._transaction = None
 
-    def _make_room(self) -> None:
+    def _flush(self) -> None:
         self._write(*self._changed)
         if self._octets > ROOM_OCTETS:
             self._forget()

@@ -344,9 +344,9 @@ def _set_first(made: socket.socket, level: int, options: tuple[int, ...], value:
 
 
 def _refusal(failed: list[tuple[Problem, OSError]]) -> InputError:
-    passing = errno.EADDRINUSE, errno.EADDRNOTAVAIL, errno.ENODEV
-    is_passing = all(error.errno in passing for _, error in failed)
-    kind = UnavailableError if is_passing else InputError
+    transient = errno.EADDRINUSE, errno.EADDRNOTAVAIL, errno.ENODEV
+    is_transient = all(error.errno in transient for _, error in failed)
+    kind = UnavailableError if is_transient else InputError
     return kind([problem for problem, _ in failed])
 
 

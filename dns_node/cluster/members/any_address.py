@@ -28,14 +28,14 @@ class AnyAddress:
         transportSemantics: str = "TCP",  # noqa: N803
     ) -> Any:
         """Begin to look up *hostName*."""
-        mixing = _Mixing(resolutionReceiver, self._rng)
+        mixing = _ShufflingReceiver(resolutionReceiver, self._rng)
         return self._resolver.resolveHostName(
             mixing, hostName, portNumber, addressTypes, transportSemantics
         )
 
 
 @implementer(IResolutionReceiver)
-class _Mixing:
+class _ShufflingReceiver:
     def __init__(self, receiver: Any, rng: random.Random):
         self._receiver, self._rng = receiver, rng
         self._found: list[IAddress] = []

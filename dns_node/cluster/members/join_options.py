@@ -77,7 +77,7 @@ def check_alone(launch: Launch) -> Launch:
 def for_ctl(arguments: Arguments) -> Arguments:
     """Return *arguments* for the control client. If they name no node and the environment
     configures a join, select the edge on this machine."""
-    if arguments.node_id is not None or not _find_given(JOIN):
+    if arguments.node_id is not None or not _is_in_environment(JOIN):
         return arguments
     return replace(arguments, node_id=UNNAMED)
 
@@ -90,7 +90,7 @@ def with_token(launch: Launch, file: str | None, given: str = "") -> Launch:
     that the cluster has removed uses *given* to rejoin. Raises InputError when there is a token but
     no cluster address.
     """
-    is_given = file is not None or _find_given(TOKEN)
+    is_given = file is not None or _is_in_environment(TOKEN)
     if launch.join is None and not is_given:
         return launch
     from dns_node.cluster.members.identity import has_joined
@@ -106,7 +106,7 @@ def with_token(launch: Launch, file: str | None, given: str = "") -> Launch:
     return replace(launch, join=replace(launch.join, token=read_secret(TOKEN, file)))
 
 
-def _find_given(wanted: WantedSecret) -> bool:
+def _is_in_environment(wanted: WantedSecret) -> bool:
     """Return whether an environment variable holds the secret *wanted*, or names a file that
     does."""
     return any(os.environ.get(f"{wanted.variable}{end}") for end in ("", "_FILE"))

@@ -114,7 +114,7 @@ class JoinService:
             return JoinRefused((BAD_TOKEN.text,))
         is_edge = find_wanted_role(peer.node, peer, self._roles) == "edge"
         role = "edge" if is_edge else "learner"
-        if row is not None and (why := _find_misfit(row, peer, role, known)):
+        if row is not None and (why := _token_mismatch(row, peer, role, known)):
             return JoinRefused((f"{why}.",))
         if known is None and is_edge and self._has_all_edges():
             return JoinRefused((FULL,))
@@ -153,7 +153,7 @@ class JoinService:
         return peer is not None and peer.fingerprint == member.fingerprint
 
 
-def _find_misfit(row: TokenRow, peer: Peer, role: str, known: Member | None) -> str:
+def _token_mismatch(row: TokenRow, peer: Peer, role: str, known: Member | None) -> str:
     """Return why the join token of *row* does not admit *peer* with *role*; '' if it does."""
     host = split_location(peer.address)[0]
     if not is_from_there(row, host):

@@ -50,7 +50,7 @@ new store by then."""
 FOLLOW_S = 2.0
 """Maximum time for which applying entries pauses while the workers open a new store."""
 
-KEPT_OUT = (
+REJECTION_COUNTERS = (
     "bad_frames", "bad_octets", "handshakes_refused", "no_hello", "refused_",
     "strangers_pushed_out", "tls_failed", "unbound_frames",
 )  # fmt: skip
@@ -268,7 +268,9 @@ class LocalMember:
         """Return the number of times that traffic on the raft port was refused, cut off or dropped,
         keyed by reason. Reasons that never occurred are left out."""
         counts = self.links.counts + self.replica.faults.counts
-        return {name: n for name, n in sorted(counts.items()) if name.startswith(KEPT_OUT)}
+        return {
+            name: n for name, n in sorted(counts.items()) if name.startswith(REJECTION_COUNTERS)
+        }
 
     # Wiring.  The parts refer to each other, so a lambda stands for a part that is built later.
 

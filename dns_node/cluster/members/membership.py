@@ -179,7 +179,7 @@ def find_step(situation: Situation) -> MembershipStep | None:
             ),
             None,
         )
-        or _find_raise(situation)
+        or _schema_upgrade(situation)
     )
 
 
@@ -252,7 +252,7 @@ def _find_change_of(situation: Situation, member: Member) -> MembershipStep | No
     wish = find_wanted_role(node, peer, situation.roles)
     if wish == "edge":
         return PutRow(replace(member, role="edge"))
-    if wish == "voter" and node in situation.caught_up and _are_voters_here(situation):
+    if wish == "voter" and node in situation.caught_up and _are_voters_connected(situation):
         return AddVoter(node)
     return None
 
@@ -263,7 +263,7 @@ def find_wanted_role(node: str, peer: Peer, roles: Mapping[str, str]) -> str:
     return peer.role if peer.role in FOLLOWING else roles.get(node, "voter")
 
 
-def _find_raise(situation: Situation) -> UpgradeSchema | None:
+def _schema_upgrade(situation: Situation) -> UpgradeSchema | None:
     """Return a schema upgrade if all members, voting or not, are connected and support it."""
     if not all(_is_here(situation, node) for node in situation.members):
         return None
@@ -272,7 +272,7 @@ def _find_raise(situation: Situation) -> UpgradeSchema | None:
     return UpgradeSchema(schema) if schema > situation.schema else None
 
 
-def _are_voters_here(situation: Situation) -> bool:
+def _are_voters_connected(situation: Situation) -> bool:
     return all(_is_here(situation, node) for node in situation.voters)
 
 

@@ -53,7 +53,7 @@ WELCOME_EVERY_S = 1.0
 FOUNDER_S = 2.0
 """Time after which a voter registers a founder that the leader has not registered. The leader may
 not have the founding secret."""
-TURNED_AWAY_S = 10.0
+REJECTION_HOLD_S = 10.0
 """Time for which a founder refrains from forming a cluster after an existing cluster has refused
 it."""
 LOOK_AROUND_S = 3.0
@@ -99,7 +99,7 @@ class MembershipDriver:
         self.is_removed = False
         self.is_joining = False
         self._on_cluster, self._on_founded = on_cluster, on_founded
-        self._is_cluster_near = is_cluster_near
+        self._has_local_cluster = is_cluster_near
         self.removed: Event[[str]] = Event()
         """Emitted, with the text of the refusal, when the cluster reports that this node is no
         longer a member."""
@@ -120,7 +120,7 @@ class MembershipDriver:
         self._fingerprint = fingerprint
         self._welcomed = {each.node: each for each in welcomed}
         self._began_s = reactor.seconds()
-        self._turned_away_s = self._founder_since_s = float("-inf")
+        self._rejected_at_s = self._founder_since_s = float("-inf")
         self._refused_s: dict[str, float] = {}
         self.port_problem = self._fault = ""
         self._close_since_s: dict[str, float] = {}
@@ -166,7 +166,7 @@ class MembershipDriver:
         try:
             self._learn_cluster(self._log.cluster_uuid())
             self._dial()
-            self._keep_port()
+            self._maintain_port()
             for peer in list(self._links.peers().values()):
                 if refusal := self.join_service.admit(peer, "raft"):
                     self._links.refuse(peer.node, refusal.code, refusal.text)
@@ -225,7 +225,7 @@ class MembershipDriver:
         """Handle a refusal from the peer whose key has *fingerprint*."""
         now_s = self._reactor.seconds()
         if refusal.code == "unknown" and not self._log.is_formed():
-            self._turned_away_s = now_s
+            self._rejected_at_s = now_s
             self.turned_away.emit()
         if refusal.code not in ("unknown", "removed") or self.is_removed:
             return
@@ -244,7 +244,7 @@ class MembershipDriver:
             for member in self._table().values()
             if member.role in VOTING and member.node != self._node
         ]
-        since_s = now_s - TURNED_AWAY_S
+        since_s = now_s - REJECTION_HOLD_S
         refusing = sum(self._refused_s.get(key, float("-inf")) >= since_s for key in voters)
         return 0 < len(voters) <= refusing * 2
 
@@ -287,12 +287,12 @@ class MembershipDriver:
 
     def _try_to_form(self) -> None:
         peers, now_s = self._links.peers(), self._reactor.seconds()
-        if self.cluster_uuid or now_s - self._turned_away_s < TURNED_AWAY_S:
+        if self.cluster_uuid or now_s - self._rejected_at_s < REJECTION_HOLD_S:
             return
         is_one_missing = len(peers.keys() | {self._node}) < len(self._founders)
         if is_one_missing and now_s - self._began_s < LOOK_AROUND_S:
             return
-        if may_form(self._node, self._founders, peers) and not self._is_cluster_near():
+        if may_form(self._node, self._founders, peers) and not self._has_local_cluster():
             self._log.form(frozenset(self._founders))
             self._links.say_hello()
 
@@ -325,7 +325,7 @@ class MembershipDriver:
         elif self._reactor.seconds() - self._founder_since_s > FOUNDER_S and not self._is_busy:
             self._make_soon(PutRow(founder))
 
-    def _keep_port(self) -> None:
+    def _maintain_port(self) -> None:
         """Keep the port open while other nodes may connect; a cluster of one needs no port."""
         is_needed, is_open = self.needs_port(), self._links.is_listening
         if is_needed and not is_open:

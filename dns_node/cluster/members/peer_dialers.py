@@ -108,11 +108,11 @@ class PeerDialers:
 
     def _dial(self, peer: str, location: str) -> None:
         self._on_dial()
-        self._say_where(peer, location)
+        self._log_fallback_address(peer, location)
         dial = self.connect(location, self._make_factory(peer))
         dial.addErrback(lambda _: self.failed(peer))
 
-    def _say_where(self, peer: str, location: str) -> None:
+    def _log_fallback_address(self, peer: str, location: str) -> None:
         """Log, once per address, that a peer is being dialed at an address other than the one in
         the member table."""
         first = self._dialers[peer].locations[0]

@@ -36,7 +36,7 @@ PEERS_MAX = 256
 TICK_S = 1.0
 
 
-class _Accepting(Factory):
+class _ConnectionFactory(Factory):
     noisy = False
 
     def __init__(
@@ -109,9 +109,12 @@ class PeerLinks:
         self._live: dict[str, PeerConnection] = {}
         self._sides = SideConnections(self.faults)
         self._dialing = PeerDialers(
-            reactor, key, lambda node: _Accepting(self, node), lambda: self.counts.update(dials=1),
+            reactor,
+            key,
+            lambda node: _ConnectionFactory(self, node),
+            lambda: self.counts.update(dials=1),
             rng,
-        )  # fmt: skip
+        )
         self._ended: Deferred[None] | None = None
         self._ticking = Ticker.every(TICK_S, reactor, self._tick)
 
@@ -123,7 +126,7 @@ class PeerLinks:
         self._ticking.start()
         if self._port is not None:
             return succeed(None)
-        port = listen(self.reactor, self._listen, _Accepting(self), self.key)
+        port = listen(self.reactor, self._listen, _ConnectionFactory(self), self.key)
         return port.addCallback(self._listening)
 
     @property
@@ -213,7 +216,7 @@ class PeerLinks:
 
         Raises ChannelClosedError with the peer's refusal, or when the peer can't be reached.
         """
-        factory = _Accepting(self, node or "", kind, token)
+        factory = _ConnectionFactory(self, node or "", kind, token)
         try:
             connection: PeerConnection = await self._dialing.connect(location, factory)
         except Exception as error:
@@ -241,10 +244,10 @@ class PeerLinks:
             connection.abort()
         self._connections[connection.number] = connection
         if connection.dialed_node is None:
-            goes = self._unauthenticated.add(connection.number, connection.host)
-            if goes is not None and goes in self._connections:
+            evicted = self._unauthenticated.add(connection.number, connection.host)
+            if evicted is not None and evicted in self._connections:
                 self.counts["strangers_pushed_out"] += 1
-                self._connections[goes].abort()
+                self._connections[evicted].abort()
 
     def may_shake_hands(self, connection: PeerConnection) -> bool:
         """Return whether to begin the TLS handshake of an unknown peer; if not, end its
@@ -283,7 +286,7 @@ class PeerLinks:
         if connection.peer is not None and refusal is None:
             self._on_later_hello(connection, peer)
             return
-        refusal = refusal or self._room_for(peer, kind)
+        refusal = refusal or self._check_capacity(peer, kind)
         if refusal is not None:
             self._refuse(connection, theirs, refusal)
             return
@@ -385,7 +388,7 @@ class PeerLinks:
         elif self._sides.channel(connection) is None:
             connection.abort()
 
-    def _room_for(self, peer: Peer, kind: str) -> PeerRefusal | None:
+    def _check_capacity(self, peer: Peer, kind: str) -> PeerRefusal | None:
         if kind == "raft":
             is_full = len(self._live) >= PEERS_MAX and peer.node not in self._live
             is_full = is_full and not self._callbacks.is_needed(peer)

@@ -19,7 +19,7 @@ and each member's address has the same number of slots for itself."""
 PLACES_OF_NETWORK = 16
 HANDSHAKES_PER_S = 20
 """Maximum number of TLS handshakes per second from one network; each costs about a millisecond."""
-HANDSHAKES_PER_S_AT_HOME = 200
+MEMBER_HANDSHAKES_PER_S = 200
 
 
 def network_of(host: str) -> bytes:
@@ -75,7 +75,7 @@ class UnauthenticatedPeers:
         if origin is None:
             return True
         self._handshakes[origin] += 1
-        limit = HANDSHAKES_PER_S_AT_HOME if origin in self.homes else HANDSHAKES_PER_S
+        limit = MEMBER_HANDSHAKES_PER_S if origin in self.homes else HANDSHAKES_PER_S
         return self._handshakes[origin] <= limit
 
     def tick(self) -> None:
@@ -87,6 +87,6 @@ class UnauthenticatedPeers:
         self._waiting.pop(number, None)
 
     def _evict(self, candidates: list[int]) -> int:
-        goes = candidates[self._rng(len(candidates))]
-        del self._waiting[goes]
-        return goes
+        evicted = candidates[self._rng(len(candidates))]
+        del self._waiting[evicted]
+        return evicted

@@ -29,7 +29,7 @@ from dns_node.cluster.operations.conditions import find_unmet
 from dns_node.cluster.operations.draft import Draft
 from dns_node.cluster.operations.effects import Effects, StageChange
 from dns_node.cluster.operations.finalize import finalize
-from dns_node.cluster.operations.metered_snapshot import TooMuchWorkError, economical
+from dns_node.cluster.operations.metered_snapshot import TooMuchWorkError, metered_snapshot
 from dns_node.cluster.operations.new_zones import evaluate_new_zones
 from dns_node.cluster.operations.older_schema import encode_for_schema_1
 from dns_node.cluster.operations.operation import UnknownSchemaError
@@ -102,17 +102,17 @@ def _evaluate(store: StoreSnapshot, command: Command) -> tuple[Outcome, Effects]
     compose: Callable[[Command], bytes] = compose_command
     if meta.schema == 1:
         command, compose = _as_of_schema_1(command), encode_for_schema_1
-    view = economical(store, lambda: len(compose(command)))
-    evaluated = evaluate_new_zones(view, command)
+    snapshot = metered_snapshot(store, lambda: len(compose(command)))
+    evaluated = evaluate_new_zones(snapshot, command)
     wrong = find_malformed_value(command, are_operations_sound=evaluated is not None)
     if wrong:
         return Rejected((wrong,)), Effects()
     if len(command.operations) > 1 and any(each.is_alone for each in command.operations):
         return Rejected(("a staging operation must stand alone in its command",)), Effects()
-    missing = find_missing_right(view, command)
+    missing = find_missing_right(snapshot, command)
     if missing:
         return Rejected((missing,)), Effects()
-    objections = find_unmet(view, command.preconditions)
+    objections = find_unmet(snapshot, command.preconditions)
     if objections:
         return Rejected(tuple(objections)), Effects()
     first = command.operations[0]
@@ -120,7 +120,7 @@ def _evaluate(store: StoreSnapshot, command: Command) -> tuple[Outcome, Effects]
         return _run_staged(store, command, first)
     if evaluated is None:
         draft = Draft(
-            view,
+            snapshot,
             interface=command.interface,
             candidates=command.candidates,
             is_forced=command.is_forced,
@@ -131,7 +131,7 @@ def _evaluate(store: StoreSnapshot, command: Command) -> tuple[Outcome, Effects]
         for draft.number, operation in enumerate(command.operations, 1):
             operation.carry_out(draft)
         evaluated = finalize(draft, command, store)
-    if wrong := find_signed_change(view, command, evaluated[1]):
+    if wrong := find_signed_change(snapshot, command, evaluated[1]):
         return Rejected((wrong,)), Effects()
     return evaluated
 

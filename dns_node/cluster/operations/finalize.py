@@ -113,7 +113,7 @@ def _finalize_zone(
     there is none."""
     changed, diff = _difference(zone)
     if zone.is_there and zone.flags & AUTO and not zone.overlays and _is_bare(draft, zone):
-        if _is_to_vanish(draft, command, zone, diff):
+        if _should_auto_delete(draft, command, zone, diff):
             if not zone.is_new:
                 draft.note(f"zone {name_text(zone.apex)} vanished with its last record")
             zone.drop()
@@ -177,7 +177,9 @@ def _is_bare(draft: Draft, zone: DraftZone) -> bool:
     return apex_node is not None and set(apex_node) <= {SOA, NS}
 
 
-def _is_to_vanish(draft: Draft, command: Command, zone: DraftZone, diff: list[RRsetDiff]) -> bool:
+def _should_auto_delete(
+    draft: Draft, command: Command, zone: DraftZone, diff: list[RRsetDiff]
+) -> bool:
     """Return whether an automatically created zone should be deleted because its last added record
     is gone."""
     template = zone.created_from
@@ -199,7 +201,7 @@ def _withdraw(draft: Draft, zone: DraftZone) -> ZoneDiff | None:
     return ZoneDiff(zone.apex, published.serial, GONE, published.zone_id, 0)
 
 
-def _keeps_mistakes(draft: Draft, zone: DraftZone) -> bool:
+def _tolerates_invalid_records(draft: Draft, zone: DraftZone) -> bool:
     """Return whether *zone* may keep invalid records of the kinds that other secondary servers
     accept in a transfer. Always false before schema 4.
 
@@ -215,7 +217,7 @@ def _check(
     draft: Draft, command: Command, zone: DraftZone, changed: dict[WireName, dict[int, RRset]]
 ) -> None:
     limits = zone_limits(draft)
-    is_lenient = _keeps_mistakes(draft, zone)
+    is_lenient = _tolerates_invalid_records(draft, zone)
     for owner, node in changed.items():
         if not node:
             continue

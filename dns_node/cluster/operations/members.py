@@ -111,7 +111,7 @@ class PutMember(LogOperation, frozen=True, tag="member"):
                 return
         if known is not None and member.role == LEAVING != known.role:
             mark_stale(draft, member.node, known.role)
-            _end_invitations(draft, known.role)
+            _revoke_invitations(draft, known.role)
         draft.effects.members[member.node] = member
         draft.others.append(f"member {member.node}: {member.role} at {member.raft_loc}")
 
@@ -136,7 +136,7 @@ class DropMember(LogOperation, frozen=True, tag="unmember"):
             return
         if known.role != LEAVING:
             mark_stale(draft, self.node, known.role)
-            _end_invitations(draft, known.role)
+            _revoke_invitations(draft, known.role)
         draft.effects.members[self.node] = None
         draft.others.append(f"member {self.node} removed")
 
@@ -147,7 +147,7 @@ class DropMember(LogOperation, frozen=True, tag="unmember"):
         yield Need("members")
 
 
-def _end_invitations(draft: Draft, role: str) -> None:
+def _revoke_invitations(draft: Draft, role: str) -> None:
     """Revoke every way of joining that a removed member of *role* may know: join tokens, and member
     rows reserved for founders or token holders."""
     if role == "edge":

@@ -25,7 +25,7 @@ class TooMuchWorkError(Exception):
     """The command exceeds its read or work limit and is rejected."""
 
 
-def economical(snapshot: StoreSnapshot, measure: Callable[[], int]) -> StoreSnapshot:
+def metered_snapshot(snapshot: StoreSnapshot, measure: Callable[[], int]) -> StoreSnapshot:
     """Wrap *snapshot* for evaluating one command.  The wrapper caches nodes and raises
     TooMuchWorkError once the read limit is exceeded.  *measure* returns the command's size in
     octets."""

@@ -152,7 +152,7 @@ class Import(LogOperation, frozen=True, tag="import"):
                 f"add to it, or LOAD {self.source.path} replace to make it exactly the file."
             )
         if zone.is_there:
-            _carry_into(draft, self, zone)
+            _import_into(draft, self, zone)
 
     def count_items(self) -> int:
         return 1 + len(self.adds) + len(self.removes) + len(self.respelled)
@@ -287,7 +287,7 @@ def _begin(draft: Draft, change: Import, zone: DraftZone) -> None:
             del node[NS]
 
 
-def _carry_into(draft: Draft, change: Import, zone: DraftZone) -> None:
+def _import_into(draft: Draft, change: Import, zone: DraftZone) -> None:
     if change.mode in ("merge", "update") and _is_either_signed(draft, change, zone):
         path = change.source.path
         draft.refuse(f"{path}: a signed zone is taken whole; say LOAD {path} replace.")

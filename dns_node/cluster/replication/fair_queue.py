@@ -33,46 +33,46 @@ _Item = TypeVar("_Item", bound=Waiting)
 
 
 @dataclass(slots=True)
-class _Line(Generic[_Item]):
-    items: "deque[_Item] | _Turns[_Item]"
+class _Subqueue(Generic[_Item]):
+    items: "deque[_Item] | _QueueSet[_Item]"
     served_octets: int
     octets: int = 0
 
 
-class _Turns(Generic[_Item]):
+class _QueueSet(Generic[_Item]):
     """A set of named queues; the queue that has been served the least goes next."""
 
     def __init__(self) -> None:
-        self.lines: dict[str, _Line[_Item]] = {}
+        self.queues: dict[str, _Subqueue[_Item]] = {}
         self._served_octets: dict[str, int] = {}
         """The cost served so far to each name whose queue is currently empty."""
         self._level_octets = 0
 
     def __bool__(self) -> bool:
-        return bool(self.lines)
+        return bool(self.queues)
 
     def octets_of(self, name: str, *names: str) -> int:
         """Return the total cost of the items in the queue *name*; *names* select a nested queue
         within it."""
-        line = self.lines.get(name)
-        if line is None:
+        queue = self.queues.get(name)
+        if queue is None:
             return 0
-        if names and not isinstance(line.items, deque):
-            return line.items.octets_of(*names)
-        return line.octets
+        if names and not isinstance(queue.items, deque):
+            return queue.items.octets_of(*names)
+        return queue.octets
 
     def put(self, item: _Item, name: str, *names: str) -> None:
         """Add *item* to the queue *name*; *names* select a nested queue within it."""
-        line = self.lines.get(name)
-        if line is None:
+        queue = self.queues.get(name)
+        if queue is None:
             # A queue accumulates no credit while it is idle.
             served = max(self._served_octets.pop(name, 0), self._level_octets)
-            line = self.lines[name] = _Line(_Turns() if names else deque(), served)
-        if isinstance(line.items, deque):
-            line.items.append(item)
+            queue = self.queues[name] = _Subqueue(_QueueSet() if names else deque(), served)
+        if isinstance(queue.items, deque):
+            queue.items.append(item)
         else:
-            line.items.put(item, *names)
-        line.octets += item.load_octets
+            queue.items.put(item, *names)
+        queue.octets += item.load_octets
 
     def first(self) -> _Item:
         """Return the next item without removing it."""
@@ -81,20 +81,20 @@ class _Turns(Generic[_Item]):
 
     def popleft(self) -> _Item:
         """Remove and return the next item."""
-        name, line = self._next()
-        item = line.items.popleft()
-        self._level_octets = line.served_octets
-        line.served_octets += item.load_octets
-        line.octets -= item.load_octets
-        if not line.items:
-            del self.lines[name]
-            self._remember(name, line.served_octets)
+        name, queue = self._next()
+        item = queue.items.popleft()
+        self._level_octets = queue.served_octets
+        queue.served_octets += item.load_octets
+        queue.octets -= item.load_octets
+        if not queue.items:
+            del self.queues[name]
+            self._remember(name, queue.served_octets)
         return item
 
-    def _next(self) -> tuple[str, _Line[_Item]]:
-        if len(self.lines) == 1:
-            return next(iter(self.lines.items()))
-        return min(self.lines.items(), key=lambda pair: pair[1].served_octets)
+    def _next(self) -> tuple[str, _Subqueue[_Item]]:
+        if len(self.queues) == 1:
+            return next(iter(self.queues.items()))
+        return min(self.queues.items(), key=lambda pair: pair[1].served_octets)
 
     def _remember(self, name: str, served_octets: int) -> None:
         self._served_octets[name] = served_octets
@@ -109,7 +109,7 @@ class FairQueue(Generic[_Item]):
     the number of queued items."""
 
     def __init__(self) -> None:
-        self._members: _Turns[_Item] = _Turns()
+        self._members: _QueueSet[_Item] = _QueueSet()
         self.octets = 0
         self.count = 0
 

@@ -16,7 +16,7 @@ class HandOver:
     """The state of this node's most recent leadership transfer."""
 
     def __init__(self) -> None:
-        self._heir: str | None = None
+        self._target: str | None = None
         """The target voter, which is sent TimeoutNow once it has the complete log."""
         self._term, self._until_s = 0, float("-inf")
 
@@ -24,12 +24,12 @@ class HandOver:
         """Start a transfer to *node* (None: the most up-to-date voter). Return False if this node
         is not the leader, or if the target is not a connected and nearly up-to-date voter."""
         lags = {each: lag for each, lag in core.find_lags().items() if node in (None, each)}
-        heir = min(sorted(lags), key=lags.__getitem__, default=None)
-        if heir is None or lags[heir] > LAG_ENTRIES_MAX:
+        target = min(sorted(lags), key=lags.__getitem__, default=None)
+        if target is None or lags[target] > LAG_ENTRIES_MAX:
             return False
         if not self.go_on(core, now_s):  # A repeated request must not extend the pause.
             self._term, self._until_s = core.term, now_s + TIMEOUT_S
-        self._heir = heir
+        self._target = target
         return self.go_on(core, now_s)
 
     def go_on(self, core: RaftCore, now_s: float) -> bool:
@@ -37,6 +37,6 @@ class HandOver:
         paused."""
         if now_s >= self._until_s or core.term != self._term:
             return False
-        if self._heir is not None and core.transfer(self._heir):
-            self._heir = None
+        if self._target is not None and core.transfer(self._target):
+            self._target = None
         return True

@@ -35,7 +35,7 @@ class Housekeeping:
             parts.applier.sync()
             parts.applier.collect_garbage()
         self._remember()
-        self._shorten_log()
+        self._compact_log()
         if parts.memory.look(parts.journal, now_s):
             parts.reports.remind_all()
         parts.reports.tell_table()
@@ -52,7 +52,7 @@ class Housekeeping:
                     memory.confirm(node, (term, index))
         journal.marks = memory.table()
 
-    def _shorten_log(self) -> None:
+    def _compact_log(self) -> None:
         parts, limits = self._parts, self._limits
         progress, journal = parts.progress, parts.journal
         progress.own_applied = parts.applier.applied_index

@@ -205,15 +205,15 @@ class Proposer:
 
     def find_obstacle(self) -> str:
         """Return a sentence explaining why even a small change would be refused now, or ''."""
-        return self.stopped or self.reserve or self._find_crowd("", 0)
+        return self.stopped or self.reserve or self._overload_reason("", 0)
 
     def _why_not(self, command: Command, size_octets: int) -> str:
         """Return a sentence explaining why *command* is refused, or ''."""
         if self.reserve and not self._is_essential(command):
             return self.reserve
-        return self._find_crowd(command.actor, size_octets)
+        return self._overload_reason(command.actor, size_octets)
 
-    def _find_crowd(self, actor: str, size_octets: int) -> str:
+    def _overload_reason(self, actor: str, size_octets: int) -> str:
         """Return a sentence explaining why the queues have no room for a command of *actor* with
         this size, or ''."""
         if self._is_full_for(actor, size_octets):
@@ -285,15 +285,15 @@ class Proposer:
     def is_hopeless(self) -> bool:
         """Return whether this node has been without a leader or a majority for so long that a
         client should not wait for one."""
-        return self._find_leaderless_s() >= LEADERLESS_S or self._cut_off_ticks >= CUT_OFF_TICKS
+        return self._leaderless_duration_s() >= LEADERLESS_S or self._cut_off_ticks >= CUT_OFF_TICKS
 
     def explain(self, refusal: str) -> tuple[str, str]:
         """Return a sentence explaining why no leader answers, and a hint on what to do. *refusal*
         is the reason that the leader gave, if any."""
-        why, hint = self._reach().explain(self._leader, self._find_leaderless_s(), refusal)
+        why, hint = self._reach().explain(self._leader, self._leaderless_duration_s(), refusal)
         return f"NOT LEADER YET: {why}", hint
 
-    def _find_leaderless_s(self) -> float:
+    def _leaderless_duration_s(self) -> float:
         return self._seconds() - self._leaderless_s if self._leader is None else 0.0
 
     @property

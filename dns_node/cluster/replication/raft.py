@@ -66,7 +66,7 @@ VERSION = "0.3.17"
 HEARTBEAT_S = 0.1
 ELECTION_MIN_S, ELECTION_MAX_S = 1.0, 2.0
 RESTING_HEARTBEAT_S = 0.5
-RESTING_ELECTION_MIN_S = 1.25
+IDLE_ELECTION_MIN_S = 1.25
 """Minimum election timeout while the cluster is idle. It tolerates a heartbeat that is 0.75 s
 late."""
 FALLBACK_S = 3.0
@@ -221,7 +221,7 @@ class RaftCore:
         now_ms: Callable[[], int] = lambda: 0,
     ):
         self.node, self.is_voter = node, is_voter
-        self._may_stand = True
+        self._may_campaign = True
         self._journal, self._seconds, self._rng = journal, seconds, rng
         self._entered = _Entered(seconds, rng)
         self._up: dict[str, bool] = {}  # connected node -> may follow without a vote
@@ -417,14 +417,14 @@ class RaftCore:
     def allow_to_stand(self, may_stand: bool) -> None:
         """Set whether this node may stand for election. It may not while its log lacks an entry
         that is known to be committed (rule M2 in the module `memory`)."""
-        if may_stand != self._may_stand:
-            self._may_stand = may_stand
+        if may_stand != self._may_campaign:
+            self._may_campaign = may_stand
             self._report()
 
     def set_resting(self, is_resting: bool) -> None:
         """Select the election timeout for an idle cluster, where heartbeats come only every
         `RESTING_HEARTBEAT_S`, or for an active one."""
-        self._core.conf.raftMinTimeout = RESTING_ELECTION_MIN_S if is_resting else ELECTION_MIN_S
+        self._core.conf.raftMinTimeout = IDLE_ELECTION_MIN_S if is_resting else ELECTION_MIN_S
 
     def submit(self, payload: bytes) -> None:
         """Queue a payload: the next tick appends it if this node still leads."""
@@ -503,7 +503,7 @@ class RaftCore:
         """Report the connected nodes to the core, but only while they form a majority. This keeps a
         node that can't win from campaigning and raising its term."""
         voters = self._others.ids
-        may_win = self.is_voter and (self._may_stand or self.is_leader)
+        may_win = self.is_voter and (self._may_campaign or self.is_leader)
         basis = voters, may_win, self.is_voter, tuple(self._up.items()), frozenset(self._promoting)
         if basis == self._told:
             return

@@ -127,7 +127,7 @@ class Replica:
         self.progress = ProgressTracker(node, self._seconds, lambda: time.time_ns() // 1_000_000)
         self.faults = PeerFaults(reactor)
         self.proposer = Proposer(
-            node, self._seconds, self._hand_on, self._find_outcome, self._reach, self._kick, store
+            node, self._seconds, self._forward, self._find_outcome, self._reach, self._kick, store
         )
         self.access = LeaderAccess(
             node,
@@ -145,7 +145,7 @@ class Replica:
         self._retry_s = 1.0
         self._is_disk_full = False
         self._ticker = Ticker(reactor, self._tick, self._find_rest_s, TICK_S, AWAKE_S)
-        self._kept_house_s = self._seconds()
+        self._last_housekeeping_s = self._seconds()
 
     # Starting and stopping
 
@@ -485,7 +485,7 @@ class Replica:
         missing = tuple(node for node in others if not self.progress.is_heard(node, REACH_S))
         return Reach(self.node, missing, len(voters))
 
-    def _hand_on(self, node: str, kind: str, body: bytes) -> bool:
+    def _forward(self, node: str, kind: str, body: bytes) -> bool:
         # Don't forward to a silent leader: it may be partitioned, and the outcome would be unknown.
         is_heard = kind != "forward" or self.progress.is_heard(node, QUORUM_CONTACT_S)
         return is_heard and self.send(node, kind, body)
@@ -580,8 +580,8 @@ class Replica:
     def _tick(self) -> None:
         now_s, is_resting = self._seconds(), self._ticker.is_resting
         period_s = RESTING_S if is_resting else HOUSEKEEPING_S
-        if now_s // period_s != self._kept_house_s // period_s:
-            self._kept_house_s = now_s
+        if now_s // period_s != self._last_housekeeping_s // period_s:
+            self._last_housekeeping_s = now_s
             if self.is_open and not self.failure:
                 self._housekeeping.run(now_s, is_resting=is_resting)
             self.proposer.tick()

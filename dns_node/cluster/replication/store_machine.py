@@ -138,11 +138,11 @@ class StoreMachine:
         snapshot = SharedReader.over(lambda: self.writer.tables)
         if self._call_soon is not None:
             if self._shared is None:
-                self._call_soon(self._end_turn)
+                self._call_soon(self._release_shared_snapshot)
             self._shared = index, snapshot
         return snapshot
 
-    def _end_turn(self) -> None:
+    def _release_shared_snapshot(self) -> None:
         self._shared = None  # An idle snapshot would keep old pages in use.
 
     def find_lost(self, copy: Path, is_forked: bool) -> tuple[int, int] | None:

@@ -21,18 +21,18 @@ class Ticker:
     """Calls *step* periodically, using the timers of *clock*.
 
     The interval is *busy_s* until *awake_s* have passed since the last `wake`. After that,
-    *find_rest_s(now_s)* returns the time to sleep, or 0 to keep the busy interval.
+    *idle_delay_s(now_s)* returns the time to sleep, or 0 to keep the busy interval.
     """
 
     def __init__(
         self,
         clock: Any,
         step: Callable[[], None],
-        find_rest_s: Callable[[float], float],
+        idle_delay_s: Callable[[float], float],
         busy_s: float = 0.0,
         awake_s: float = 0.0,
     ):
-        self._clock, self._step, self._find_rest_s = clock, step, find_rest_s
+        self._clock, self._step, self._find_rest_s = clock, step, idle_delay_s
         self._busy_s, self._awake_s = busy_s, awake_s
         self._awake_until_s = float("-inf")
         self._timer: Any = None

@@ -115,7 +115,7 @@ class NodeProcess:
             self._workers,
             Validation(FEATURES),
             host=read_host(),
-            waiting=self._find_waiting,
+            waiting=self._waiting_status,
             reported=lambda: self._reported.read(),
         )
         self._startup = Startup(
@@ -146,7 +146,7 @@ class NodeProcess:
             block=SharedBlock(mmap.mmap(start["limits"], 0)),
             inherited=start["doors"],
             files=self._files,
-            say=self._say,
+            say=self._print,
         )
         self._features.build_all()
         self._reported = ReportedFields(self._features, NodeStatus)
@@ -175,18 +175,18 @@ class NodeProcess:
     async def _start(self) -> None:
         self._member.open()
         reactor.addReader(self._supervisor)
-        self._workers.on_data_path = lambda found: self._say(f"data path: {found}")
+        self._workers.on_data_path = lambda found: self._print(f"data path: {found}")
         self._workers.start(reactor)
         self._hooks.run(NodeEvent.STORE_OPENED)
         if (zones := self._api.count_zones()) and self._addresses:
             self._hooks.run(NodeEvent.SERVE)
             places = self._listening()
-            self._say(f"Serving {counted(zones, 'zone')} from the store on {places} already.")
-        self._say("Initializing raft...")
+            self._print(f"Serving {counted(zones, 'zone')} from the store on {places} already.")
+        self._print("Initializing raft...")
         self._startup.start()
         self._member.replica.settings_changed.add_listener(self._follow_cluster)
         await self._member.start()
-        reactor.callLater(WAITING_S, self._say_waiting)
+        reactor.callLater(WAITING_S, self._print_waiting_status)
         self._open_listeners()
         self._scheduler.start()
         self._hooks.run(NodeEvent.STARTED)
@@ -212,15 +212,15 @@ class NodeProcess:
         self._api.start_index = cluster_index
         self._watch(ensureDeferred(self._begin_serving()))
 
-    def _say_waiting(self) -> None:
+    def _print_waiting_status(self) -> None:
         """Print what this node is waiting for, and report readiness to systemd anyway, because the
         wait may last until an operator starts the other nodes."""
-        text = self._find_waiting()
+        text = self._waiting_status()
         if text and not self._startup.has_begun and not self._is_stopping:
-            self._say(text, is_always=True)
+            self._print(text, is_always=True)
             sd_notify.notify(f"READY=1\nSTATUS={text}")
 
-    def _find_waiting(self) -> str:
+    def _waiting_status(self) -> str:
         """Return a message saying what this node is waiting for; '' once it is serving."""
         if self._startup.has_begun:
             return "" if self._workers.answering.called else STARTING
@@ -236,19 +236,19 @@ class NodeProcess:
 
     async def _begin_serving(self) -> None:
         background = list(filter(iscoroutine, self._hooks.run(NodeEvent.CAUGHT_UP)))
-        self._say("Raft initialized!")
+        self._print("Raft initialized!")
         for coroutine in background:
             self._watch(ensureDeferred(coroutine))
-        self._say("Loading zonefile...")
+        self._print("Loading zonefile...")
         await self._reload()
         self._hooks.run(NodeEvent.SERVE)
         await self._workers.answering
         for _, port in dict.fromkeys((0, port) for _, port in self._addresses):
-            self._say(f"Starting DNS server on port {port}...")
+            self._print(f"Starting DNS server on port {port}...")
         settings = self._api.settings
         views = [f"the view {view.name}" for view in settings.views if view.recursion]
         clients = ", ".join((*settings.access.recursion, *views)) or "nobody"
-        self._say(f"Other names are resolved for {clients}. To change that, set access.recursion "
+        self._print(f"Other names are resolved for {clients}. To change that, set access.recursion "
                   "in the configuration, or DNS_NODE_ACCESS_RECURSION.")  # fmt: skip
 
     def stop(self, by: int = signal.SIGTERM) -> None:
@@ -264,7 +264,7 @@ class NodeProcess:
         self._hooks.run(NodeEvent.STOPPING)
         if by != signal.SIGUSR2 and self._launch.settings.leave_on_stop and self._startup.has_begun:
             answer = await self._api.remove_member(self._launch.node.id, Actor("stop"))
-            self._say(f"leaving the cluster: {answer}", is_always=True)
+            self._print(f"leaving the cluster: {answer}", is_always=True)
         self._files.stop()
         self._hooks.run(NodeEvent.STOP)
         self._api.store.large_signing.stop()
@@ -300,12 +300,12 @@ class NodeProcess:
 
     async def _follow_files(self, report: LoadReport) -> None:
         """Print the result of loading zone files, and retry later if the cluster was not ready."""
-        is_passing = any(
+        is_transient = any(
             isinstance(each, Unknown) or (isinstance(each, Refused) and each.is_temporary)
             for each in (*report.answers, report.refusal)
         )
-        await self._tell(report)
-        if is_passing:
+        await self._print_report(report)
+        if is_transient:
             reactor.callLater(LOAD_AGAIN_S, lambda: self._watch(ensureDeferred(self._load_again())))
 
     async def _load_again(self) -> None:
@@ -321,7 +321,7 @@ class NodeProcess:
 
     # Output
 
-    def _say(self, text: str, *, is_always: bool = False) -> None:
+    def _print(self, text: str, *, is_always: bool = False) -> None:
         if self._launch.is_silent and not is_always:
             return
         if self._console is not None:
@@ -330,7 +330,7 @@ class NodeProcess:
         with contextlib.suppress(OSError, ValueError):
             say(text)
 
-    async def _tell(self, report: LoadReport) -> None:
+    async def _print_report(self, report: LoadReport) -> None:
         if report == LoadReport():
             return
         lines = (await reply_to_load(report, "zone files")).lines
@@ -338,7 +338,7 @@ class NodeProcess:
             lines = tuple(line for line in lines if not line.startswith("OK "))
             lines += (f"OK {counted(report.loaded, 'zone')} loaded from files; ZONES lists them",)
         for line in lines:
-            self._say(line, is_always=True)
+            self._print(line, is_always=True)
 
     def _listening(self) -> str:
         ports = dict.fromkeys(port for _, port in self._addresses)

@@ -33,15 +33,15 @@ class Startup:
     def start(self) -> None:
         """Start watching the replica for readiness."""
         self._is_waiting = True
-        self._replica.leader_changed.add_listener(lambda *_: self._look())
-        self._replica.applied.add_listener(lambda *_: self._look())
-        self._clock.callLater(LOOK_S, self._keep_looking)
+        self._replica.leader_changed.add_listener(lambda *_: self._check_ready())
+        self._replica.applied.add_listener(lambda *_: self._check_ready())
+        self._clock.callLater(LOOK_S, self._poll)
 
     def stop(self) -> None:
         """Stop waiting, so that *on_begin* is not called after this."""
         self._is_waiting = False
 
-    def _look(self) -> None:
+    def _check_ready(self) -> None:
         if not self._is_waiting:
             return
         status = self._replica.status()
@@ -49,9 +49,9 @@ class Startup:
             self._is_waiting, self.has_begun = False, True
             self._on_begin(status.cluster_index)
 
-    def _keep_looking(self) -> None:
+    def _poll(self) -> None:
         """Poll for readiness. No event fires when the leader first makes contact or gains a
         majority, and there may be no further log entry after a Raft snapshot."""
         if self._is_waiting:
-            self._clock.callLater(LOOK_S, self._keep_looking)
-            self._look()
+            self._clock.callLater(LOOK_S, self._poll)
+            self._check_ready()

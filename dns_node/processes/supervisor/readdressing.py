@@ -39,7 +39,7 @@ def readdress(
         for name, (places, _) in plans.items():
             both = [*old.encrypted.get(name, []), *fresh.encrypted[name]]
             fresh.encrypted[name] = _pick(both, places)
-        _hand_on(old, fresh)
+        _release_unused(old, fresh)
     return tuple(made)
 
 
@@ -70,7 +70,7 @@ def _pick(sockets: Sequence[BoundSocket], places: Places) -> list[BoundSocket]:
     return [by_place[place] for place in places]
 
 
-def _hand_on(old: WorkerSockets, new: WorkerSockets) -> None:
+def _release_unused(old: WorkerSockets, new: WorkerSockets) -> None:
     """Close the sockets of *old* that *new* does not reuse. Sockets that reserve a port still in
     use are moved to *new*."""
     kept: set[socket.socket] = {bound.socket for bound in new.all}

@@ -98,8 +98,8 @@ def begin(launch: SupervisedNode, notes: Notes) -> Holdings:
         for name, places in launch.encrypted.items()
     }
     # Bind sockets for the maximum number of workers: ports below 1024 can't be bound later.
-    room = max(launch.workers, launch.workers_max)
-    return Holdings(lock, free, tuple(bind_worker(free, encrypted) for _ in range(room)))
+    slots = max(launch.workers, launch.workers_max)
+    return Holdings(lock, free, tuple(bind_worker(free, encrypted) for _ in range(slots)))
 
 
 def take_over(

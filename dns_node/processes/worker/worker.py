@@ -182,7 +182,7 @@ class Worker:
                 udp.take_pending(late)
         self._streams.take_over(streams)
         reactor.addReader(self._control)
-        reactor.callWhenRunning(self.say_ready)
+        reactor.callWhenRunning(self.report_ready)
         # In the reactor's second iteration: in the first, it answers the queries that are waiting
         # already.
         reactor.callLater(0, reactor.callLater, 0, self._complete)
@@ -206,7 +206,7 @@ class Worker:
             self._note_unapplied(("recursion", *self._unapplied))
         self._control.send({"loaded": True})  # the workers of the previous release may end
 
-    def say_ready(self) -> None:
+    def report_ready(self) -> None:
         """Report to the node process that this worker is ready to answer queries."""
         failed = {"unapplied": self._unapplied} if self._unapplied else {}
         self._control.send({
@@ -218,7 +218,7 @@ class Worker:
         """Open the store, or its newest generation, if there is one; retry every second."""
         if not self._is_stopping:
             reactor.callLater(until_next(reactor.seconds(), STORE_CHECK_S), self.check_store)
-        if self._may_files_be_new() or self._answering.reader is None:
+        if self._may_files_have_changed() or self._answering.reader is None:
             self.follow_generation()
             self._follow_exchange()
             self._follow_geo()
@@ -229,9 +229,9 @@ class Worker:
         if reactor.running and self._data_path == NATIVE and self._answering.native is None:
             self._data_path = f"{PYTHON} (the native one failed; see the log)"
             self._resolving.load().core_changed()
-            self.say_ready()
+            self.report_ready()
 
-    def _may_files_be_new(self) -> bool:
+    def _may_files_have_changed(self) -> bool:
         """Return whether one of the node's files may have been created, removed or replaced since
         the last call. These files are never modified in place, so checking the directories is
         enough."""
@@ -265,7 +265,7 @@ class Worker:
             reactor.callLater(self._number * CORE_STEP_S, self._change_to_core)
         elif (data_path := f"{PYTHON} ({why_not_built()})") != self._data_path:
             self._data_path = data_path
-            self.say_ready()
+            self.report_ready()
 
     def _change_to_core(self) -> None:
         """Use the native core from the next batch of queries on. Open sockets, connections and
@@ -281,7 +281,7 @@ class Worker:
             answering.use_geo(self._geo.path)
             self.follow_generation()
             self._resolving.load().core_changed()
-        self.say_ready()
+        self.report_ready()
 
     def follow_generation(self) -> None:
         """Open the store, or reopen it if a Raft snapshot has replaced it."""
@@ -342,7 +342,7 @@ class Worker:
         if names != self._unapplied:
             self._unapplied = names
             if reactor.running:
-                self.say_ready()
+                self.report_ready()
 
     def _try(self, name: str, apply: Callable[[], object]) -> bool:
         """Call *apply* for the settings called *name*; log any error, and return whether it
@@ -378,7 +378,7 @@ class Worker:
             case {"do": "stop"}:
                 self._retire()
             case {"event": "node", "state": "started"}:
-                self.say_ready()
+                self.report_ready()
 
     def _answer_request(
         self, message: dict[str, Any], answer: Callable[[dict[str, Any]], None]
@@ -413,11 +413,11 @@ class Worker:
         """Stop for good, without a successor: accept no new connections, and exit once the clients
         have closed theirs or the idle timeout has passed."""
         self._streams.retire()
-        self._stop_when_left(reactor.seconds() + self._streams.connections.limits.tcp_idle_s)
+        self._stop_when_drained(reactor.seconds() + self._streams.connections.limits.tcp_idle_s)
 
-    def _stop_when_left(self, deadline_s: float) -> None:
+    def _stop_when_drained(self, deadline_s: float) -> None:
         if self._streams.connections and reactor.seconds() < deadline_s:
-            reactor.callLater(0.1, self._stop_when_left, deadline_s)
+            reactor.callLater(0.1, self._stop_when_drained, deadline_s)
         else:
             self.stop()
 
