@@ -58,13 +58,15 @@ async def answer(api: NodeApi, request: KvRequest, actor: Actor) -> str:
             refuse_record(key)
             return _text(await api.store.change(actor, Edits((DeleteKey(key),))))
         case Join(raft_loc, node, token):
-            return _tell(api, actor, await api.reserve_member(node, raft_loc, token, actor))
+            return _membership_reply(
+                api, actor, await api.reserve_member(node, raft_loc, token, actor)
+            )
         case Leave(node, token):
-            return _tell(api, actor, await api.release_member(node, token, actor))
+            return _membership_reply(api, actor, await api.release_member(node, token, actor))
     raise AssertionError(request)
 
 
-def _tell(api: NodeApi, actor: Actor, answer: Answer) -> str:
+def _membership_reply(api: NodeApi, actor: Actor, answer: Answer) -> str:
     """Return the reply to a join or leave request, and log a permanent rejection for the
     operator."""
     if isinstance(answer, Refused) and not answer.is_temporary:

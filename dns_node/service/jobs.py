@@ -67,7 +67,7 @@ class Jobs:
         same request is repeated.
         """
         job = Job(secrets.token_hex(8), account, request, _now_ms(), key, identity=identity)
-        ensureDeferred(self._carry_out(job, run))
+        ensureDeferred(self._run(job, run))
         if job.outcome is None:
             self._jobs[job.number] = job
             ended = [each for each in self._jobs.values() if each.outcome is not None]
@@ -75,7 +75,7 @@ class Jobs:
                 del self._jobs[old.number]
         return job
 
-    async def _carry_out(self, job: Job, run: Callable[[Job], Awaitable[Any]]) -> None:
+    async def _run(self, job: Job, run: Callable[[Job], Awaitable[Any]]) -> None:
         outcome = await run(job)
         job.outcome, job.ended_at_ms = outcome, _now_ms()
 

@@ -97,7 +97,7 @@ class NodeApi:
         self.start_index = 0
         """The cluster's last log index at the time this node became ready."""
         self._began_s = time.monotonic()
-        self._silence = NO_CLUSTER_YET
+        self._quiet_reason = NO_CLUSTER_YET
 
     @property
     def node_id(self) -> str:
@@ -115,10 +115,10 @@ class NodeApi:
         setting ``quiet`` is on."""
         with suppress(StoreError), self.store.snapshot() as snapshot:
             if not snapshot.cluster_uuid():
-                self._silence = NO_CLUSTER_YET
+                self._quiet_reason = NO_CLUSTER_YET
             else:
-                self._silence = QUIET_TEXT if snapshot.setting(QUIET.name) == "true" else ""
-        return self._silence
+                self._quiet_reason = QUIET_TEXT if snapshot.setting(QUIET.name) == "true" else ""
+        return self._quiet_reason
 
     def awaits_keys(self) -> bool:
         """Return whether this node is a voter that is still waiting to receive the voters' key.
@@ -197,7 +197,7 @@ class NodeApi:
             __version__,
             replica,
             int(time.monotonic() - self._began_s),
-            tuple(self.alarms.texts() or self._find_delay(replica)),
+            tuple(self.alarms.texts() or self._transient_warnings(replica)),
             store,
             store_problem,
             kept_out=self._member.kept_out(),
@@ -234,7 +234,7 @@ class NodeApi:
         """Return the counters of all workers together (`dns_node.diagnostics.metrics`)."""
         return self._workers.totals()
 
-    def _find_delay(self, replica: ReplicaStatus) -> list[str]:
+    def _transient_warnings(self, replica: ReplicaStatus) -> list[str]:
         """Return status messages for transient conditions that are not alarms, such as catching
         up."""
         if waiting := self.waiting():

@@ -60,7 +60,7 @@ class _Entry:
     has_work: Callable[[], object] | None
     last_s: float = 0.0
 
-    def take_turn(self, now_s: float, shift_s: float = 0.0) -> None:
+    def run_if_due(self, now_s: float, shift_s: float = 0.0) -> None:
         if (now_s + shift_s) // self.interval_s != (self.last_s + shift_s) // self.interval_s:
             self.last_s = now_s
             self.step()
@@ -76,7 +76,7 @@ class Scheduler:
         self._entries: list[_Entry] = []
         self._intervals_s = {BUSY_S}
         self._spare_s = 0.0
-        self.ticker = Ticker(clock, self._take_turns, self._find_rest_s, BUSY_S, AWAKE_S)
+        self.ticker = Ticker(clock, self._run_due, self._idle_delay_s, BUSY_S, AWAKE_S)
 
     def add(
         self,
@@ -95,15 +95,15 @@ class Scheduler:
             entry.last_s = self._clock.seconds()
             entry.step()
 
-    def _find_rest_s(self, now_s: float) -> float:
+    def _idle_delay_s(self, now_s: float) -> float:
         return min([until_next(now_s, interval_s) for interval_s in self._intervals_s])
 
-    def _take_turns(self) -> None:
+    def _run_due(self) -> None:
         now_s = self._clock.seconds()
         if not self.ticker.is_resting:
             self._intervals_s = {BUSY_S}
             for number, entry in enumerate(self._entries):
-                entry.take_turn(now_s, number * BUSY_S)
+                entry.run_if_due(now_s, number * BUSY_S)
             return
         is_spare, self._spare_s = now_s // SPARE_S != self._spare_s // SPARE_S, now_s
         self._intervals_s = {RESTING_S}
@@ -111,9 +111,9 @@ class Scheduler:
             if entry.has_work is None or entry.has_work():
                 if entry.interval_s < RESTING_S:
                     self._intervals_s.add(entry.interval_s)
-                entry.take_turn(now_s)
+                entry.run_if_due(now_s)
             elif is_spare:
-                entry.take_turn(now_s)
+                entry.run_if_due(now_s)
 
 
 class BackgroundTasks:

@@ -34,10 +34,10 @@ class SingleFlight(Generic[T]):
         self._waiting.append(waiting)
         if len(self._waiting) == 1:
             # Run it separately, so that it continues if the first client disconnects.
-            ensureDeferred(self._carry_out(work))
+            ensureDeferred(self._run(work))
         return await waiting
 
-    async def _carry_out(self, work: Callable[[], Awaitable[T]]) -> None:
+    async def _run(self, work: Callable[[], Awaitable[T]]) -> None:
         began_s = self._seconds()
         found: T | Failure
         try:

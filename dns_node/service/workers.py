@@ -31,7 +31,7 @@ class WorkerLink:
         self.starts = 0
         self.pings = 0
         """Number of pings sent since the worker's last message."""
-        self.silent_looks = 0
+        self.missed_checks = 0
         """Number of consecutive health checks that found a ping unanswered."""
         self.data_path = ""
         self.unapplied: tuple[str, ...] = ()
@@ -42,7 +42,7 @@ class WorkerLink:
         self.counters = Counters(mmap.mmap(start["counters"], BLOCK_SIZE_OCTETS))
 
     def _take(self, message: dict[str, Any]) -> None:
-        self.pings = self.silent_looks = 0
+        self.pings = self.missed_checks = 0
         if message.get("ready"):
             pid = int(message["pid"])
             self.starts += pid != self.pid
@@ -65,7 +65,7 @@ class WorkerLink:
         return found if self.pid else found | dict.fromkeys(GAUGES, 0)
 
 
-class _Asking:
+class _PendingRequest:
     """A request in flight to several workers, with the replies received so far."""
 
     def __init__(self, waits_for: set[int]):
@@ -95,9 +95,9 @@ class Workers:
         self.greeting: Callable[[], Iterable[WorkerRequest]] = tuple
         """Returns the requests to send to a newly started worker."""
         self.on_data_path: Callable[[str], None] = lambda _: None
-        self._told_data_path = ""
+        self._reported_data_path = ""
         self._tokens = itertools.count(1)
-        self._asking: dict[int, _Asking] = {}
+        self._pending: dict[int, _PendingRequest] = {}
         self.answering: Deferred[None] = Deferred()
         """Fires once DNS is answered: a worker runs, and none is still starting."""
         for worker in self._workers:
@@ -115,7 +115,7 @@ class Workers:
     def use(self, number: int) -> None:
         """Set the number of workers expected to run, capped at `room`."""
         for worker in self._workers[self._running : number]:
-            worker.has_ended, worker.silent_looks = False, 0
+            worker.has_ended, worker.missed_checks = False, 0
         self._running = min(number, self.room)
 
     def start(self, reactor: Any) -> None:
@@ -141,7 +141,7 @@ class Workers:
         self.on_ready(number)
         for order in self.greeting():
             self._workers[number].channel.send(_compose(order))
-        self._tell_data_path()
+        self._report_data_path()
         self._note_answering()
 
     def _note_answering(self) -> None:
@@ -149,9 +149,9 @@ class Workers:
         if is_answering and not self.answering.called:
             self.answering.callback(None)
 
-    def _tell_data_path(self) -> None:
-        if self.data_path != self._told_data_path:
-            self._told_data_path = self.data_path
+    def _report_data_path(self) -> None:
+        if self.data_path != self._reported_data_path:
+            self._reported_data_path = self.data_path
             self.on_data_path(self.data_path)
 
     def tell(self, message: dict[str, Any]) -> None:
@@ -181,23 +181,23 @@ class Workers:
     ) -> dict[int, dict[str, Any]]:
         asked = [one for one in self._expected() if one.pid and only in (None, one.number)]
         token = next(self._tokens)
-        asking = _Asking({worker.number for worker in asked})
+        asking = _PendingRequest({worker.number for worker in asked})
         if not asked:
             return {}
-        self._asking[token] = asking
+        self._pending[token] = asking
         timer = clock.callLater(timeout_s, asking.end)
         for worker in asked:
             worker.channel.send(message | {"token": token})
         try:
             await asking.done
         finally:
-            del self._asking[token]
+            del self._pending[token]
             if timer.active():
                 timer.cancel()
         return asking.replies
 
     def _take_reply(self, token: int, number: int, reply: dict[str, Any]) -> None:
-        asking = self._asking.get(token)
+        asking = self._pending.get(token)
         if asking is not None:
             asking.take(number, reply)
 
@@ -220,16 +220,16 @@ class Workers:
         uses no clock."""
         for worker in self._expected():
             if worker.pings and worker.pid:
-                worker.silent_looks += 1
+                worker.missed_checks += 1
 
     def hanging(self) -> list[int]:
         """Return the numbers of the workers that hang (see `SILENT_LOOKS`). A number stays in the
         list until that worker, or the process that replaces it, responds."""
-        return [one.number for one in self._expected() if one.silent_looks >= SILENT_LOOKS]
+        return [one.number for one in self._expected() if one.missed_checks >= SILENT_LOOKS]
 
     def is_any_answering(self) -> bool:
         """Return whether a worker runs and does not hang."""
-        return any(one.pid and one.silent_looks < SILENT_LOOKS for one in self._expected())
+        return any(one.pid and one.missed_checks < SILENT_LOOKS for one in self._expected())
 
     def ended(self, number: int) -> None:
         """Record the supervisor's report that worker *number* has exited."""

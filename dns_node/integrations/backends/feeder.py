@@ -59,7 +59,7 @@ class Feeder:
         self._is_known = False
         """Whether the ledger knows which zone versions the backend has."""
         self.state = about
-        self._is_told = False
+        self._has_reported = False
         self._is_open = False
         self._failure: Retry | None = None
         self._was_away = False
@@ -75,14 +75,14 @@ class Feeder:
         self._source.follow(self.ledger)
         if self._may_try():
             try:
-                self._feed_again()
+                self._feed_with_reconnect()
             except NewerContentsError as error:
                 # This node will soon catch up, or learn that it is no longer the leader.
                 _log.debug("backend %s: %s", self._about.name, error)
                 self._close()
             except TargetError as error:
                 self._fail(error)
-        self._tell()
+        self._report_state()
 
     def _may_try(self) -> bool:
         if self._failure is None:
@@ -98,7 +98,7 @@ class Feeder:
         self._was_away = not is_there
         return is_back
 
-    def _feed_again(self) -> None:
+    def _feed_with_reconnect(self) -> None:
         was_open = self._is_open
         try:
             self._feed()
@@ -122,7 +122,7 @@ class Feeder:
         while work := self.ledger.find_due(self._seconds(), self._target.zones_at_once):
             self._do(work)
             self._recover()
-            self._tell()
+            self._report_state()
             self._source.follow(self.ledger)
         self._recover()
         self._end_batch()
@@ -199,7 +199,7 @@ class Feeder:
         self._target.close()
         self._is_open = False
 
-    def _tell(self) -> None:
+    def _report_state(self) -> None:
         """Call *on_state* if the state has changed."""
         if not self.ledger.pending and self._failure is None:
             self._behind_since_s = None
@@ -221,8 +221,8 @@ class Feeder:
             self._repaired,
             self._rate,
         )
-        if state != self.state or not self._is_told:
-            self.state, self._is_told = state, True
+        if state != self.state or not self._has_reported:
+            self.state, self._has_reported = state, True
             self._on_state(state)
 
     def _unix_ms(self, at_s: float | None) -> int | None:

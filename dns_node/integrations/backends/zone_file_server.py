@@ -59,7 +59,7 @@ class ZoneFileServer(Target):
         version} from the log."""
         self._files.open()
         if self._software.looks and not self.is_there():
-            raise TargetError(self._describe_silence(), is_away=True)
+            raise TargetError(self._describe_unreachable(), is_away=True)
         self._version = self._find_version()
         self._files.include()
         # Always reconfigure: the last attempt may have failed after the list was written.
@@ -162,10 +162,10 @@ class ZoneFileServer(Target):
                 break
             time.sleep(LOOK_S)
         if waiting and not served:
-            raise TargetError(self._describe_silence(), is_away=True)
+            raise TargetError(self._describe_unreachable(), is_away=True)
         return {name: self._describe(serial, served.get(name)) for name, serial in waiting.items()}
 
-    def _describe_silence(self) -> str:
+    def _describe_unreachable(self) -> str:
         return f"{self._software.title} does not answer at {self._host} port {self._port}."
 
     def _describe(self, wanted: int | None, served: int | None) -> str:

@@ -78,7 +78,7 @@ class PanelRouter:
 
     def __init__(self, api: NodeApi, files: ManagedFiles, logins: Logins):
         self._api, self._files, self._logins = api, files, logins
-        self._turns: dict[WireName, DeferredLock] = {}
+        self._locks: dict[WireName, DeferredLock] = {}
         """One lock per zone, so that changes to a zone are made in the order of arrival."""
 
     async def answer(self, request: HttpRequest) -> HttpReply:
@@ -242,7 +242,7 @@ class PanelRouter:
             conditions = tuple(
                 ZoneIs(apex, *(version or (None,)))
                 for apex, version in before.items()
-                if is_repeated and self._look(apex) is not None
+                if is_repeated and self._version(apex) is not None
             )
             edits = guard_owner(Edits(tuple(map(DropZone, apexes)), conditions), panel)
             return await self._api.store.change(actor, edits)
@@ -255,7 +255,7 @@ class PanelRouter:
             return [each for apex in apexes for each in await self._drop(actor, (apex,), panel)]
         return []
 
-    def _look(self, apex: WireName) -> Version | None:
+    def _version(self, apex: WireName) -> Version | None:
         """Return the version of the zone at *apex*, or None if there is no such zone."""
         with self._api.store.snapshot() as snapshot:
             zone = snapshot.zone(apex)
@@ -266,30 +266,30 @@ class PanelRouter:
         while the outcome is unknown or the refusal is temporary. Raises PanelError unless the
         change is committed."""
         for apex in sorted(apexes):  # Lock in a fixed order to avoid deadlock.
-            await self._turns.setdefault(apex, DeferredLock()).acquire()
+            await self._locks.setdefault(apex, DeferredLock()).acquire()
         try:
             end_s = time.monotonic() + TIMEOUT_S
             while behind := await self._api.store.refuse_if_behind():
                 if time.monotonic() >= end_s:
                     raise PanelError(503, "; ".join(behind.reasons))
                 await _pause(PAUSE_S)
-            before = {apex: self._look(apex) for apex in apexes}
+            before = {apex: self._version(apex) for apex in apexes}
             answer = await change(before, False)
-            while _is_open(answer) and time.monotonic() < end_s:
+            while _should_retry(answer) and time.monotonic() < end_s:
                 await _pause(PAUSE_S)
                 answer = await change(before, True)
         finally:
             for apex in apexes:
-                self._turns[apex].release()
-                if not self._turns[apex].locked:
-                    del self._turns[apex]
+                self._locks[apex].release()
+                if not self._locks[apex].locked:
+                    del self._locks[apex]
         if isinstance(answer, Unknown):
             raise PanelError(503, f"{answer.why}; the outcome is not known: send it again")
         if isinstance(answer, Refused):
             raise PanelError(_STATUSES[answer.code], "; ".join(answer.reasons))
 
 
-def _is_open(answer: Answer) -> bool:
+def _should_retry(answer: Answer) -> bool:
     return isinstance(answer, Unknown) or (isinstance(answer, Refused) and answer.is_temporary)
 
 

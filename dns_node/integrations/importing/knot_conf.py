@@ -106,12 +106,12 @@ class _Reader:
         for name in zone.values("acl"):
             acl = self.known.get("acl", {}).get(name)
             if acl is None:
-                self._leave_once(zone.where, f"there is no acl {name}.")
+                self._report_once(zone.where, f"there is no acl {name}.")
             elif acl.value("deny").lower() in _YES:
-                self._leave_once(acl.where, f"acl {name}: rules can't express deny.")
+                self._report_once(acl.where, f"acl {name}: rules can't express deny.")
             elif acl.value("update-owner"):
                 what = f"acl {name}: write its update-owner as the names of a rule."
-                self._leave_once(acl.where, what)
+                self._report_once(acl.where, what)
             else:
                 yield from self._rights(acl)
 
@@ -121,14 +121,14 @@ class _Reader:
         networks = tuple(filter(None, map(read_network, addresses)))
         keys = acl.values("key") or tuple(dict.fromkeys(remote.key for remote in remotes)) or ("",)
         if len(networks) < len(addresses):
-            self._leave_once(acl.where, "invalid address or network.")
+            self._report_once(acl.where, "invalid address or network.")
             return
         for verb in acl.values("action"):
             if verb in ("transfer", "update", "notify"):
                 for key in keys:
                     yield Grant(verb, networks, key, types=acl.values("update-type"))
 
-    def _leave_once(self, where: str, what: str) -> None:
+    def _report_once(self, where: str, what: str) -> None:
         """Record a problem only once, even if it affects many zones."""
         if (problem := Problem(where, what)) not in self.left:
             self.left.append(problem)

@@ -199,17 +199,17 @@ class _Module:
                 pools.append((owner, validate_pool(Pool(tuple(members), None, self.ttl_s))))
                 node = {rrtype: node[rrtype] for rrtype in node.keys() - {A, AAAA}}
         except InputError as error:
-            self._leave(owner, heaviest, f"it can't be a pool: {str(error).rstrip('.')}")
+            self._report(owner, heaviest, f"it can't be a pool: {str(error).rstrip('.')}")
         if pools and any(len(each.node.get(t, ())) > 1 for each in entries for t in (A, AAAA)):
-            self._leave(owner, heaviest, "each answer has one address here, not all of an entry")
+            self._report(owner, heaviest, "each answer has one address here, not all of an entry")
         types = {rrtype for entry in entries for rrtype in entry.node}
         for rrtype in sorted(types - ({A, AAAA} if pools else set())):
             if any(entry.node.get(rrtype) != heaviest.node.get(rrtype) for entry in entries):
                 what = (
                     f"{type_text(rrtype)} can't be weighted here; the heaviest entry is always used"
                 )
-                self._leave(owner, heaviest, what)
+                self._report(owner, heaviest, what)
         return Tailoring((GeoRecords(owner, others=node),) if node else (), tuple(pools))
 
-    def _leave(self, owner: WireName, entry: _Entry, what: str) -> None:
+    def _report(self, owner: WireName, entry: _Entry, what: str) -> None:
         self.left.append(Problem(entry.where, f"{name_text(owner)}: {what}."))

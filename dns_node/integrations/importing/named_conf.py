@@ -78,7 +78,7 @@ def read_named_conf(
     statements, directory = read_statements(path, read)
     views = [one for one in statements if one.name == "view" and _is_internet(one)]
     general = [one for one in statements if one.name != "view"]
-    whole = _Whole(general, views, directory or os.path.dirname(path), [])
+    whole = _NamedConf(general, views, directory or os.path.dirname(path), [])
     inner = chain.from_iterable(one.items for one in views)
     acls = {one.value: one.items for one in chain(general, inner) if one.name == "acl"}
     lists = MatchLists(acls, interfaces, whole.leave)
@@ -96,7 +96,7 @@ def _is_internet(view: Statement) -> bool:
 
 
 @dataclass(slots=True)
-class _Whole:
+class _NamedConf:
     """A whole ``named.conf``: its ``view`` statements (*views*), and the statements outside of
     views (*general*)."""
 
@@ -202,21 +202,21 @@ class _Reader:
         self._note_statements(view)
         zones = tuple(chain.from_iterable(map(self._zone, self._all("zone"))))
         keys = tuple(map(_read_key, self._all("key")))
-        settings = NamedSettings(self.options, self.acls, self._servers, self._leave)
+        settings = NamedSettings(self.options, self.acls, self._servers, self._report)
         return OtherConfiguration(zones, keys, settings.read(self._all("zone"), view))
 
     def _all(self, *names: str) -> Iterator[Statement]:
         return (one for one in self.statements if one.name in names)
 
-    def _leave(self, where: str, what: str, hint: str = "") -> None:
+    def _report(self, where: str, what: str, hint: str = "") -> None:
         self.left.append(Problem(where, what, hint))
 
     def _note_statements(self, view: str) -> None:
         for one in self._all("dlz", "dyndb", "plugin", "template"):
-            self._leave(one.where, f"{' '.join(one.words[:2])}: there is no counterpart.")
+            self._report(one.where, f"{' '.join(one.words[:2])}: there is no counterpart.")
         for one in self.options:
             if one.name in _DIFFERENT_ANSWERS and not (view and one.name == "response-policy"):
-                self._leave(
+                self._report(
                     one.where, f"{one.name} was not imported.", _DIFFERENT_ANSWERS[one.name]
                 )
 
@@ -267,12 +267,12 @@ class _Reader:
             if option in parts:
                 found = read_match_list(parts[option].items, self.acls)
                 if found.problem:
-                    self._leave_once(parts[option].where, f"{option}: {found.problem}.")
+                    self._report_once(parts[option].where, f"{option}: {found.problem}.")
                 yield from found.grants(verb)
         if "update-policy" in parts:
             yield from read_update_policy(parts["update-policy"], name[:-1], self.left)
 
-    def _leave_once(self, where: str, what: str) -> None:
+    def _report_once(self, where: str, what: str) -> None:
         """Record a problem only once, even if it affects many zones."""
         if (problem := Problem(where, what)) not in self.left:
             self.left.append(problem)
@@ -291,7 +291,7 @@ class _Reader:
                 continue
             named = self.servers.get(item.words[0])
             if named is None or not depth_left:
-                self._leave_once(
+                self._report_once(
                     item.where, f"{item.words[0]} is neither an address nor a known list."
                 )
             elif item.words[0] not in read:

@@ -97,10 +97,12 @@ def plan_zone(read: ReadZone, groups: Sequence[Group]) -> ZonePlan:
     """
     zone, apex = read.zone, read.zone.apex
     files = find_files(zone, groups)
-    seen = {g.name: _tailor(*read.files[files[g.name]], g) for g in groups if g.name in files}
+    seen = {
+        g.name: _apply_geo_records(*read.files[files[g.name]], g) for g in groups if g.name in files
+    }
     first = next(iter(files.values()), zone.file) if zone.is_private else zone.file
     contents, tailoring = read.files[first]
-    base, pools = _tailor(contents, tailoring, None), dict(tailoring.pools)
+    base, pools = _apply_geo_records(contents, tailoring, None), dict(tailoring.pools)
     if zone.is_private and any(nodes is not base for nodes in seen.values()):
         base = _shared(apex, list(seen.values()))
         for file in files.values():
@@ -117,7 +119,7 @@ def plan_zone(read: ReadZone, groups: Sequence[Group]) -> ZonePlan:
     return ZonePlan(contents, differences, pools, notes)
 
 
-def _tailor(contents: ZoneContents, tailoring: Tailoring, group: Group | None) -> Nodes:
+def _apply_geo_records(contents: ZoneContents, tailoring: Tailoring, group: Group | None) -> Nodes:
     """Return the zone's records with the geo records for the view *group* applied (None: clients in
     no view), and with the addresses that pools serve while all members are up."""
     if not tailoring:

@@ -86,7 +86,7 @@ class SharedCache:
         first."""
         self._has_more = asyncio.Event()
         self._problems = {"read": "", "write": ""}
-        self._told: str | None = None
+        self._reported: str | None = None
 
     async def run(self, listening: socket.socket) -> None:
         """Serve the workers that connect to *listening*, for ever."""
@@ -198,9 +198,9 @@ class SharedCache:
             for worker in self._workers:
                 self._send(worker, Availability(self._breaker.is_on))
         if problem and not self._breaker.is_on:
-            self._tell("read", problem)
+            self._report("read", problem)
         elif self._breaker.is_on:
-            self._tell("read", "")
+            self._report("read", "")
 
     # ---- writing
 
@@ -227,9 +227,9 @@ class SharedCache:
                 batch = [self._unwritten.popleft() for _ in range(size)]
                 try:
                     await self._store.write(self._compose(self._seal, batch))
-                    self._tell("write", "")
+                    self._report("write", "")
                 except FAILURES as error:
-                    self._tell("write", _text(error))
+                    self._report("write", _text(error))
 
     def _compose(self, seal: Seal, entries: Iterable[Entry]) -> list[tuple[bytes, bytes, int]]:
         """Convert the unexpired *entries* to the (key, value, lifetime in ms) tuples for
@@ -243,11 +243,11 @@ class SharedCache:
 
     # ---- status reports to the node
 
-    def _tell(self, what: str, problem: str) -> None:
+    def _report(self, what: str, problem: str) -> None:
         self._problems[what] = problem
         text = self._problems["read"] or self._problems["write"]
-        if text != self._told and pipe.send(self._channel, {"problem": text}):
-            self._told = text
+        if text != self._reported and pipe.send(self._channel, {"problem": text}):
+            self._reported = text
 
 
 def _text(error: Exception) -> str:

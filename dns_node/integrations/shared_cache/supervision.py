@@ -31,7 +31,7 @@ class SharedCacheSupervisor:
         self._problem = ""
         self._pid: int | None = None
         self._key: bytes | None = None
-        self._told: dict[str, Any] = {}
+        self._sent: dict[str, Any] = {}
         orders.before_flush = self.tell
 
     def has_work(self) -> bool:
@@ -57,7 +57,7 @@ class SharedCacheSupervisor:
             wanted[SUBJECT] = ProcessStart(description, {})
         self._processes.look(wanted)
         if self._pid != (pid := self._processes.pids.get(SUBJECT)):
-            self._pid, self._told, self._problem = pid, {}, ""
+            self._pid, self._sent, self._problem = pid, {}, ""
         with self._api.store.snapshot() as snapshot:
             keyring = snapshot.keyring()
         self._key = None if keyring is None else self._member.keys.keys.get(keyring.members)
@@ -67,15 +67,15 @@ class SharedCacheSupervisor:
         """Send the key, the clock offset and the time of the last flush to the process, if any of
         them has changed."""
         ahead_ms = self._api.store.now_ms() - time.time_ns() // 1_000_000
-        if abs(ahead_ms - self._told.get("ahead_ms", 0)) < CLOCK_STEP_MS:
-            ahead_ms = self._told.get("ahead_ms", 0)
+        if abs(ahead_ms - self._sent.get("ahead_ms", 0)) < CLOCK_STEP_MS:
+            ahead_ms = self._sent.get("ahead_ms", 0)
         message = {
             "key": "" if self._key is None else shared_cache_key(self._key).hex(),
             "ahead_ms": ahead_ms,
             "flushed_ms": self._orders.flushed_ms,
         }
-        if self._pid is not None and message != self._told:
-            self._told = message
+        if self._pid is not None and message != self._sent:
+            self._sent = message
             self._processes.tell(SUBJECT, message)
 
     def _take(self, _name: str, message: dict[str, Any]) -> None:

@@ -49,7 +49,7 @@ def complete(table: VerbTable, api: NodeApi, line: str, interface: str) -> list[
         with api.store.snapshot() as snapshot:
             if word.lower().startswith(heads):
                 return _matching(word, _scopes(snapshot, api, word))
-            things = table.verbs if kind == "verb" else _things(snapshot, kind, words, word)
+            things = table.verbs if kind == "verb" else _candidates(snapshot, kind, words, word)
             found = _matching(word, things)
     except DnsNodeError:
         found = []
@@ -71,7 +71,7 @@ def _matching(word: str, candidates: Iterable[str]) -> list[str]:
     return list(dict.fromkeys(islice(whole, CANDIDATES_MAX)))
 
 
-def _things(snapshot: StoreSnapshot, kind: str, words: list[str], word: str) -> Iterable[str]:
+def _candidates(snapshot: StoreSnapshot, kind: str, words: list[str], word: str) -> Iterable[str]:
     match kind:
         case "" | "file":
             return ()
@@ -84,7 +84,7 @@ def _things(snapshot: StoreSnapshot, kind: str, words: list[str], word: str) -> 
             return chain(_zones(snapshot), _names(snapshot) if word else ())
         case "pool":
             pools = _pools(snapshot)
-            return chain(pools, _things(snapshot, "name", words, word) if word else ())
+            return chain(pools, _candidates(snapshot, "name", words, word) if word else ())
         case "of-pool":
             return _pool_words(snapshot, words)
         case "type":

@@ -67,7 +67,7 @@ def run_ctl(
     try:
         link = _connect(data_dir, REPLY_TIMEOUT_S)
     except OSError as error:
-        say(_describe_silence(data_dir, error), err)
+        say(_describe_connect_error(data_dir, error), err)
         return NO_NODE
     with link, link.makefile("rb") as replies:
         if list(words) == ["-"]:
@@ -131,13 +131,13 @@ def ask_node(data_dir: str, request: dict[str, Any], out: TextIO) -> int:
     try:
         link = _connect(data_dir, REPLY_TIMEOUT_S)
     except OSError as error:
-        say(_describe_silence(data_dir, error), out)
+        say(_describe_connect_error(data_dir, error), out)
         return NO_NODE
     with link, link.makefile("rb") as replies:
         return _ask(link, replies, request, out, out).exit_status
 
 
-def _describe_silence(data_dir: str, error: OSError) -> str:
+def _describe_connect_error(data_dir: str, error: OSError) -> str:
     """Return the error message for a connection to the node on *data_dir* that failed with
     *error*."""
     if isinstance(error, PermissionError):

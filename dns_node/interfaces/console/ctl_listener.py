@@ -36,7 +36,7 @@ REQUEST_OCTETS_MAX = 8 << 20
 """Maximum request size. It fits a line that sets `views` with its quotes escaped, and is more than
 `ctl` ever sends, because `ctl` truncates overlong lines."""
 
-TellingProgress = Callable[[Session], contextlib.AbstractContextManager[None]]
+ProgressReporter = Callable[[Session], contextlib.AbstractContextManager[None]]
 
 
 class ControlProtocol(LineOnlyReceiver):
@@ -85,12 +85,12 @@ class ControlProtocol(LineOnlyReceiver):
                 line = self._waiting.pop(0)
                 if len(self._waiting) == QUEUE_MAX // 2:
                     self.transport.resumeProducing()
-                await self._tell(await _reply(session, line, self._telling_progress))
+                await self._send_in_chunks(await _reply(session, line, self._reporting_progress))
         finally:
             self._is_busy = False
 
     @contextlib.contextmanager
-    def _telling_progress(self, session: Session) -> Iterator[None]:
+    def _reporting_progress(self, session: Session) -> Iterator[None]:
         """Report progress every few seconds, so that the client knows that the node is alive."""
 
         def tell() -> None:
@@ -104,7 +104,7 @@ class ControlProtocol(LineOnlyReceiver):
         finally:
             telling.stop()
 
-    async def _tell(self, reply: VerbReply) -> None:
+    async def _send_in_chunks(self, reply: VerbReply) -> None:
         """Send *reply* like `_answer`, but in chunks, so that a long reply does not block the
         reactor."""
         if reply.is_stale:
@@ -128,7 +128,7 @@ def _compose_lines(lines: Iterable[str]) -> bytes:
     return "".join([f'{{"text": {json.dumps(line)}}}\n' for line in lines]).encode()
 
 
-async def _reply(session: Session, raw: bytes, telling_progress: TellingProgress) -> VerbReply:
+async def _reply(session: Session, raw: bytes, reporting_progress: ProgressReporter) -> VerbReply:
     try:
         request = json.loads(raw.decode("utf-8", "surrogatepass"))
         if "complete" in request:
@@ -153,7 +153,7 @@ async def _reply(session: Session, raw: bytes, telling_progress: TellingProgress
         session.talk.failed_line = None
     if not request.get("progress"):  # Earlier releases of `ctl` would print it.
         return await session.handle(line, working_dir)
-    with telling_progress(session):
+    with reporting_progress(session):
         return await session.handle(line, working_dir)
 
 

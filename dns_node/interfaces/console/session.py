@@ -166,7 +166,7 @@ class Session:
             raise bad_line(reason, hint) from None
         if request is None:
             return VerbReply()
-        if self.talk.failed_line is not None and _is_change_of_its_own(request):
+        if self.talk.failed_line is not None and _is_standalone_write(request):
             raise NotRunError(
                 f"The transaction that began in line {self.talk.failed_line} has failed, so the "
                 "changes after it are not run outside of a transaction."
@@ -383,7 +383,7 @@ def _subject(request: Request) -> str:
     return invocation.subject or " ".join((request.verb.name, *invocation.path.values()))
 
 
-def _is_change_of_its_own(request: Request) -> bool:
+def _is_standalone_write(request: Request) -> bool:
     """Return whether *request* may change something outside of a transaction."""
     if request.verb.name in ("BEGIN", "COMMIT", "ABORT"):
         return False

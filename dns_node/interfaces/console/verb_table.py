@@ -30,7 +30,7 @@ _OPTIONS_HELP = {
 }
 
 _ALIASES = {"?": "HELP", "EXIT": "QUIT"}
-_HABITS = {
+_SUGGESTIONS = {
     "DELETE": "REMOVE", "DEL": "REMOVE", "RM": "REMOVE", "CREATE": "ADD", "INSERT": "ADD",
     "NEW": "ADD", "SET": "REPLACE", "UPDATE": "REPLACE", "CHANGE": "REPLACE", "LIST": "ZONES",
     "LS": "ZONES", "GET": "SHOW", "PRINT": "SHOW", "DIG": "SHOW", "LOOKUP": "WHY",
@@ -130,7 +130,9 @@ class VerbTable:
         if verb is not None:
             return verb
         near = (
-            [_HABITS[word]] if word in _HABITS else difflib.get_close_matches(word, self.verbs, 1)
+            [_SUGGESTIONS[word]]
+            if word in _SUGGESTIONS
+            else difflib.get_close_matches(word, self.verbs, 1)
         )
         hint = f"Did you mean {near[0]}? HELP lists the verbs." if near else "HELP lists the verbs."
         if word in ("CTL", "DNS-NODE", "./DNS-NODE"):

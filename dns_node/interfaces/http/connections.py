@@ -77,7 +77,7 @@ class Connection(Protocol):
         self._unread: bytes | None = b""
         """Initial data, buffered while it may be part of a PROXY header; None afterwards."""
         self._http: Server[ClientRequest] | None = None
-        self._is_full = self._is_closing = self._is_reading = self._is_held_up = False
+        self._is_full = self._is_closing = self._is_reading = self._is_paused = False
         self._waiting: dict[ClientRequest, Deferred[None]] = {}
         """Replies that are waiting for the client to read more data."""
         self._active_s = 0.0
@@ -215,10 +215,10 @@ class Connection(Protocol):
         self.flush()
         if http.is_over:
             self._close_if_over(CLOSING_S)
-        is_held_up = http.unread_octets > UNREAD_OCTETS_MAX
-        if is_held_up != self._is_held_up and not self._is_closing:
-            self._is_held_up = is_held_up
-            if is_held_up:
+        is_paused = http.unread_octets > UNREAD_OCTETS_MAX
+        if is_paused != self._is_paused and not self._is_closing:
+            self._is_paused = is_paused
+            if is_paused:
                 self._carrier.pauseProducing()
             else:
                 self._carrier.resumeProducing()
@@ -243,7 +243,7 @@ class Connection(Protocol):
         self._active_s, http = reactor.seconds(), self.http
         if http.is_over:
             self._close_if_over(None)
-        elif (http.unread_octets or self._is_held_up) and not self._is_closing:
+        elif (http.unread_octets or self._is_paused) and not self._is_closing:
             self._take_requests(http)
 
     async def has_room(self, request: ClientRequest, timeout_s: float) -> bool:
@@ -251,7 +251,7 @@ class Connection(Protocol):
         whether it can."""
         if self.is_stuck(request) and not request.is_lost:
             waiting = self._waiting[request] = Deferred()
-            timer = reactor.callLater(timeout_s, self._go_on, request)
+            timer = reactor.callLater(timeout_s, self._resume, request)
             await waiting
             if timer.active():
                 timer.cancel()
@@ -261,7 +261,7 @@ class Connection(Protocol):
         """Return whether the reply to *request* is blocked by backpressure or flow control."""
         return self._is_full or self.http.is_blocked(request.stream)
 
-    def _go_on(self, request: ClientRequest) -> None:
+    def _resume(self, request: ClientRequest) -> None:
         if (waiting := self._waiting.pop(request, None)) is not None:
             waiting.callback(None)
 
@@ -271,7 +271,7 @@ class Connection(Protocol):
             if self._is_full:
                 return
             if not self.is_stuck(request):
-                self._go_on(request)
+                self._resume(request)
 
     def pauseProducing(self) -> None:  # noqa: N802
         """Called when the send buffer is full."""
@@ -304,7 +304,7 @@ class Connection(Protocol):
         for request in tuple(self.requests):
             if request.stream == stream:
                 request.lose()
-                self._go_on(request)
+                self._resume(request)
 
     def _check_idle(self) -> None:
         now_s = reactor.seconds()
@@ -344,7 +344,7 @@ class Connection(Protocol):
             self._secured.connectionLost(reason)
         for request in tuple(self.requests):
             request.lose()
-            self._go_on(request)
+            self._resume(request)
 
 
 class Connections(Factory):

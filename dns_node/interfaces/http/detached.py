@@ -15,10 +15,10 @@ _log = logging.getLogger("dns_node.http")
 
 def run_detached(coroutine: Coroutine[Any, Any, None]) -> None:
     """Run *coroutine*, which awaits Deferreds, to its end.  An exception is logged, not raised."""
-    _go_on(None, coroutine)
+    _resume(None, coroutine)
 
 
-def _go_on(result: Any, coroutine: Any) -> None:
+def _resume(result: Any, coroutine: Any) -> None:
     try:
         if isinstance(result, Failure):
             awaited = result.throwExceptionIntoGenerator(coroutine)
@@ -30,4 +30,4 @@ def _go_on(result: Any, coroutine: Any) -> None:
         _log.exception("an HTTP request ended with an unexpected error")
         return
     # A Deferred is yielded only while it has no result, so this does not recurse.
-    awaited.addBoth(_go_on, coroutine)
+    awaited.addBoth(_resume, coroutine)

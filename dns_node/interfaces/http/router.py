@@ -138,10 +138,10 @@ class Router:
     def _refuse(self, request: HttpRequest, error: Exception) -> HttpReply:
         """Return the error reply for a request that raised *error*."""
         answer = from_exception(error)
-        self._tell(request, answer)
+        self._log_denial(request, answer)
         return _refusal(answer)
 
-    def _tell(self, request: HttpRequest, error: ActionError) -> None:
+    def _log_denial(self, request: HttpRequest, error: ActionError) -> None:
         """Log and count *error* if it is an authentication or permission failure."""
         if error.code not in REFUSED:
             return

@@ -18,12 +18,12 @@ class Searches:
     """Runs up to `AT_ONCE` expensive requests per account concurrently, and queues the rest."""
 
     def __init__(self) -> None:
-        self._turns: OrderedDict[str, DeferredSemaphore] = OrderedDict()
+        self._semaphores: OrderedDict[str, DeferredSemaphore] = OrderedDict()
 
     async def run(self, account: str, search: Callable[[], Awaitable[Any]]) -> Any:
         """Run *search* once a slot is free. Raises ActionError if *account* has too many queued."""
-        turns = self._turns.setdefault(account, DeferredSemaphore(AT_ONCE))
-        self._turns.move_to_end(account)
+        turns = self._semaphores.setdefault(account, DeferredSemaphore(AT_ONCE))
+        self._semaphores.move_to_end(account)
         if len(turns.waiting) >= WAITING_MAX:
             what = "This account has too many expensive requests queued."
             raise ActionError.of(
@@ -34,6 +34,6 @@ class Searches:
             return await search()
         finally:
             turns.release()
-            for name, known in list(self._turns.items())[:-ACCOUNTS_KEPT]:
+            for name, known in list(self._semaphores.items())[:-ACCOUNTS_KEPT]:
                 if known.tokens == known.limit and not known.waiting:
-                    del self._turns[name]
+                    del self._semaphores[name]

@@ -69,13 +69,13 @@ class Shared:
         self.total += amount
         if self.total > self._limit and not self._is_short:
             self._is_short = True
-            self._call_soon(self._make_room)
+            self._call_soon(self._evict)
 
     def leave(self, holder: Holder) -> None:
         """Release everything that *holder* holds."""
         self.total -= self._held.pop(holder, 0)
 
-    def _make_room(self) -> None:
+    def _evict(self) -> None:
         """Evict holders until usage is somewhat below the limit, because ranking them is
         expensive."""
         self._is_short = False

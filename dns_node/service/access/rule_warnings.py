@@ -10,7 +10,7 @@ from dns_node.wire.rrtypes import ANY
 
 _WHOLE_ZONE: Final = ("names", "types")
 _WHOLE_CLUSTER: Final = ("on", "names", "types")
-_UNFIT_PARTS: Final = {
+_INAPPLICABLE_CLAUSES: Final = {
     **dict.fromkeys(("create", "drop", "transfer", "notify"), _WHOLE_ZONE),
     **dict.fromkeys(("resolver", "settings", "members", "accounts"), _WHOLE_CLUSTER),
     "keys": ("on", "types"),
@@ -39,7 +39,9 @@ def check_new_rules(texts: Iterable[str], old: Collection[str]) -> None:
 def _check_parts(rule: Rule) -> Iterator[tuple[str, str]]:
     given = {"on": rule.zones, "names": rule.names, "types": rule.types}
     for verb in sorted(rule.verbs):
-        if part := next((each for each in _UNFIT_PARTS.get(verb, ()) if given[each]), None):
+        if part := next(
+            (each for each in _INAPPLICABLE_CLAUSES.get(verb, ()) if given[each]), None
+        ):
             hint = f'Allow {verb} in a rule of its own, without "{part}".'
             yield f'{verb} is never allowed, because it can\'t be limited by "{part}".', hint
     if ANY in rule.types:

@@ -83,7 +83,7 @@ def reply_to(answer: Answer, subject: str, options: Options = NO_OPTIONS) -> Ver
             more = " (dry run)" if options.is_dry_run else ""
             if not answer.ways:
                 return refused(subject, *answer.reasons, more=more)
-            ways = (line for way in answer.ways for line in _describe_way(way))
+            ways = (line for way in answer.ways for line in _describe_override(way))
             last = f"REFUSED {subject}: nothing changed. The reason is above.{more}"
             return VerbReply((*map(_sentence, answer.reasons), *ways, last), REFUSED)
         case Unknown(operation_id, why):
@@ -95,7 +95,7 @@ def reply_to(answer: Answer, subject: str, options: Options = NO_OPTIONS) -> Ver
             return VerbReply((text,), UNKNOWN)
 
 
-def _describe_way(way: Way) -> Iterator[str]:
+def _describe_override(way: Way) -> Iterator[str]:
     if way.line:
         yield f"To {way.effect}, write:"
         yield f"  {way.line}"

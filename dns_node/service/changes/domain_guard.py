@@ -30,7 +30,7 @@ from dns_node.wire.rrtypes import ALIAS, CNAME
 NAMED_MAX: Final = 20
 """Maximum number of explicitly created zones per change that are checked for shadowing."""
 
-_UNMISSED: Final = frozenset(
+_EXEMPT_DOMAINS: Final = frozenset(
     map(parse_name, ("example.com.", "example.net.", "example.org.", "rpz."))
 )
 """Domains that may be shadowed without a warning. The example domains exist, but nobody depends on
@@ -102,12 +102,12 @@ def find_new_zones(
     for each in find_additions(operations):
         if snapshot.enclosing_zone(each.owner) is None:
             apex = each.owner if is_name_only else candidate_apex(each.owner)
-            if _UNMISSED.isdisjoint(ancestors(apex)):
+            if _EXEMPT_DOMAINS.isdisjoint(ancestors(apex)):
                 added.setdefault(apex, each)
     named = (
         zone.apex
         for zone in find_named(operations)
-        if snapshot.zone(zone.apex) is None and _UNMISSED.isdisjoint(ancestors(zone.apex))
+        if snapshot.zone(zone.apex) is None and _EXEMPT_DOMAINS.isdisjoint(ancestors(zone.apex))
     )
     some = tuple(islice(named, NAMED_MAX + 1))
     return NewZones(added, some if len(some) <= NAMED_MAX else ())

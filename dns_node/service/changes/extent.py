@@ -113,7 +113,7 @@ class _Count:
         """Count the records that differ between *old* and *new*, two stored rows of the owner name
         encoded in *key*. An absent row is b''."""
         added, removed, changed = _count_rows(old, new)
-        if (added and self._has_room("+")) or (removed and self._has_room("-")):
+        if (added and self._needs_sample("+")) or (removed and self._needs_sample("-")):
             self.take_all(_compare_rows(parse_owner_key(key), old, new))
             return
         self.added += added
@@ -144,10 +144,10 @@ class _Count:
         self.end = ""
 
     def _add_line(self, sign: str, text: str) -> None:
-        if self._has_room(sign):
+        if self._needs_sample(sign):
             self.lines[sign].append(shortened(f"{sign} {text}", _LINE_CHARACTERS_MAX) + self.end)
 
-    def _has_room(self, sign: str) -> bool:
+    def _needs_sample(self, sign: str) -> bool:
         return self.is_shown and len(self.lines[sign]) < FIRST_MAX
 
     def show(
@@ -155,7 +155,7 @@ class _Count:
     ) -> None:
         """Add sample lines for the *wanted* records of *rrset*, up to `FIRST_MAX` lines."""
         lines = self.lines[sign]
-        if rrset is None or not self._has_room(sign):
+        if rrset is None or not self._needs_sample(sign):
             return
         name, head = name_text(rrset.spelled_owner or owner), (rrset.ttl_s, rrset.spelled_owner)
         shown = (rdata for rdata in rrset.written_rdatas if (*head, rdata) in wanted)

@@ -24,14 +24,14 @@ class Turns:
     with many jobs therefore delays the others by at most one job."""
 
     def __init__(self, at_once: int):
-        self._places = DeferredSemaphore(at_once)
-        self._turns: dict[str, DeferredLock] = {}
+        self._slots = DeferredSemaphore(at_once)
+        self._locks: dict[str, DeferredLock] = {}
 
     @asynccontextmanager
     async def take(self, actor: str) -> AsyncIterator[None]:
         """Acquire a slot for *actor* and hold it for the duration of the context. Raises StoreError
         if the actor has too many jobs queued."""
-        turn = self._turns.setdefault(actor, DeferredLock())
+        turn = self._locks.setdefault(actor, DeferredLock())
         if len(turn.waiting) >= WAITING_MAX:
             raise StoreError(
                 "TOO BUSY: you have too many large changes queued. The change was not made; try "
@@ -39,27 +39,27 @@ class Turns:
             )
         await turn.acquire()
         try:
-            await self._places.acquire()
+            await self._slots.acquire()
             try:
                 yield
             finally:
-                self._places.release()
+                self._slots.release()
         finally:
             turn.release()
             if not turn.locked:
-                self._turns.pop(actor, None)
+                self._locks.pop(actor, None)
 
 
 class LargeWork:
     """Runs long jobs in threads, sharing them fairly among actors."""
 
     def __init__(self) -> None:
-        self._turns = Turns(THREADS_MAX)
+        self._locks = Turns(THREADS_MAX)
 
     async def run(self, actor: str, work: Callable[[], T]) -> T:
         """Run *work* in a thread and return its result or raise its exception. Raises StoreError if
         *actor* has too many jobs queued."""
         if not reactor.running:
             return work()
-        async with self._turns.take(actor):
+        async with self._locks.take(actor):
             return await deferToThread(work)

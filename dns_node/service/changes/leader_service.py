@@ -59,7 +59,7 @@ class LeaderService:
     ):
         self._replica, self._locks = replica, locks
         self._find_circumstances, self._snapshot = find_circumstances, snapshot
-        self._repetitions: dict[bytes, list[Deferred[bytes]]] = {}
+        self._retries: dict[bytes, list[Deferred[bytes]]] = {}
         """The retries waiting on each request that is still being decided, by operation id."""
         calls = replica.access.calls
         calls.register(messages.CHANGE, self._change)
@@ -74,17 +74,17 @@ class LeaderService:
             submission = messages.parse_submission(arguments)
         except msgspec.ValidationError:
             return messages.encode(Delegated())  # A newer release has sent it.
-        if (repetitions := self._repetitions.get(submission.operation_id)) is not None:
+        if (repetitions := self._retries.get(submission.operation_id)) is not None:
             repetitions.append(repetition := Deferred[bytes]())
             return await repetition
-        self._repetitions[submission.operation_id] = []
+        self._retries[submission.operation_id] = []
         try:
             result = messages.encode(await self._decide(node, submission, len(arguments)))
         except Exception:
-            for repetition in self._repetitions.pop(submission.operation_id):
+            for repetition in self._retries.pop(submission.operation_id):
                 repetition.errback(Failure())
             raise
-        for repetition in self._repetitions.pop(submission.operation_id):
+        for repetition in self._retries.pop(submission.operation_id):
             repetition.callback(result)
         return result
 

@@ -36,7 +36,7 @@ Plan = Callable[[], Awaitable[Edits | Answer]]
 edits must carry preconditions on the data that was read. The plan is run again if they fail despite
 the lock."""
 
-_OVERTAKEN: Final = Refused.because(
+_TOO_MANY_CONFLICTS: Final = Refused.because(
     Code.CONFLICT,
     "TOO BUSY: the change kept conflicting with other changes. It was not made; try again.",
 )
@@ -93,7 +93,7 @@ class _Change:
     operation_id: bytes
     was_refused: bool = False
     failed: tuple[Precondition, ...] = ()
-    may_be_overtaken: bool = False
+    may_have_raced: bool = False
     """Whether the last refusal may have been caused by a concurrent change."""
 
 
@@ -124,14 +124,14 @@ class LockedChanges:
         """
         change, end_s = _Change(actor, source, options, operation_id), None
         while True:
-            change.may_be_overtaken = False
+            change.may_have_raced = False
             async with AsyncExitStack() as locks:
                 answer = await self._attempt(change, locks, frozenset(resources))
-            if not change.may_be_overtaken or not isinstance(answer, Refused):
+            if not change.may_have_raced or not isinstance(answer, Refused):
                 return answer
-            end_s = end_s or self._seconds() + self._find_timeout_s()
+            end_s = end_s or self._seconds() + self._timeout_s()
             if self._seconds() >= end_s:
-                return Refused(Code.UNAVAILABLE, (*_OVERTAKEN.problems, *answer.problems))
+                return Refused(Code.UNAVAILABLE, (*_TOO_MANY_CONFLICTS.problems, *answer.problems))
             change.operation_id = options.operation or self._store.new_id()
 
     async def _attempt(
@@ -156,8 +156,8 @@ class LockedChanges:
         if callable(source) and (more := find_resources(store.shared_snapshot(), request) - held):
             await self._lock(change, locks, more)
         answer = await self._make(change, request, operation_id)
-        if change.may_be_overtaken and store.shared_snapshot().revision() == revision:
-            change.may_be_overtaken = False
+        if change.may_have_raced and store.shared_snapshot().revision() == revision:
+            change.may_have_raced = False
         if isinstance(answer, Done) and isinstance(request, Edits) and request.notes:
             return structs.replace(answer, notes=(*answer.notes, *request.notes))
         return answer
@@ -199,17 +199,17 @@ class LockedChanges:
         is_planned = request is not change.source
         if isinstance(prepared, Refused) and is_planned and isinstance(request, Edits):
             # The plan may be out of date, unless it is the same as the one refused before.
-            change.may_be_overtaken = request.preconditions not in ((), change.failed)
+            change.may_have_raced = request.preconditions not in ((), change.failed)
             change.failed = request.preconditions
         if not isinstance(prepared, Command):
             return prepared
-        outcome = await self._replica.propose(prepared, self._find_timeout_s(), is_new=True)
+        outcome = await self._replica.propose(prepared, self._timeout_s(), is_new=True)
         if isinstance(outcome, Applied):
             consequences = store.find_consequences(prepared, outcome, options)
             return answer_to(outcome, (*consequences, *hidden))
         answer = answer_to(outcome)
         if isinstance(answer, Refused) and not answer.is_temporary:
-            change.was_refused = change.may_be_overtaken = True
+            change.was_refused = change.may_have_raced = True
         return answer
 
     async def _prepare(
@@ -231,5 +231,5 @@ class LockedChanges:
             return work(snapshot)
         return await self._store.plan(actor.name, work)
 
-    def _find_timeout_s(self) -> float:
+    def _timeout_s(self) -> float:
         return self._store.find_circumstances().settings.cluster.command_timeout_s

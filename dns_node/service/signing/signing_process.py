@@ -134,7 +134,7 @@ class ZoneReader:
             yield Part(rows, (after, b""), is_chain=True)
 
 
-def sign_in_turn(processes: list[SigningProcess], parts: Iterable[Part]) -> Iterator[Signed]:
+def sign_in_parallel(processes: list[SigningProcess], parts: Iterable[Part]) -> Iterator[Signed]:
     """Distribute *parts* over *processes*, one part per process at a time, and yield the results in
     the original order."""
     waiting, busy = deque(processes), deque[SigningProcess]()
@@ -166,11 +166,11 @@ def read_zone(store: str, order: Order, output: IO[bytes]) -> None:
     reader, hashes = ZoneReader(view, order), list[bytes]()
     order.changed = {}  # The signers receive the changes within their parts.
     processes = [SigningProcess(order) for _ in range(number)]
-    for signed in sign_in_turn(processes, reader.parts()):
+    for signed in sign_in_parallel(processes, reader.parts()):
         hashes += signed.hashes
         signed.hashes = []
         write_message(output, signed)
-    for signed in sign_in_turn(processes, reader.chain(join_hashes(hashes))):
+    for signed in sign_in_parallel(processes, reader.chain(join_hashes(hashes))):
         write_message(output, signed)
     for process in processes:
         process.stop()
