@@ -15,8 +15,9 @@ from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import SOA
 from dns_node.wire.soa import soa_serial
 
-DIGESTED = "zones", "kv", "files", "members", "tokens", "secrets"
-"""The digest of the store is the sum over the rows of these tables (see `store.transaction`)."""
+DIGESTED = "zones", "files", "members", "tokens", "secrets"
+"""The digest of the store is the sum over the rows of these tables and of the snapshot's
+`key_tables` (see `store.transaction`)."""
 
 _UNREADABLE = AssertionError, IndexError, ValueError, struct.error, msgspec.MsgspecError
 
@@ -38,7 +39,7 @@ def audit(snapshot: LmdbSnapshot) -> list[str]:
 def compute_digest(snapshot: LmdbSnapshot) -> str:
     """Return the digest of the store, computed from its rows: 64 hexadecimal digits."""
     total = 0
-    for table in DIGESTED:
+    for table in (*DIGESTED, *snapshot.key_tables()):
         for key, value in snapshot.rows_of(table):
             total += layout.store_row_hash(table.encode(), key, value)
     return (total % node_row.DIGEST_MODULUS).to_bytes(32, "big").hex()

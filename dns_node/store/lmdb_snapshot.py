@@ -4,7 +4,10 @@ py-lmdb uses the 0.9 file format here (``lib_version=0``), so that a native read
 environment.
 """
 
+import heapq
+import threading
 from collections.abc import Iterator
+from contextlib import suppress
 from functools import lru_cache
 from itertools import islice, takewhile
 from pathlib import Path
@@ -23,10 +26,11 @@ from dns_node.store.private_files import FILE_MODE
 from dns_node.wire.rrset import Node, WireName
 
 MAP_SIZE_OCTETS = 1 << 40
-TABLES = (
+_TABLES_OF_EVERY_SCHEMA = (
     "zones", "names", "history", "kv", "files", "operations", "members", "tokens", "meta",
     "stages", "retired", "dead", "secrets", "recorded",
 )  # fmt: skip
+TABLES = (*_TABLES_OF_EVERY_SCHEMA, "notes")
 
 _parse_header = lru_cache(maxsize=1024)(layout.parse_zone)
 """Cached, because each change looks up its zone several times."""
@@ -41,6 +45,14 @@ def used_octets(stat: Any) -> int:
     return pages * int(stat["psize"])
 
 
+def _texts(found: Iterator[tuple[bytes, bytes]], prefix: bytes) -> Iterator[tuple[str, str]]:
+    """Decode the leading rows of *found* whose keys have *prefix*."""
+    for key, value in found:
+        if not key.startswith(prefix):
+            return
+        yield key[1:].decode(), value.decode()
+
+
 class Tables:
     """The open environment of one store generation, and the handles of its tables."""
 
@@ -48,6 +60,8 @@ class Tables:
         """Open the environment at *path*: a directory or, with *is_file*, a file that nobody writes
         to and that therefore needs no lock.  Raises StoreError."""
         self.path = path
+        self.has_notes_table = False
+        self._opening = threading.Lock()
         try:
             self.environment = lmdb.open(
                 str(path),
@@ -75,12 +89,27 @@ class Tables:
         except lmdb.Error as error:
             raise StoreError(f"cannot open the store {path}: {error}.") from error
         try:
-            for table in TABLES:
+            for table in _TABLES_OF_EVERY_SCHEMA:
                 handle = self.environment.open_db(table.encode(), create=may_write)
                 setattr(self, table, handle)
         except lmdb.Error as error:
             self.environment.close()
             raise StoreError(f"{path} is not a store of this release: {error}.") from error
+        try:
+            self.open_notes_table(may_create=may_write)
+        except lmdb.Error as error:
+            self.environment.close()
+            raise StoreError(f"cannot open the store {path}: {error}.") from error
+
+    def open_notes_table(self, *, may_create: bool = False) -> None:
+        """Open the table `notes` if it exists, for transactions that begin afterwards.
+
+        A store from an older release lacks the table until a writer opens the store. Such a release
+        ignores the table, which stays empty until the schema is raised. Raises lmdb.Error.
+        """
+        with self._opening, suppress(lmdb.NotFoundError):
+            self.notes = self.environment.open_db(b"notes", create=may_create)
+            self.has_notes_table = True
 
     def __getattr__(self, table: str) -> Any:
         raise AttributeError(table)
@@ -287,19 +316,32 @@ class LmdbSnapshot:
             yield layout.parse_source(value)
 
     def value(self, key: str) -> str | None:
-        """Return a value of the key-value store."""
+        """Return the value of a user's key or of a note."""
         if len(key.encode()) > rows.KEY_OCTETS_MAX:
             return None
-        value = self._get(rows.compose_key(key), self._tables.kv)
+        value = self._get(rows.compose_key(key), getattr(self._tables, self._table_of(key)))
         return None if value is None else value.decode()
 
+    def _table_of(self, key: str) -> str:
+        return rows.notes_table(self.meta().schema) if key.startswith(rows.NOTE_PREFIX) else "kv"
+
+    def key_tables(self) -> set[str]:
+        """Return the names of the tables that hold users' keys and notes."""
+        return {"kv", rows.notes_table(self.meta().schema)}
+
+    def key_rows(self, start: bytes) -> Iterator[tuple[bytes, bytes]]:
+        """Yield (key, value) of all `key_tables` from *start* on, in the order of the keys."""
+        yield from heapq.merge(*(self.rows_of(table, start) for table in self.key_tables()))
+
     def key_octets(self) -> int:
-        """Return the approximate size of the key-value store."""
-        return used_octets(self._transaction.stat(self._tables.kv))
+        """Return the approximate size of users' keys and notes together."""
+        tables = (getattr(self._tables, table) for table in self.key_tables())
+        return sum(used_octets(self._transaction.stat(table)) for table in tables)
 
     def values(self, beginning: str = "") -> Iterator[tuple[str, str]]:
-        """Yield (key, value) from the key-value store, for the keys with the prefix *beginning*."""
-        return self._texts(b"k" + beginning.encode())
+        """Yield (key, value) of the users' keys and notes with the prefix *beginning*."""
+        prefix = b"k" + beginning.encode()
+        return _texts(self.key_rows(prefix), prefix)
 
     def setting(self, name: str) -> str | None:
         """Return the value of a cluster setting as JSON, None when it has its default."""
@@ -308,13 +350,7 @@ class LmdbSnapshot:
 
     def settings(self) -> Iterator[tuple[str, str]]:
         """Yield (name, JSON) of the cluster settings that don't have their defaults."""
-        return self._texts(b"s")
-
-    def _texts(self, prefix: bytes) -> Iterator[tuple[str, str]]:
-        for key, value in self._from(self._tables.kv, prefix):
-            if not key.startswith(prefix):
-                return
-            yield key[1:].decode(), value.decode()
+        return _texts(self.rows_of("kv", b"s"), b"s")
 
     def operation(self, operation_id: bytes) -> bytes | None:
         """Return the encoded outcome of *operation_id*, None when unknown or forgotten."""

@@ -81,6 +81,8 @@ class LmdbReader(LmdbSnapshot):
         if self._shared is not None:
             self._tables = self._shared()
         try:
+            if not self._tables.has_notes_table:
+                self._tables.open_notes_table()  # The writer may have created it by now.
             self._transaction = self._tables.environment.begin()
         except lmdb.Error as error:
             raise StoreError(f"cannot read the store {self._tables.path}: {error}.") from error

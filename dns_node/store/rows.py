@@ -10,6 +10,7 @@ Values are these structs in msgpack (`history` has its own module). The keys are
 - `dead`: the zone id u32
 - `retired`: as in `zones`
 - `kv`: ``k`` + key (UTF-8), or ``s`` + name for a cluster setting
+- `notes`: as in `kv`, for the keys that begin with `NOTE_PREFIX`
 - `secrets`: ``s`` + name for a sealed text, ``k`` for the keyring, ``a`` + name for an account
 - `stages`: length u8 + stage name; for a slice, followed by its number u32
 """
@@ -28,6 +29,11 @@ from dns_node.wire.rrset import WireName
 KEY_OCTETS_MAX = 500
 VALUE_OCTETS_MAX = 65_536
 STAGE_OCTETS_MAX = 64
+
+NOTE_PREFIX: Final = "powerdns "
+"""Prefix of the keys of notes: comments, disabled records, and attributes for the PowerDNS API."""
+NOTES_TABLE_SINCE: Final = 5
+"""The first schema that keeps notes in the table `notes`. Older schemas keep them in `kv`."""
 
 
 class Member(msgspec.Struct, frozen=True, array_like=True):
@@ -316,8 +322,13 @@ def parse_stage(value: bytes) -> StageHeader:
     return _stage.decode(value)
 
 
+def notes_table(schema: int) -> str:
+    """Return the name of the table that holds the notes in a store of *schema*."""
+    return "notes" if schema >= NOTES_TABLE_SINCE else "kv"
+
+
 def compose_key(key: str) -> bytes:
-    """Return the key of table `kv`; *key* has at most 500 octets in UTF-8."""
+    """Return the key of table `kv` or `notes`; *key* has at most 500 octets in UTF-8."""
     octets = b"k" + key.encode()
     assert len(octets) <= KEY_OCTETS_MAX + 1
     return octets

@@ -1,13 +1,14 @@
 """One write transaction: a snapshot that sees its own writes, and the basic write operations.
 
 The write operations maintain the digest of the store: the sum, modulo 2^256, of the SHA-256 of
-every row of `zones` (whose header holds the digest of the zone's own rows), `kv`, `files`,
+every row of `zones` (whose header holds the digest of the zone's own rows), `kv`, `notes`, `files`,
 `members`, `tokens` and `secrets`. The digest excludes rows that are kept for a limited time
 (history, operations, stages, dead rows), so that each node may delete them at its own pace.
 """
 
 from collections.abc import Callable, Mapping
-from typing import Any, Self
+from itertools import islice
+from typing import Any, Final, Self
 
 from msgspec.structs import replace
 
@@ -26,6 +27,9 @@ from dns_node.store.zone_totals import KEY as TOTALS
 from dns_node.store.zone_totals import ZoneTotals, compose_totals, parse_totals
 from dns_node.wire.rrset import Node, WireName
 from dns_node.wire.rrtypes import NSEC3
+
+_NOTES_PER_BATCH: Final = 256
+"""Number of notes that are held in memory at a time while they move to another table."""
 
 
 class WriteTransaction(LmdbSnapshot):
@@ -145,8 +149,24 @@ class WriteTransaction(LmdbSnapshot):
         self._meta = replace(self._meta, revision=revision, next_zone_id=next_zone_id)
 
     def put_schema(self, schema: int) -> None:
-        """Record that the cluster has switched to *schema*."""
+        """Record that the cluster has switched to *schema*, and migrate the rows to it."""
+        source, target = rows.notes_table(self._meta.schema), rows.notes_table(schema)
+        if source != target:
+            self._move_notes(source, target)
         self._meta = replace(self._meta, schema=schema)
+
+    def _move_notes(self, source: str, target: str) -> None:
+        """Move all notes between two tables. Keys and values stay exactly as they are, because
+        history rows and the preconditions of pending commands quote them."""
+        prefix = rows.compose_key(rows.NOTE_PREFIX)
+        while True:
+            batch = islice(self.rows_of(source, prefix), _NOTES_PER_BATCH)
+            notes = [(key, value) for key, value in batch if key.startswith(prefix)]
+            if not notes:
+                return
+            for key, value in notes:
+                self._set(source, key, None)
+                self._set(target, key, value)
 
     def put_history_horizon(self, revision: int) -> None:
         """Forget the history before *revision*."""
@@ -290,8 +310,9 @@ class WriteTransaction(LmdbSnapshot):
         self._set("files", layout.compose_source_key(key), value)
 
     def put_value(self, key: str, value: str | None) -> None:
-        """Set a key of the key-value store, or delete it (None)."""
-        self._set("kv", rows.compose_key(key), None if value is None else value.encode())
+        """Set a user's key or a note, or delete it (None)."""
+        octets = None if value is None else value.encode()
+        self._set(self._table_of(key), rows.compose_key(key), octets)
 
     def put_setting(self, name: str, value: str | None) -> None:
         """Set a cluster setting, or restore its default (None)."""

@@ -57,7 +57,9 @@ def apply_both_ways(store, commands):
 
 
 @examples(100)
-@given(st.integers(), st.sampled_from([STORE_SCHEMA] * 4 + [2, 1]), st.sampled_from([1_000_000, 9]))
+@given(
+    st.integers(), st.sampled_from([STORE_SCHEMA] * 4 + [4, 2, 1]), st.sampled_from([1_000_000, 9])
+)
 def test_outcomes_and_rows_are_those_of_the_definition(seed, schema, outcomes_max):
     rng = Random(seed)
     with formed(schema) as store, patch.object(outcomes, "OUTCOMES_MAX", outcomes_max):

@@ -126,7 +126,7 @@ def contents(view):
 def digest_from_scratch(view, tables):
     total = 0
     with tables.environment.begin() as transaction:
-        for table in ("zones", "kv", "files", "members", "tokens", "secrets"):
+        for table in ("zones", "kv", "notes", "files", "members", "tokens", "secrets"):
             for key, value in transaction.cursor(getattr(tables, table)):
                 total += layout.store_row_hash(table.encode(), key, value)
     return (total % node_row.DIGEST_MODULUS).to_bytes(32, "big").hex()

@@ -258,4 +258,5 @@ def module(find_disk) -> SimpleNamespace:
         Error=lmdb.Error,
         DiskError=lmdb.DiskError,
         MapFullError=lmdb.MapFullError,
+        NotFoundError=lmdb.NotFoundError,
     )

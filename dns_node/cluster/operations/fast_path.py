@@ -19,8 +19,8 @@ from dns_node.cluster.operations.settings import zone_limits
 from dns_node.cluster.operations.zones import PutSigned
 from dns_node.store.transaction import WriteTransaction
 
-FAST_PATH_SCHEMA: Final = 4
-"""The only schema that the native fast path implements."""
+FAST_PATH_SCHEMAS: Final = (4, 5)
+"""The schemas that the native fast path implements."""
 
 _NATIVE_OPERATIONS: Final = frozenset((PutKey, DeleteKey, Add, Remove, Replace, PutSigned))
 _encode = msgspec.msgpack.Encoder().encode
@@ -34,7 +34,9 @@ def apply_usual(
     that the fast path can't handle.  Return (operation id, outcome) for each applied command; these
     are also recorded in the table `operations`."""
     meta, first = transaction.meta(), commands[0].operations
-    if meta.schema != FAST_PATH_SCHEMA or not first or type(first[0]) not in _NATIVE_OPERATIONS:
+    if meta.schema not in FAST_PATH_SCHEMAS:
+        return ()
+    if not first or type(first[0]) not in _NATIVE_OPERATIONS:
         return ()  # Encoding an import would take time.
     found = native.apply_usual(
         map(_encode, commands), index, meta.revision, meta.operations_horizon,

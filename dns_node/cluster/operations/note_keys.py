@@ -1,7 +1,8 @@
 """Key names for notes.
 
-A note is a row of the key-value store with metadata about a zone or an RRset: data that PowerDNS
-API clients keep, such as comments, or special instructions for signing a zone.  Notes change in the
+A note holds metadata about a zone or an RRset: comments, disabled records, attributes that PowerDNS
+API clients keep, or special instructions for signing a zone.  The log and the history address notes
+like users' keys.  The store keeps those with `PREFIX` in the table `notes`.  Notes change in the
 same transaction as the records, and an account that may change a record may change its note.
 """
 
@@ -10,12 +11,12 @@ from typing import Final
 
 from dns_node.cluster.operations.needs import SIGNING, Need, plain
 from dns_node.config.views_section import VIEW_NAME
-from dns_node.store.rows import KEY_OCTETS_MAX
+from dns_node.store.rows import KEY_OCTETS_MAX, NOTE_PREFIX
 from dns_node.wire.names import BadText, name_text, parse_name
 from dns_node.wire.rdata import parse_type, type_text
 from dns_node.wire.rrset import WireName
 
-PREFIX: Final = "powerdns "
+PREFIX: Final = NOTE_PREFIX
 r"""Prefix of note keys.  It is followed by the zone or its view variant and, for an RRset note, by
 the owner name and type.  The fields are separated by spaces; a space within a name is written
 ``\032``."""

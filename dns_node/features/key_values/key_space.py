@@ -56,7 +56,7 @@ prefix."""
 _RAISE: Final = "raise kv.size_max_mib"
 
 KeyRange = tuple[bytes, bytes]
-"""The rows of table `kv` from the first key up to the second, which is excluded."""
+"""The rows of `kv` and `notes` from the first key up to the second, which is excluded."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -204,7 +204,7 @@ def _key_ranges(patterns: Iterable[str]) -> tuple[KeyRange, ...]:
 
 def _rows_in(snapshot: LmdbSnapshot, ranges: Iterable[KeyRange]) -> Iterator[tuple[bytes, bytes]]:
     for start, end in ranges:
-        for row in snapshot.rows_of("kv", start):
+        for row in snapshot.key_rows(start):
             if row[0] >= end:
                 break
             yield row
