@@ -13,7 +13,7 @@ from dns_node.dns.zone.owner import File, Owner, Panel, compose_owner, owner_of
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
-from dns_node.features.history.zone_times import ZoneTimes
+from dns_node.features.records.zone_times import ZoneTimes
 from dns_node.features.zone_files.managed_files import is_upload
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
