@@ -22,7 +22,7 @@ from dns_node.features.history.wording import overlay_lines
 from dns_node.features.records.actions import find_view_sections
 from dns_node.features.records.edits import records_of
 from dns_node.features.records.record_verbs import remark_on_disabled, remark_on_zone
-from dns_node.features.views.records import ZoneRecords, check_reading, open_zone
+from dns_node.features.records.zone_records import ZoneRecords, check_reading, open_zone
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call, Stream, Text
 from dns_node.service.actions.errors import ActionError, items_of

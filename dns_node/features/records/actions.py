@@ -15,8 +15,7 @@ from dns_node.dns.zone.node_row import parse_owner_key
 from dns_node.features.records.display import add_display
 from dns_node.features.records.edits import records_of
 from dns_node.features.records.search import RowFilter, is_type
-from dns_node.features.records.zones import find_zone
-from dns_node.features.views.records import (
+from dns_node.features.records.zone_records import (
     BASE,
     HIDDEN,
     Marked,
@@ -25,6 +24,7 @@ from dns_node.features.views.records import (
     find_zone_of,
     open_zone,
 )
+from dns_node.features.records.zones import find_zone
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call

@@ -11,7 +11,7 @@ from dns_node.dns.zone.apex import candidate_apex
 from dns_node.dns.zone.entered_names import Warn
 from dns_node.features.records.actions import describe_records
 from dns_node.features.records.edits import records_of
-from dns_node.features.views.records import HIDDEN, ZoneRecords
+from dns_node.features.records.zone_records import HIDDEN, ZoneRecords
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.messages import RecordSet
 from dns_node.service.changes.routed_names import should_hold_names_only

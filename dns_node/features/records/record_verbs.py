@@ -17,7 +17,7 @@ from dns_node.dns.zone.zone_text import zone_file_lines
 from dns_node.features.records import zones as zone_actions
 from dns_node.features.records.actions import describe_records
 from dns_node.features.records.edits import records_of
-from dns_node.features.views.records import (
+from dns_node.features.records.zone_records import (
     BASE,
     HIDDEN,
     Marked,
