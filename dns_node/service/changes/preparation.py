@@ -29,6 +29,7 @@ from dns_node.service.changes.compose import compose, suggest_zones
 from dns_node.service.changes.domain_guard import find_claim
 from dns_node.service.changes.extent import find_extent
 from dns_node.service.changes.host import Host
+from dns_node.service.changes.large_zones import find_exchanged, find_large
 from dns_node.service.changes.mass_removal import (
     NO_LOSS,
     Loss,
@@ -47,7 +48,6 @@ from dns_node.service.changes.validation import (
     Stage,
     Validation,
 )
-from dns_node.service.signing.large_zones import find_exchanged, find_large
 from dns_node.service.signing.signed_overlays import sign_overlays
 from dns_node.service.signing.zone_signing import sign_command
 from dns_node.store.lmdb_snapshot import LmdbSnapshot

@@ -28,11 +28,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.node_row import compose_node
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
 from dns_node.service.changes.large_work import Turns
-from dns_node.service.changes.locked_changes import Plan
-from dns_node.service.changes.request import Actor, Edits, LargeZone, Options
-from dns_node.service.changes.resources import Resource
-from dns_node.service.jobs import NoteProgress
-from dns_node.service.signing.large_zones import (
+from dns_node.service.changes.large_zones import (
     CAUGHT_UP,
     Remainder,
     ReplacedError,
@@ -40,6 +36,10 @@ from dns_node.service.signing.large_zones import (
     find_current,
     find_remainder,
 )
+from dns_node.service.changes.locked_changes import Plan
+from dns_node.service.changes.request import Actor, Edits, LargeZone, Options
+from dns_node.service.changes.resources import Resource
+from dns_node.service.jobs import NoteProgress
 from dns_node.service.signing.signing_messages import (
     Begun,
     Order,
