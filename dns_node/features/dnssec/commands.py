@@ -26,11 +26,11 @@ from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.service.changes.resources import Resource
+from dns_node.service.changes.zone_signing import find_keys, is_ours
 from dns_node.service.jobs import NoteProgress, note_nothing
 from dns_node.service.node import NodeApi
 from dns_node.service.signing.parent_ds import ParentDs, ask_parent
 from dns_node.service.signing.zone_keys import WANTED, ParentSet, ds_rdata
-from dns_node.service.signing.zone_signing import find_keys, is_ours
 from dns_node.service.status import find_outdated
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import ancestors, is_subdomain, name_text, parent

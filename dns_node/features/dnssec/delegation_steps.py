@@ -8,10 +8,10 @@ from dns_node.cluster.operations.needs import secret_name
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.features.dnssec.signed_by_us import open_ours, plan_end, plan_keys
 from dns_node.service.changes.request import Edits
+from dns_node.service.changes.zone_signing import find_keys, knows_delegations, put_keys
 from dns_node.service.signing.delegation import begin_ending, follow_parent, may_end
 from dns_node.service.signing.parent_ds import ParentDs
 from dns_node.service.signing.zone_keys import ENDING, own_rrsets
-from dns_node.service.signing.zone_signing import find_keys, knows_delegations, put_keys
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName

@@ -20,6 +20,12 @@ from dns_node.features.dnssec.signal_updates import SignalPublisher
 from dns_node.features.dnssec.signed_by_us import plan_arrived, plan_renewal, plan_step
 from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.request import Actor, Edits
+from dns_node.service.changes.zone_signing import (
+    find_keys,
+    find_signed_zones,
+    knows_delegations,
+    open_keys,
+)
 from dns_node.service.known_views import find_visibility
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
@@ -32,12 +38,6 @@ from dns_node.service.signing.zone_keys import (
     WANTED,
     ZoneKeys,
     needs_operator,
-)
-from dns_node.service.signing.zone_signing import (
-    find_keys,
-    find_signed_zones,
-    knows_delegations,
-    open_keys,
 )
 from dns_node.service.status import find_outdated
 from dns_node.store.reader import LmdbReader

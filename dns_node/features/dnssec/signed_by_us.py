@@ -28,6 +28,20 @@ from dns_node.features.dnssec.awaited_zones import (
 )
 from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyWish, make_keys
 from dns_node.service.changes.request import Edits, LargeZone
+from dns_node.service.changes.zone_signing import (
+    NAME_CHARACTERS_MAX,
+    SIGNED_AT_ONCE,
+    concerns_many,
+    find_keys,
+    is_due,
+    is_ours,
+    is_signed_with,
+    knows_delegations,
+    next_soa,
+    open_keys,
+    put_keys,
+    sign_nodes,
+)
 from dns_node.service.signing import zone_digests
 from dns_node.service.signing.delegation import begin_early, describe_ending, with_delegation
 from dns_node.service.signing.signature_life import lifetime_for
@@ -43,20 +57,6 @@ from dns_node.service.signing.zone_keys import (
     is_changing,
     next_step,
     take_over,
-)
-from dns_node.service.signing.zone_signing import (
-    NAME_CHARACTERS_MAX,
-    SIGNED_AT_ONCE,
-    concerns_many,
-    find_keys,
-    is_due,
-    is_ours,
-    is_signed_with,
-    knows_delegations,
-    next_soa,
-    open_keys,
-    put_keys,
-    sign_nodes,
 )
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import labels, name_text

@@ -12,8 +12,8 @@ from dns_node.service.actions.replies import VerbReply, reply_to
 from dns_node.service.actions.verb import Invocation, Verb, as_parse_error, verb
 from dns_node.service.changes.answer import Answer, Done
 from dns_node.service.changes.request import FORCE
+from dns_node.service.changes.zone_signing import find_keys
 from dns_node.service.signing.zone_keys import ENDING, time_text
-from dns_node.service.signing.zone_signing import find_keys
 from dns_node.wire.names import BadText, name_text, parse_name
 
 _ORDERS = "|".join(order for order in ORDERS if order != "no-zonemd")

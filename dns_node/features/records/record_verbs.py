@@ -46,9 +46,9 @@ from dns_node.service.actions.words import (
     read_words,
     scope_first,
 )
+from dns_node.service.changes.zone_signing import is_ours
 from dns_node.service.known_views import check_view, find_private, find_sections, view_overlays
 from dns_node.service.reading import list_zones, rrsets_of
-from dns_node.service.signing.zone_signing import is_ours
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text, reverse_name

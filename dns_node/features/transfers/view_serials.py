@@ -14,9 +14,9 @@ from dns_node.features.transfers.exchange import TransferServer
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.mass_removal import NO_LOSS
 from dns_node.service.changes.request import Actor, Edits
+from dns_node.service.changes.zone_signing import next_soa
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
-from dns_node.service.signing.zone_signing import next_soa
 from dns_node.service.slices import Slices
 from dns_node.transfers.client_views import INTERFACE, find_clients, has_views
 from dns_node.wire.rrset import WireName

@@ -22,7 +22,7 @@ from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.changes.request import Options
-from dns_node.service.signing.zone_signing import is_ours
+from dns_node.service.changes.zone_signing import is_ours
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.rdata import rdata_text
 from dns_node.wire.rrset import WireName

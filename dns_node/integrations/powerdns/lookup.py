@@ -19,7 +19,7 @@ from dns_node.integrations.powerdns.notes import search_noted_variants
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.signing.zone_signing import is_ours
+from dns_node.service.changes.zone_signing import is_ours
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import BadText, name_text, parse_name
 from dns_node.wire.rrset import Node, RRset, WireName

@@ -20,8 +20,7 @@ from dns_node.dns.zone.nsec_chain import OF_SIGNER, without_signing
 from dns_node.dns.zone.signed import is_signed
 from dns_node.service.changes.mass_removal import Loss
 from dns_node.service.changes.request import Edits, LargeZone
-from dns_node.service.signing.zone_keys import EARLY, ZoneKeys, own_rrsets
-from dns_node.service.signing.zone_signing import (
+from dns_node.service.changes.zone_signing import (
     SIGNED_AT_ONCE,
     find_due,
     find_edited,
@@ -32,6 +31,7 @@ from dns_node.service.signing.zone_signing import (
     put_keys,
     sign_nodes,
 )
+from dns_node.service.signing.zone_keys import EARLY, ZoneKeys, own_rrsets
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import Node, WireName

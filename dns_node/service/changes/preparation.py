@@ -48,8 +48,8 @@ from dns_node.service.changes.validation import (
     Stage,
     Validation,
 )
+from dns_node.service.changes.zone_signing import sign_command
 from dns_node.service.signing.signed_overlays import sign_overlays
-from dns_node.service.signing.zone_signing import sign_command
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rewind import revision_at
 from dns_node.wire.names import name_text

@@ -34,9 +34,9 @@ from dns_node.dns.zone.pool_choices import (
 )
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import Overlay
+from dns_node.service.changes.zone_signing import is_signed_by, kind_of, unseal_keys
 from dns_node.service.signing.signature_life import lifetime_for
 from dns_node.service.signing.zone_keys import ZoneKeys, own_rrsets
-from dns_node.service.signing.zone_signing import is_signed_by, kind_of, unseal_keys
 from dns_node.store.changed_zone import ChangedRows, NodeChanges
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.rrset import Node, RRset, WireName

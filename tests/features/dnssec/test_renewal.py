@@ -4,6 +4,7 @@ import asyncio
 from dataclasses import replace
 
 import pytest
+from dns_node.service.changes.zone_signing import find_due
 
 from dns_node.cluster.operations.records import Add
 from dns_node.diagnostics.errors import StoreError
@@ -14,7 +15,6 @@ from dns_node.features.dnssec.wanted_keys import ANY_KEYS
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.request import NO_OPTIONS, Edits
 from dns_node.service.signing.signature_life import USED_S
-from dns_node.service.signing.zone_signing import find_due
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrtypes import DNSKEY, TXT, A
 from tests.cluster.operations.keyrings import first_keyring

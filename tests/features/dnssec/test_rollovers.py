@@ -5,6 +5,7 @@ import subprocess
 import time
 
 import pytest
+from dns_node.service.changes.zone_signing import open_keys
 
 from dns_node.cluster.operations.records import Add
 from dns_node.dns.dnssec.keys import ED25519, P256, RSASHA256
@@ -19,7 +20,6 @@ from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import NO_OPTIONS, Edits, Options
 from dns_node.service.reading import rrsets_of
 from dns_node.service.signing.parent_ds import ParentDs
-from dns_node.service.signing.zone_signing import open_keys
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import DNSKEY, NSEC, SOA, A
 from tests.cluster.operations.keyrings import first_keyring
