@@ -40,6 +40,7 @@ from dns_node.service.changes.mass_removal import (
 )
 from dns_node.service.changes.request import Actor, BringBack, Edits, Options, Request, Undo
 from dns_node.service.changes.sealed_settings import seal_settings
+from dns_node.service.changes.signed_overlays import sign_overlays
 from dns_node.service.changes.unanswered import find_hiding_ahead
 from dns_node.service.changes.validation import (
     AcceptedChange,
@@ -49,7 +50,6 @@ from dns_node.service.changes.validation import (
     Validation,
 )
 from dns_node.service.changes.zone_signing import sign_command
-from dns_node.service.signing.signed_overlays import sign_overlays
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rewind import revision_at
 from dns_node.wire.names import name_text
