@@ -9,6 +9,7 @@ from functools import cached_property
 from types import MethodType
 from typing import Any, Final
 
+from dns_node.cluster.event import Event
 from dns_node.diagnostics.alarm_text import summary_of
 from dns_node.diagnostics.errors import DnsNodeError, StoreError
 from dns_node.service.features import Features, Function, declare
@@ -38,9 +39,9 @@ class Alarms:
 
     def __init__(self) -> None:
         self._alarms: dict[str, Alarm] = {}
-        self.on_begin: Callable[[Alarm], None] = lambda alarm: None
-        self.on_end: Callable[[Alarm, str], None] = lambda alarm, text: None
-        """Called with a cleared alarm and its recovery message."""
+        self.raised: Event[[Alarm]] = Event()
+        self.cleared: Event[[Alarm, str]] = Event()
+        """Emitted with a cleared alarm and its recovery message."""
 
     def note(self, subject: str, text: str, ended: str = "") -> None:
         """Raise or update the alarm *subject* with *text*, or clear it if *text* is empty. *ended*
@@ -54,11 +55,11 @@ class Alarms:
             self._alarms[subject] = Alarm(subject, str(text), since_ms, summary_of(text))
         if text and before is None:
             _log.warning("ALARM: %s", text)
-            self.on_begin(self._alarms[subject])
+            self.raised.emit(self._alarms[subject])
         elif before is not None and not text:
             ended = ended or f"{subject}: recovered"
             _log.info("%s", ended)
-            self.on_end(before, ended)
+            self.cleared.emit(before, ended)
 
     def note_task(self, task: str, error: BaseException | None) -> None:
         """Raise an alarm that the background *task* (such as ``trimming the history``) failed with

@@ -47,8 +47,8 @@ class AlarmWebhook:
         self._timer: Any = None
         self._untold: set[str] = set()
         """The subjects of alarms that began while there was no URL."""
-        api.alarms.on_begin = lambda alarm: self._tell(alarm, "firing", alarm.text)
-        api.alarms.on_end = lambda alarm, text: self._tell(alarm, "resolved", text)
+        api.alarms.raised.add_listener(lambda alarm: self._tell(alarm, "firing", alarm.text))
+        api.alarms.cleared.add_listener(lambda alarm, text: self._tell(alarm, "resolved", text))
 
     @on(NodeEvent.STOP)
     def stop(self) -> None:
