@@ -222,6 +222,18 @@ class FakeWorkers:
         return (WorkerStatus(0, 7, self.totals() | {"queries_udp": 5}),)
 
 
+class FakePoolMonitor:
+    """The pool monitor of a cluster whose members report nothing."""
+
+    async def ask_voters(self) -> dict[str, Any]:
+        """Return no reports."""
+        return {}
+
+    async def find_owners(self, targets: Sequence[str]) -> dict[str, str]:
+        """Return that no target is a port of the cluster."""
+        return {}
+
+
 class CurrentFiles:
     """Stands for the zone files of *node*, which a test may replace after parts are built."""
 
@@ -250,7 +262,7 @@ class FakeNode(NodeApi):
             waiting=str,
             reported=lambda: self._fields.read(),
         )
-        self.files = FakeFiles()
+        self.files, self.pool_monitor = FakeFiles(), FakePoolMonitor()
         self.features = Features(
             FEATURES,
             reactor=Clock(),
@@ -259,6 +271,7 @@ class FakeNode(NodeApi):
             alarms=self.alarms,
             workers=self.workers,
             files=CurrentFiles(self),
+            pool_monitor=self.pool_monitor,
             protection=SimpleNamespace(roll_cookies=self.roll_cookies),
         )
         """Their parts are built when a test first uses them."""

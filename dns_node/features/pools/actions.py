@@ -11,6 +11,7 @@ from dns_node.dns.zone.pool import Pool
 from dns_node.dns.zone.pool_choices import MEMBERS_MAX
 from dns_node.features.pools import state
 from dns_node.features.pools.commands import NoPoolError, PoolEdit, change_pool, pausing
+from dns_node.features.pools.health_checks import PoolMonitor
 from dns_node.features.pools.state import PoolState
 from dns_node.features.pools.stored import StoredPool, all_pools, find_pool, pools_of_zone
 from dns_node.service.actions.action import Access, action
@@ -58,8 +59,12 @@ def _right_to_read(call: Call) -> list[Need]:
 class PoolActions:
     """Shows and changes pools."""
 
-    def __init__(self, pools: state.PoolStates):
-        self._pools = pools
+    def __init__(self, pools: state.PoolStates, pool_monitor: PoolMonitor):
+        self._pools, self._monitor = pools, pool_monitor
+
+    async def _describe(self, pools: list[StoredPool]) -> list[state.PoolState]:
+        is_checked = any(each.pool.checked for each in pools)
+        return state.describe_pools(pools, await self._monitor.ask_voters() if is_checked else {})
 
     @action("GET /v1/pools", PoolStates, right=Access.FILTERED, query=PoolsQuery, is_survey=True)
     async def list_pools(self, call: Call) -> PoolStates:
@@ -69,7 +74,7 @@ class PoolActions:
             call.actor.name,
             lambda snapshot: all_pools(snapshot) if apex is None else pools_of_zone(snapshot, apex),
         )
-        return PoolStates(await self._pools.describe([p for p in found if call.may(_need(p))]))
+        return PoolStates(await self._describe([p for p in found if call.may(_need(p))]))
 
     @action("GET /v1/pools/{name}", PoolState, right=_right_to_read, is_survey=True)
     async def show_pool(self, call: Call) -> PoolState:
@@ -79,7 +84,7 @@ class PoolActions:
             stored = find_pool(snapshot, owner)
         if stored is None:
             raise ActionError.of(Code.NOT_FOUND, f"There is no pool at {plain(owner)}.")
-        return (await self._pools.describe([stored]))[0]
+        return (await self._describe([stored]))[0]
 
     @action(
         "PUT /v1/pools/{name}",
@@ -136,7 +141,13 @@ class PoolActions:
         """Apply the `PoolEdit` in the call's body to the pool named in the path."""
         options = options_of(call, call.query)
         return await change_pool(
-            call.api, self._pools, call.actor, call.name("name"), call.body, options
+            call.api,
+            self._pools,
+            self._monitor.find_owners,
+            call.actor,
+            call.name("name"),
+            call.body,
+            options,
         )
 
     async def _make(self, call: Call, edit: PoolEdit) -> Changed:

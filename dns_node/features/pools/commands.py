@@ -1,6 +1,6 @@
 """Create, change, pause and remove pools; shared by the console and the HTTP API."""
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -48,6 +48,9 @@ from dns_node.wire.rrtypes import AAAA, A
 if TYPE_CHECKING:
     from dns_node.service.node import NodeApi
 
+FindOwners = Callable[[Sequence[str]], Awaitable[Mapping[str, str]]]
+"""Returns the node that listens at each check target that is a port of the cluster."""
+
 PoolEdit = Callable[[Pool | None], Pool | None]
 """A function from the current pool to the new one (None: no pool).  May raise InputError."""
 
@@ -86,6 +89,7 @@ def pausing(addresses: tuple[str, ...], is_paused: bool) -> PoolEdit:
 async def change_pool(
     api: "NodeApi",
     pools: PoolStates,
+    find_owners: FindOwners,
     actor: Actor,
     owner: WireName,
     edit: PoolEdit,
@@ -95,13 +99,14 @@ async def change_pool(
 
     Raises InputError if the pool is invalid or not allowed at that name.
     """
-    plan = partial(_plan, api, pools, actor, owner, edit, options)
+    plan = partial(_plan, api, pools, find_owners, actor, owner, edit, options)
     return await api.store.change_as_planned(actor, (Resource("pool", owner),), plan, options)
 
 
 async def _plan(
     api: "NodeApi",
     pools: PoolStates,
+    find_owners: FindOwners,
     actor: Actor,
     owner: WireName,
     edit: PoolEdit,
@@ -140,7 +145,7 @@ async def _plan(
             if not actor.may(Need(CHECKS, plain(apex), plain(owner)), api.store.now_ms()):
                 what = f"{actor.name} has no right to make the nodes check addresses."
                 return _forbidden(what, f"It takes: allow {CHECKS} on {plain(apex)}")
-            await _check_targets(pools, pool)
+            await _check_targets(find_owners, pool)
         health = health_of(verdicts_on(name_text(owner), pool, pools.verdicts))
         answered = stored.answered if stored else ()
         chosen = choose_for_all_views(
@@ -193,8 +198,8 @@ def _complete(api: "NodeApi", before: Pool | None, pool: Pool) -> Pool:
     return locate_members(pool, lambda address: geo.find_place(address_octets(address)).location)
 
 
-async def _check_targets(pools: PoolStates, pool: Pool) -> None:
-    owners = await pools.find_owners([target_of(pool, each.address) for each in pool.members])
+async def _check_targets(find_owners: FindOwners, pool: Pool) -> None:
+    owners = await find_owners([target_of(pool, each.address) for each in pool.members])
     if owners:
         raise InputError([Problem(at, f"{describe_owned(node)}.") for at, node in owners.items()])
 

@@ -88,7 +88,6 @@ class PoolMonitor:
         self._failures: dict[str, tuple[float, str]] = {}
         """Time and reason of the last rejected address update, by pool name."""
         self._is_busy = self._is_stopped = self._was_leading = False
-        self._states.ask_voters, self._states.find_owners = self._ask_voters, self._find_owners
 
     def has_work(self) -> bool:
         """Return whether there are pools."""
@@ -180,10 +179,12 @@ class PoolMonitor:
         found[own] = self._report(question.targets)
         return {node: found.get(node, "it is not connected") for node in nodes}
 
-    async def _ask_voters(self) -> Reports:
+    async def ask_voters(self) -> Reports:
+        """Return a fresh report from each voter."""
         return await self._ask(self._voters(), Question())
 
-    async def _find_owners(self, targets: Sequence[str]) -> Mapping[str, str]:
+    async def find_owners(self, targets: Sequence[str]) -> Mapping[str, str]:
+        """Ask all members which of *targets* are their own ports; return the node by target."""
         members = [each.node for each in self._api.members()]
         reports = await self._ask(members, Question(tuple(targets)))
         known = find_known_owners(targets, self._api.settings, self._log.members().values())
@@ -205,7 +206,7 @@ class PoolMonitor:
         targets = {target_of(each.pool, address) for each, address in members}
         is_due = self._reactor.seconds() > self._owners_s + OWNERS_S
         if is_due or targets - self._checking.owners.keys():
-            owners = await self._find_owners(sorted(targets))
+            owners = await self.find_owners(sorted(targets))
             self._checking.owners = dict.fromkeys(targets, "") | dict(owners)
             self._owners_s = self._reactor.seconds()
         ruling = Ruling(dict(self._states.verdicts), dict(self._checking.owners))

@@ -1,6 +1,6 @@
 """The status of pools and their members, as shown to users on any node."""
 
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Literal
 
 from msgspec import Struct
@@ -59,14 +59,6 @@ class PoolState(Struct, frozen=True):
     problem: str
 
 
-async def _ask_nobody() -> Reports:
-    return {}
-
-
-async def _know_no_owners(targets: Sequence[str]) -> Mapping[str, str]:
-    return {}
-
-
 class PoolStates:
     """This node's runtime state of the pools, which is not in the store.  `PoolMonitor` maintains
     it."""
@@ -80,17 +72,13 @@ class PoolStates:
         recently."""
         self.checks: dict[str, int] = {}
         """How many checks this node has made, by result."""
-        self.ask_voters: Callable[[], Awaitable[Reports]] = _ask_nobody
-        self.find_owners: Callable[[Sequence[str]], Awaitable[Mapping[str, str]]] = _know_no_owners
-        """Asks all members whether any of the given targets is one of their ports; returns the node
-        for each match."""
 
-    async def describe(self, pools: Sequence[StoredPool]) -> list[PoolState]:
-        """Return the state of *pools*, including a fresh report from each voter."""
-        reports = await self.ask_voters() if any(each.pool.checked for each in pools) else {}
-        told = (each.verdicts for each in reports.values() if isinstance(each, Report))
-        verdicts = next(filter(None, told), {})
-        return [describe_pool(each, verdicts, reports) for each in pools]
+
+def describe_pools(pools: Sequence[StoredPool], reports: Reports) -> list[PoolState]:
+    """Return the state of *pools* according to the voters' *reports*."""
+    reported = (each.verdicts for each in reports.values() if isinstance(each, Report))
+    verdicts = next(filter(None, reported), {})
+    return [describe_pool(each, verdicts, reports) for each in pools]
 
 
 def describe_pool(

@@ -214,7 +214,11 @@ def test_a_change_of_a_pool_with_its_own_id_is_made_once_beside_a_rival(node):
 
     def pause(address, options):
         edit = pausing((address,), True)
-        return ensureDeferred(change_pool(node, node.pools, ME, name("www"), edit, options))
+        return ensureDeferred(
+            change_pool(
+                node, node.pools, node.pool_monitor.find_owners, ME, name("www"), edit, options
+            )
+        )
 
     ours, node.store = node.store, other_node(node)
     first, node.store = pause("192.0.2.1", NO_OPTIONS), ours
