@@ -105,6 +105,7 @@ class Pipeline:
         resolver: Resolver,
         policy: Policy,
         clock: Any,
+        look_at_zones: Callable[[], None] = lambda: None,
     ):
         self._answering = answering
         self._counters: Counters = answering.counters
@@ -114,7 +115,7 @@ class Pipeline:
         self.resolver = resolver
         self.policy = policy
         self.scope = 0
-        self.look_at_zones: Callable[[], None] = lambda: None
+        self._look_at_zones = look_at_zones
         """Callback that gives a separate resolver to each view that has gained overlay records."""
         self.is_asked = self.is_stopping = False
         self.shortcut: Shortcut | None = None
@@ -132,10 +133,10 @@ class Pipeline:
         of this one.  It needs a resolver, a policy and a scope before its first question."""
         made = Pipeline(
             self._answering, self.admission, self.questions, self.messages, self.resolver,
-            self.policy, self._clock,
+            self.policy, self._clock, self._look_at_zones,
         )  # fmt: skip
         made.zones = LocalZones(self._answering, view_name)
-        made.look_at_zones, made.is_stopping = self.look_at_zones, self.is_stopping
+        made.is_stopping = self.is_stopping
         return made
 
     def use_resolver(self, resolver: Resolver, partition: CachePartition) -> None:
@@ -311,7 +312,7 @@ class Pipeline:
                 return beyond_aliases(local)
             sections = zones.look_up(of, asker)
             if sections is not None and zones.view_name != zones.partition.records_of:
-                self.look_at_zones()
+                self._look_at_zones()
                 shared.is_outdated = self.zones is not zones
             if sections is not None and sections.is_authoritative:
                 shared.has_local = True

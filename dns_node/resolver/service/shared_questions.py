@@ -14,7 +14,7 @@ from dns_node.resolver.question import Ask, Event, Failed, Forget, Outcome, Ques
 from dns_node.resolver.resolution import Action, Resolution
 from dns_node.resolver.rrset_entry import RRsetEntry
 from dns_node.resolver.service.outgoing_queries import Asks, Ticket
-from dns_node.resolver.service.shared_cache_link import TakeEntries
+from dns_node.resolver.service.shared_cache_link import SharedCacheLink, TakeEntries
 from dns_node.wire.transport import UDP
 
 TakeOutcome = Callable[[Outcome, "SharedQuestion"], None]
@@ -64,14 +64,14 @@ class Questions:
         counters: Counters,
         report: Callable[[str, BaseException], None],
         on_fault: Outcome,
+        shared_cache: SharedCacheLink | None,
     ):
         self._asks = asks
         self._clock = clock
         self._counters = counters
         self._report = report
         self._on_fault = on_fault
-        self.look_up: Callable[[bytes, tuple[bytes, ...], TakeEntries], None] = _look_up_nothing
-        """Looks up entries in the shared cache (`SharedCacheLink.look_up`)."""
+        self._look_up = _look_up_nothing if shared_cache is None else shared_cache.look_up
         self._shared: dict[object, SharedQuestion] = {}
         self._running: set[SharedQuestion] = set()
         self._wakes: list[tuple[float, int, SharedQuestion]] = []
@@ -136,7 +136,7 @@ class Questions:
                 if ticket is not None:
                     self._asks.forget(ticket)
             elif isinstance(action, Recall):
-                self.look_up(action.group, action.keys, partial(self._take_recalled, shared))
+                self._look_up(action.group, action.keys, partial(self._take_recalled, shared))
             else:
                 self._tell(shared, action)
         if resolution.is_over:

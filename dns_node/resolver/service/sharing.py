@@ -23,22 +23,26 @@ _MISSES: Final = INDEX["shared_cache_misses"]
 _LATE: Final = INDEX["shared_cache_late"]
 
 
+def counting_link(reactor: Any, directory: Path, counters: Counters) -> SharedCacheLink:
+    """Return a link to the shared cache that records the result of each lookup in *counters*."""
+
+    def count(is_hit: bool | None) -> None:
+        counters.add(_LATE if is_hit is None else _HITS if is_hit else _MISSES)
+
+    return SharedCacheLink(reactor, directory, count)
+
+
 class Sharing:
     """Manages the use of the shared cache by one worker's *pipeline*; call `look` several times a
     second."""
 
-    def __init__(self, pipeline: Pipeline, reactor: Any, directory: Path, counters: Counters):
+    def __init__(self, pipeline: Pipeline, link: SharedCacheLink, counters: Counters):
         self._pipeline = pipeline
         self._counters = counters
         self.is_wanted = False
         self._counted = 0, 0.0
         """The worker's question count at the last `look`, and the time of that call."""
-
-        def count(is_hit: bool | None) -> None:
-            counters.add(_LATE if is_hit is None else _HITS if is_hit else _MISSES)
-
-        self.link = SharedCacheLink(reactor, directory, count)
-        pipeline.questions.look_up = self.link.look_up
+        self.link = link
 
     def apply(self, section: SharedCacheSection) -> None:
         """Apply the shared cache settings in *section*."""

@@ -40,7 +40,7 @@ from dns_node.resolver.service.policy_tables import PolicyTables, policy_directo
 from dns_node.resolver.service.random_numbers import RandomBits
 from dns_node.resolver.service.settings import resolver_settings
 from dns_node.resolver.service.shared_questions import Questions, SharedQuestion
-from dns_node.resolver.service.sharing import Sharing
+from dns_node.resolver.service.sharing import Sharing, counting_link
 from dns_node.resolver.service.streams import Streams
 from dns_node.resolver.service.view_pipelines import Pipelines
 from dns_node.resolver.service.view_settings import (
@@ -268,19 +268,20 @@ class Resolving:
         self.datagrams.start(clock)
         self._asks = asks = Asks(self.datagrams, self.streams, clock)
         counters, report = answering.counters, answering.report
+        link = None if self._directory is None else counting_link(clock, self._directory, counters)
         first = Pipeline(
             answering,
             Admission(answering.block),
-            Questions(asks, clock, counters, report, FAULT),
+            Questions(asks, clock, counters, report, FAULT, link),
             PythonMessages(0),
             self._resolver(settings, DEFAULT_PARTITION),
             Policy(),
             clock,
+            self.look_at_zones,
         )
-        first.look_at_zones = self.look_at_zones
         self.pipelines = Pipelines(first)
-        if self._directory is not None:
-            self.sharing = Sharing(first, clock, self._directory, counters)
+        if link is not None:
+            self.sharing = Sharing(first, link, counters)
         self._housekeeper = Housekeeper(
             self.pipelines,
             asks,

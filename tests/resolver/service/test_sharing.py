@@ -12,7 +12,7 @@ from dns_node.config.shared_cache_section import SharedCacheSection
 from dns_node.diagnostics.metrics import INDEX, Counters
 from dns_node.resolver.resolver import Resolver
 from dns_node.resolver.service.shared_cache_messages import SOCKET, Availability, compose_message
-from dns_node.resolver.service.sharing import Sharing
+from dns_node.resolver.service.sharing import Sharing, counting_link
 from dns_node.resolver.settings import ResolverSettings
 from tests.integrations.shared_cache.cache_process import section_of
 
@@ -28,10 +28,12 @@ class Worker:
         self._listening = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         self._listening.bind(str(directory / SOCKET))
         self._listening.listen()
-        pipeline = SimpleNamespace(resolver=self.resolver, questions=SimpleNamespace())
+        pipeline = SimpleNamespace(resolver=self.resolver)
         reactor = Clock()
         reactor.addReader = reactor.removeReader = lambda _: None
-        self.sharing = Sharing(pipeline, reactor, directory, self.counters)
+        self.sharing = Sharing(
+            pipeline, counting_link(reactor, directory, self.counters), self.counters
+        )
         self.use("127.0.0.1:6379")
         self.second(0)
         self._process, _ = self._listening.accept()
