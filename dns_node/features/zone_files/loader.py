@@ -25,12 +25,13 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.nodes import ZoneFile
 from dns_node.diagnostics.errors import NeedsForce, Problem
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.zone.apex import template
 from dns_node.features.zone_files.found_files import WaitingFile, find_files
 from dns_node.features.zone_files.grouping import group_zones
 from dns_node.features.zone_files.import_plan import STAGED_NAMES_MIN
 from dns_node.features.zone_files.listing import Listing
 from dns_node.features.zone_files.load_run import LoadRun, Sending
-from dns_node.features.zone_files.reader import ReadZone, ZoneFileReader
+from dns_node.features.zone_files.reader import MakeTemplate, ReadZone, ZoneFileReader
 from dns_node.features.zone_files.readings import FileReadings
 from dns_node.features.zone_files.report import LoadReport
 from dns_node.service.changes.answer import Answer, Done, Refused
@@ -89,13 +90,14 @@ class Loader:
         new_reader: Callable[[], LmdbReader],
         discard: Discard = leave,
         readings: FileReadings | None = None,
+        make_template: MakeTemplate = lambda _, apex: template(apex),
     ):
         return_large_blocks()
         self._discard = discard
         self._readings = readings = readings or FileReadings()
         held: set[str] = set()
-        self.reader = ZoneFileReader(node_id, new_reader(), held, readings)
-        slow = ZoneFileReader(node_id, new_reader(), held, readings, for_slow=True)
+        self.reader = ZoneFileReader(node_id, new_reader(), held, readings, make_template)
+        slow = ZoneFileReader(node_id, new_reader(), held, readings, make_template, for_slow=True)
         self.readers = self.reader, slow
         self._thread, self._slow_thread = DeferredLock(), DeferredLock()
         self._finding = DeferredLock()

@@ -26,6 +26,7 @@ from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import File, Owner, Panel
 from dns_node.dns.zone.reading_limits import FileLimits
+from dns_node.dns.zone.record_template import ZoneTemplate
 from dns_node.features.zone_files.load_run import Sending
 from dns_node.features.zone_files.loader import Loader
 from dns_node.features.zone_files.readings import FILE_NAME, FileReadings
@@ -39,6 +40,7 @@ from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.service.changes.zone_templates import file_template
 from dns_node.service.jobs import NoteProgress, note_nothing
+from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
@@ -265,14 +267,18 @@ class ManagedFiles:
         if self._loader is None or self._loaded_from is not machine:
             self._loaded_from = machine
             readings = FileReadings(Path(settings.node(self._node_id).data_dir) / FILE_NAME)
-            self._loader = Loader(self._node_id, machine.writer.reader, self._discard, readings)
-        limits, host = settings.limits, self._store.host
+            self._loader = Loader(
+                self._node_id, machine.writer.reader, self._discard, readings, self._template
+            )
+        limits = settings.limits
         for reader in self._loader.readers:
-            reader.make_template = lambda view, apex: file_template(view, apex, settings, host)
             reader.limits = FileLimits(
                 limits.zone_file_records, limits.zone_file_mib << 20, limits.zone_file_s
             )
         return self._loader
+
+    def _template(self, reader: LmdbReader, apex: WireName) -> ZoneTemplate:
+        return file_template(reader, apex, self._settings(), self._store.host)
 
     async def _discard(self, stage: bytes) -> None:
         """Delete the staged rows of a change that was refused."""

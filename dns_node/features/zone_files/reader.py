@@ -18,7 +18,6 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.diagnostics.errors import InputError, NeedsForce, Problem
 from dns_node.diagnostics.printable import printable
 from dns_node.diagnostics.utf8 import describe_octet
-from dns_node.dns.zone.apex import template
 from dns_node.dns.zone.chunks import encode
 from dns_node.dns.zone.comment_lines import read_comments
 from dns_node.dns.zone.contents import ZoneContents, read_text
@@ -91,6 +90,10 @@ class ReadZone(msgspec.Struct, frozen=True, gc=False):
     conditions: tuple[Precondition, ...] = ()
 
 
+MakeTemplate = Callable[[LmdbReader, WireName], ZoneTemplate]
+"""Returns the SOA and NS records for a zone whose file has none."""
+
+
 class ZoneFileReader:
     """Reads zone files for the node *node_id* and compares them with the store through *reader*.
 
@@ -98,7 +101,7 @@ class ZoneFileReader:
     only quick ones (`WaitingFile.is_quick`). *held* are the paths that other loads must not read,
     because their changes are in flight or they were postponed. *readings* caches earlier results.
 
-    `make_template` supplies the SOA and NS records that a legacy file lacks. Setting `is_stopping`
+    *make_template* supplies the SOA and NS records that a legacy file lacks. Setting `is_stopping`
     aborts the current read.
     """
 
@@ -108,6 +111,7 @@ class ZoneFileReader:
         reader: LmdbReader,
         held: set[str],
         readings: FileReadings,
+        make_template: MakeTemplate,
         *,
         for_slow: bool = False,
     ):
@@ -115,9 +119,7 @@ class ZoneFileReader:
         self._reader = reader
         # The snapshot is renewed for each use; an idle one would pin freed pages.
         reader.reset()
-        self.make_template: Callable[[LmdbReader, WireName], ZoneTemplate] = lambda _, apex: (
-            template(apex)
-        )
+        self._make_template = make_template
         self.limits = FileLimits()
         self.held, self._is_for_slow = held, for_slow
         self.is_stopping = False
@@ -274,7 +276,7 @@ class ZoneFileReader:
             parse_name(file.origin) if file.origin else None,
             load.zone_dir,
             limits=zone_limits(self._reader),
-            make_template=lambda apex: self.make_template(self._reader, apex),
+            make_template=lambda apex: self._make_template(self._reader, apex),
             allowance=allowance,
             text=text,
             may_be_legacy=load.sending is None,
