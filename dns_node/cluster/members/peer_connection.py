@@ -8,6 +8,7 @@ from twisted.internet.protocol import Protocol as TwistedProtocol
 from twisted.python.failure import Failure
 from zope.interface import implementer
 
+from dns_node.cluster.event import Event
 from dns_node.cluster.members.frames import DATA, HELLO, PING, REFUSAL, FrameReader, compose_frame
 from dns_node.cluster.members.hello import (
     Hello,
@@ -101,7 +102,7 @@ class PeerConnection(TwistedProtocol):
         self.is_closed = self._is_lost = False
         self.is_paused = False
         self.is_reading_paused = False
-        self.on_drained: Any = None
+        self.drained: Event[[]] = Event()
         self._reader = FrameReader()
         self._queue: deque[bytes] = deque()
         self._queued_octets = 0
@@ -172,8 +173,8 @@ class PeerConnection(TwistedProtocol):
             frame = self._queue.popleft()
             self._queued_octets -= len(frame)
             self.transport.write(frame)
-        if not self.is_paused and self.on_drained is not None:
-            self.on_drained()
+        if not self.is_paused:
+            self.drained.emit()
 
     def stopProducing(self) -> None:
         """Nothing to do: connectionLost follows."""

@@ -34,7 +34,7 @@ class SideChannel:
         self._reading: Deferred[None] | None = None
         self._writing: Deferred[None] | None = None
         self._why_closed = ""
-        connection.on_drained = self._on_drained
+        connection.drained.add_listener(self._on_drained)
 
     async def receive(self, timeout_s: float = 30.0) -> bytes:
         """Return the next frame. Raises ChannelClosedError when the connection has ended or no
