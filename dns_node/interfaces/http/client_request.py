@@ -1,13 +1,14 @@
 """The state of an HTTP request in progress, with limits on its size and its upload speed."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from io import BytesIO
 from itertools import repeat
 from tempfile import SpooledTemporaryFile
-from typing import Any, Final, Protocol
+from typing import Any, Final, Protocol, TypeVar
 
 import msgspec
 from twisted.internet import reactor as _reactor
+from twisted.internet.defer import Deferred
 
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.login_limits import network_of
@@ -107,6 +108,9 @@ def read_head(fields: Mapping[bytes, bytes]) -> Head:
     return Head(fields, headers, kind.strip().lower() == UPLOADED, is_forwarded)
 
 
+Result = TypeVar("Result")
+
+
 class ClientRequest:
     """An HTTP request in progress.
 
@@ -117,7 +121,7 @@ class ClientRequest:
 
     is_whole = is_started = is_lost = False
     """Whether the request has fully arrived, the reply has begun, and the client is gone."""
-    on_loss: Callable[[], object] | None = None
+    _work: Deferred[Any] | None = None
     _size_octets = _checked_octets = 0
     _holds_reply = False
     _account: str | None = None
@@ -222,9 +226,16 @@ class ClientRequest:
         """Mark the request as abandoned by the client, and release its resources."""
         self.is_lost = True
         self.forget()
-        on_loss, self.on_loss = self.on_loss, None
-        if on_loss is not None:
-            on_loss()
+        if self._work is not None:
+            self._work.cancel()
+
+    async def wait_for(self, work: Deferred[Result]) -> Result:
+        """Return the result of *work*, which is cancelled if the client disconnects."""
+        self._work = work
+        try:
+            return await work
+        finally:
+            self._work = None
 
     def cut(self) -> None:
         """Abort the request with status 503, to free resources for other clients."""

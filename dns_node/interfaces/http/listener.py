@@ -93,10 +93,7 @@ class _Service:
         if request.target == "*":  # RFC 9110 section 9.3.7
             reply = HttpReply(200, b"", "")
         elif request.method == "GET":  # Cancelled if the client disconnects.
-            answering = ensureDeferred(self._router.answer(asked))
-            request.on_loss = answering.cancel
-            reply = await answering
-            request.on_loss = None
+            reply = await request.wait_for(ensureDeferred(self._router.answer(asked)))
         else:
             reply = await self._router.answer(asked)
         await _send(connection, request, reply)
