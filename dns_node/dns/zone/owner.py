@@ -15,6 +15,7 @@ Only `parse_owner`, `compose_owner` and `owner_prefix` know its format::
 """
 
 from contextlib import suppress
+from hashlib import sha256
 from typing import Final, Protocol, TypeAlias
 
 import msgspec
@@ -198,3 +199,13 @@ def describe_owner(owner: Owner) -> str:
 def belonging(apex: WireName, owner: Owner) -> str:
     """Return the sentence "The zone *apex* belongs to *owner*", for messages to users."""
     return f"The zone {name_text(apex)} belongs to {describe_owner(owner)}."
+
+
+def upload_path(apex: WireName) -> str:
+    """Return the path of an uploaded file for the zone at *apex*, within the data directory."""
+    return f"uploads/{sha256(apex).hexdigest()[:32]}/zone"
+
+
+def is_upload(owner: Owner, apex: WireName) -> bool:
+    """Return whether the zone at *apex*, with this *owner*, was loaded from an upload."""
+    return isinstance(owner, File) and owner.path.endswith(f"/{upload_path(apex)}")

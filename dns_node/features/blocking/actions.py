@@ -17,11 +17,10 @@ from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import find_setting, is_in_file
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.dns.zone.owner import BlockList, belonging, owner_of
+from dns_node.dns.zone.owner import BlockList, belonging, is_upload, owner_of
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.zone_files.actions import ZoneUploads
 from dns_node.features.zone_files.load_run import Sending
-from dns_node.features.zone_files.managed_files import is_upload
 from dns_node.resolver.policy.name_lists import compose_list, decode_list, is_web_page
 from dns_node.resolver.policy.rpz_rules import SkippedRules
 from dns_node.service.access.rules import Need

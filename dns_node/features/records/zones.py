@@ -9,12 +9,11 @@ from msgspec import UNSET, Meta
 
 from dns_node.cluster.operations.needs import plain
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.dns.zone.owner import File, Owner, Panel, compose_owner, owner_of
+from dns_node.dns.zone.owner import File, Owner, Panel, compose_owner, is_upload, owner_of
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.records.zone_times import ZoneTimes
-from dns_node.features.zone_files.managed_files import is_upload
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call

@@ -4,7 +4,6 @@ import os
 import shutil
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
-from hashlib import sha256
 from pathlib import Path
 from typing import BinaryIO, Final
 
@@ -24,7 +23,7 @@ from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import NeedsForce, Problem
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.dns.zone.owner import File, Owner, Panel
+from dns_node.dns.zone.owner import Panel, upload_path
 from dns_node.dns.zone.reading_limits import FileLimits
 from dns_node.dns.zone.record_template import ZoneTemplate
 from dns_node.features.zone_files.load_run import Sending
@@ -136,7 +135,7 @@ class ManagedFiles:
         # Keep the temporary path out of the history.
         options = structs.replace(options, reason=options.reason or "zone file")
         # The store tracks files by path, so each zone has a fixed upload path.
-        path = data_dir / _upload(origin)
+        path = data_dir / upload_path(origin)
         if path in self._uploads:
             what = f"another file for {name_text(origin)} is being loaded here; try again."
             return LoadReport(problems=(Problem("", what),))
@@ -296,15 +295,6 @@ def guard_owner(edits: Edits, panel: Panel) -> Edits:
     ]
     conditions = tuple(ZoneIsFrom.of(apex, panel) for apex in apexes)
     return replace(edits, preconditions=(*edits.preconditions, *conditions), loss=NO_LOSS)
-
-
-def is_upload(owner: Owner, apex: WireName) -> bool:
-    """Return whether the zone at *apex*, with this *owner*, was loaded from an upload."""
-    return isinstance(owner, File) and owner.path.endswith(f"/{_upload(apex)}")
-
-
-def _upload(apex: WireName) -> str:
-    return f"uploads/{sha256(apex).hexdigest()[:32]}/zone"
 
 
 def _without_path(problem: Problem, path: str) -> Problem:
