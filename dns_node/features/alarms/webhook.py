@@ -125,10 +125,18 @@ class AlarmWebhook:
 
     def _post_over_http(self, url: str, body: bytes) -> Deferred[int]:
         # The client takes a while to load, and many nodes have no webhook.
-        from dns_node.transports.http.reactor_client import fetch
+        from dns_node.transports.http.client import fetch_in_thread
 
         headers = {"Content-Type": "application/json"}
-        sent = fetch(self._reactor, url, headers, body, timeout_s=ANSWER_S, size_octets_max=0)
+        sent = fetch_in_thread(
+            self._reactor,
+            url,
+            headers,
+            body,
+            timeout_s=ANSWER_S,
+            total_s=ANSWER_S,
+            size_octets_max=0,
+        )
         return ensureDeferred(sent).addCallback(lambda response: response.status)
 
 

@@ -1,6 +1,7 @@
 """Asks a DirectAdmin server for its domains."""
 
 import base64
+import ssl
 from typing import Any, Final
 from urllib.parse import urlencode
 
@@ -8,8 +9,7 @@ from twisted.internet.threads import deferToThread
 
 from dns_node.config.directadmin_section import DirectAdminServer
 from dns_node.integrations.directadmin.domain_list import ListError, read_page, take_page
-from dns_node.transports.http.client import FetchError, Response
-from dns_node.transports.http.reactor_client import CertificateError, fetch
+from dns_node.transports.http.client import FetchError, Response, fetch_in_thread
 from dns_node.wire.rrset import WireName
 
 ANSWER_S: Final = 60.0
@@ -60,16 +60,18 @@ class PanelClient:
         if form:
             headers["Content-Type"] = "application/x-www-form-urlencoded"
         try:
-            response = await fetch(
+            response = await fetch_in_thread(
                 self._reactor, f"{self._server.url.rstrip('/')}/{target}", headers, form,
-                timeout_s=ANSWER_S, size_octets_max=PAGE_OCTETS_MAX,
+                timeout_s=ANSWER_S, total_s=2 * ANSWER_S, size_octets_max=PAGE_OCTETS_MAX,
                 verifies_certificate=self._server.verify_certificate,
             )  # fmt: skip
-        except CertificateError as error:
-            why = "its certificate is not valid; to accept it, set verify_certificate to false"
-            raise ListError(why) from error
         except FetchError as error:
+            if isinstance(error.cause, ssl.SSLCertVerificationError):
+                why = "its certificate is not valid; to accept it, set verify_certificate to false"
+                raise ListError(why) from error
             raise ListError(f"it can't be reached: {error}") from error
+        if response.is_cut:
+            raise ListError("the connection ended before the list was complete")
         if len(response.body) > PAGE_OCTETS_MAX:
             raise ListError("its list is too large")
         return response

@@ -1,11 +1,8 @@
 """Fetching a block list from the web."""
 
-import ipaddress
-import socket
 import zlib
 from http import HTTPStatus
 from typing import Final
-from urllib.parse import urlsplit
 
 from dns_node.resolver.policy.name_lists import decode_list
 from dns_node.transports.http.client import fetch
@@ -28,7 +25,7 @@ def fetch_list(url: str, version: str) -> tuple[str, str] | None:
         headers["If-None-Match"] = version
     reply = fetch(
         url, headers, timeout_s=TIMEOUT_S, total_s=SECONDS_MAX, size_octets_max=OCTETS_MAX,
-        uses_proxy=True, check_redirect=_check_redirect,
+        uses_proxy=True, follows_redirects=True,
     )  # fmt: skip
     if reply.status == HTTPStatus.NOT_MODIFIED:
         return None
@@ -45,15 +42,3 @@ def fetch_list(url: str, version: str) -> tuple[str, str] | None:
     if len(octets) > OCTETS_MAX:
         raise ValueError(f"it is larger than {OCTETS_MAX >> 20} MiB")
     return decode_list(octets), reply.headers.get("ETag", "")
-
-
-def _check_redirect(url: str, target: str) -> None:
-    """Raise OSError if a public server redirects to a non-public address."""
-    if _is_public(url) and not _is_public(target):
-        raise OSError("it redirects to an address of this network")
-
-
-def _is_public(url: str) -> bool:
-    host = urlsplit(url).hostname or ""
-    found = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
-    return all(ipaddress.ip_address(str(each[4][0])).is_global for each in found)

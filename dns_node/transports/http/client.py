@@ -1,25 +1,34 @@
-"""The HTTP client for outgoing requests.  It blocks; code on the reactor uses `reactor_client`.
+"""The HTTP client for outgoing requests.  `fetch` blocks; the reactor uses `fetch_in_thread`.
 
 The defaults are the safe choices: no proxy, no redirects, and certificates are verified.
 """
 
+import ipaddress
 import math
+import socket
 import ssl
+import threading
 import time
 from collections.abc import Callable, Mapping
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass
-from http.client import HTTPException, HTTPMessage
-from typing import IO, Final
+from http.client import HTTPConnection, HTTPException, HTTPMessage, HTTPResponse, HTTPSConnection
+from typing import IO, Any, Final
 from urllib.error import HTTPError, URLError
-from urllib.request import HTTPRedirectHandler, HTTPSHandler, ProxyHandler, Request, build_opener
+from urllib.parse import urlsplit
+from urllib.request import (
+    HTTPHandler,
+    HTTPRedirectHandler,
+    HTTPSHandler,
+    ProxyHandler,
+    Request,
+    build_opener,
+)
 
 from dns_node import __version__
 
 USER_AGENT: Final = f"dns-node/{__version__}"
 _READ_OCTETS: Final = 1 << 16
-
-CheckRedirect = Callable[[str, str], None]
-"""Called with the URL that redirects and the target; raises OSError to refuse the redirect."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +51,11 @@ class FetchError(OSError):
         self.cause = cause
 
 
+def is_global(address: str) -> bool:
+    """Return whether the IP *address* belongs to the public Internet."""
+    return ipaddress.ip_address(address).is_global
+
+
 def fetch(
     url: str,
     headers: Mapping[str, str],
@@ -51,60 +65,222 @@ def fetch(
     size_octets_max: int,
     total_s: float = math.inf,
     uses_proxy: bool = False,
-    check_redirect: CheckRedirect | None = None,
+    follows_redirects: bool = False,
+    is_public: Callable[[str], bool] = is_global,
     verifies_certificate: bool = True,
 ) -> Response:
     """Send a GET request, or a POST request if there is a *body*; raises FetchError.
 
-    *timeout_s* limits each wait for the server, and the response's body must be complete within
-    *total_s*.  Reading stops once the body exceeds *size_octets_max*, so a caller recognizes an
-    oversized body by its length.  *uses_proxy* enables the proxies named in the environment.
-    Redirects are followed only if there is a *check_redirect*.  The caller must make sure that
-    *url* is an HTTP or HTTPS URL.
+    *timeout_s* limits each wait for the server, and the response must be complete within *total_s*.
+    Reading stops once the body exceeds *size_octets_max*, so a caller recognizes an oversized body
+    by its length.  With a limit of 0, the body is not read at all.  *uses_proxy* enables the
+    proxies named in the environment.  A server whose address *is_public* can redirect only to other
+    public addresses.  The caller must make sure that *url* is an HTTP or HTTPS URL.
     """
-    deadline_s = time.monotonic() + total_s
-    opener = build_opener(
-        _Redirects(check_redirect),
-        ProxyHandler(None if uses_proxy else {}),
-        HTTPSHandler(context=None if verifies_certificate else _unverified_context()),
-    )
-    try:
-        request = Request(url, body, {"User-Agent": USER_AGENT, **headers})  # noqa: S310
+    with _Deadline(total_s) as deadline:
+        opener = build_opener(
+            _Redirects(follows_redirects),
+            ProxyHandler(None if uses_proxy else {}),
+            _Connector(deadline, is_public, verifies_certificate),
+        )
         try:
-            reply = opener.open(request, timeout=timeout_s)
-        except HTTPError as error:
-            reply = error
-        octets = bytearray()
-        with reply:
-            while len(octets) <= size_octets_max and (part := reply.read1(_READ_OCTETS)):
-                octets += part
-                if time.monotonic() > deadline_s:
-                    raise TimeoutError(f"it takes longer than {total_s:.0f} s")
-    except (OSError, HTTPException, ValueError) as error:
-        raise FetchError(error.reason if isinstance(error, URLError) else error) from None
+            request = Request(url, body, {"User-Agent": USER_AGENT, **headers})  # noqa: S310
+            try:
+                reply = opener.open(request, timeout=timeout_s)
+            except HTTPError as error:
+                reply = error
+            with reply:
+                response = _read(reply, size_octets_max)
+        except (OSError, HTTPException, ValueError) as error:
+            deadline.check()
+            raise FetchError(error.reason if isinstance(error, URLError) else error) from None
+        deadline.check()
+        return response
+
+
+async def fetch_in_thread(
+    reactor: Any,
+    url: str,
+    headers: Mapping[str, str],
+    body: bytes | None = None,
+    *,
+    total_s: float,
+    **options: Any,
+) -> Response:
+    """Return the result of `fetch` without blocking *reactor*.
+
+    Each request has its own daemon thread.  In the reactor's thread pool, a slow server would delay
+    other work and the shutdown of the process.
+    """
+    from twisted.internet.defer import Deferred  # Slow to load; blocking callers don't need it.
+
+    done: Deferred[Response] = Deferred()
+
+    def run() -> None:
+        try:
+            response = fetch(url, headers, body, total_s=total_s, **options)
+        except Exception as error:
+            reactor.callFromThread(done.errback, error)
+        else:
+            reactor.callFromThread(done.callback, response)
+
+    def time_out(*_: object) -> Response:
+        raise _timeout_error(total_s)
+
+    threading.Thread(target=run, name="http-client", daemon=True).start()
+    # The thread can miss its deadline, because a name lookup can't be interrupted.
+    return await done.addTimeout(total_s, reactor, time_out)
+
+
+def _read(reply: HTTPResponse, size_octets_max: int) -> Response:
+    if not size_octets_max:
+        return Response(reply.status, reply.reason, reply.headers, b"")
+    octets = bytearray()
+    while len(octets) <= size_octets_max and (part := reply.read1(_READ_OCTETS)):
+        octets += part
     # `read1` does not raise when the stream ends early.
     is_cut = bool(reply.length) and len(octets) <= size_octets_max
     return Response(reply.status, reply.reason, reply.headers, bytes(octets), is_cut)
 
 
-class _Redirects(HTTPRedirectHandler):
-    """Follows the redirects that *check* accepts; none without it."""
+def _timeout_error(total_s: float) -> FetchError:
+    return FetchError(TimeoutError(f"it takes longer than {total_s:g} s"))
 
-    def __init__(self, check: CheckRedirect | None):
-        self._check = check
+
+class _Deadline(ExitStack):
+    """Shuts down the connections of a request after *total_s*.  Socket timeouts alone would let a
+    server prolong the request by sending one octet at a time."""
+
+    def __init__(self, total_s: float):
+        super().__init__()
+        self._total_s, self._end_s = total_s, time.monotonic() + total_s
+
+    def check(self) -> None:
+        """Raise FetchError if the deadline has passed."""
+        if time.monotonic() >= self._end_s:
+            raise _timeout_error(self._total_s)
+
+    def watch(self, connection: socket.socket) -> None:
+        """Shut down *connection* at the deadline, unless this context has ended by then."""
+        if math.isinf(self._total_s):
+            return
+        self.check()
+        duplicate = self.enter_context(connection.dup())  # TLS detaches the original.
+
+        def shut_down() -> None:
+            with suppress(OSError):
+                duplicate.shutdown(socket.SHUT_RDWR)
+
+        timer = threading.Timer(self._end_s - time.monotonic(), shut_down)
+        timer.daemon = True
+        timer.start()
+        self.callback(timer.join)
+        self.callback(timer.cancel)
+
+
+class _Connector(HTTPHandler, HTTPSHandler):
+    """Opens the connections for one request and its redirects.
+
+    It connects to the same addresses that it has checked, because a second lookup could return
+    others (DNS rebinding).  A proxy does its own lookup, so only a separate check is possible then.
+    """
+
+    def __init__(
+        self, deadline: _Deadline, is_public: Callable[[str], bool], verifies_certificate: bool
+    ):
+        self._tls = _tls_context(verifies_certificate)
+        super().__init__(context=self._tls)
+        self._deadline, self._is_public = deadline, is_public
+        self._previous: str | None = None
+        """The address of the previous server, or its name if a proxy connected to it."""
+
+    def http_open(self, req: Request) -> HTTPResponse:
+        """Send *req* without TLS."""
+        return self.do_open(self._connection_class(req), req)
+
+    def https_open(self, req: Request) -> HTTPResponse:
+        """Send *req* over TLS."""
+        if self._tls.check_hostname:
+            self._tls.load_default_certs()
+        # HTTPSConnection starts TLS on the socket that its next base class connects.
+        secure = type("SecureConnection", (HTTPSConnection, self._connection_class(req)), {})
+        return self.do_open(secure, req, context=self._tls)
+
+    def _connection_class(self, request: Request) -> type[HTTPConnection]:
+        is_proxied = request.host != Request(request.full_url).host  # noqa: S310
+        connector = self
+
+        class Connection(HTTPConnection):
+            def connect(self) -> None:
+                if is_proxied:
+                    connector._check_proxied(urlsplit(request.full_url).hostname or "")
+                    super().connect()
+                else:
+                    self.sock = connector._connect(self.host, self.port, request.timeout or 0)
+                connector._deadline.watch(self.sock)
+
+        return Connection
+
+    def _connect(self, host: str, port: int, timeout_s: float) -> socket.socket:
+        addresses = _resolve(host)
+        if self._was_public():
+            self._require_public(addresses)
+        connection = _connect_to_any(addresses, port, timeout_s)
+        connection.settimeout(timeout_s)
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self._previous = connection.getpeername()[0]
+        return connection
+
+    def _check_proxied(self, host: str) -> None:
+        if self._was_public():
+            self._require_public(_resolve(host))
+        self._previous = host
+
+    def _was_public(self) -> bool:
+        return self._previous is not None and any(map(self._is_public, _resolve(self._previous)))
+
+    def _require_public(self, addresses: list[str]) -> None:
+        if not all(map(self._is_public, addresses)):
+            raise PermissionError("it redirects to an address of this network")
+
+
+def _resolve(host: str) -> list[str]:
+    found = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
+    # `getnameinfo` keeps the interface of a link-local address.
+    return [socket.getnameinfo(each[4], socket.NI_NUMERICHOST)[0] for each in found]
+
+
+def _connect_to_any(addresses: list[str], port: int, timeout_s: float) -> socket.socket:
+    """Try *addresses* in order.  All but the last get only a share of *timeout_s*, so that an
+    unreachable address leaves time for the others."""
+    for address in addresses[:-1]:
+        with suppress(OSError):
+            return socket.create_connection((address, port), timeout_s / len(addresses))
+    return socket.create_connection((addresses[-1], port), timeout_s)
+
+
+class _Redirects(HTTPRedirectHandler):
+    """Follows redirects to HTTP and HTTPS URLs if *is_enabled*."""
+
+    def __init__(self, is_enabled: bool):
+        self._is_enabled = is_enabled
 
     def redirect_request(
         self, req: Request, fp: IO[bytes], code: int, msg: str, headers: HTTPMessage, newurl: str
     ) -> Request | None:
         """Return the request for *newurl*, or None to leave the response as it is."""
-        if self._check is None:
+        if not self._is_enabled or urlsplit(newurl).scheme not in ("http", "https"):
             return None
-        self._check(req.full_url, newurl)
+        fp.close()  # Otherwise urllib reads the body of the redirect, whatever its size.
         return super().redirect_request(req, fp, code, msg, headers, newurl)
 
 
-def _unverified_context() -> ssl.SSLContext:
+def _tls_context(verifies_certificate: bool) -> ssl.SSLContext:
+    # From Python 3.13 on, `create_default_context` rejects the certificates of many private CAs.
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname = False
-    context.verify_mode = ssl.CERT_NONE
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
+    context.set_alpn_protocols(["http/1.1"])
+    if not verifies_certificate:
+        context.check_hostname = False
+        context.verify_mode = ssl.CERT_NONE
     return context

@@ -5,14 +5,13 @@ import ssl
 import threading
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, HTTPServer
-from unittest.mock import patch
 
 import pytest
 from twisted.internet.defer import ensureDeferred
 from twisted.internet.selectreactor import SelectReactor
 from twisted.python.failure import Failure
 
-from dns_node.transports.http import client, reactor_client
+from dns_node.transports.http import client
 from dns_node.transports.http.client import FetchError
 from tests.resolver.service.certificates import write_certificate
 
@@ -43,8 +42,8 @@ class Handler(BaseHTTPRequestHandler):
 
 
 @contextmanager
-def serving(context=None):
-    with HTTPServer(("127.0.0.1", 0), Handler) as server:
+def serving(context=None, address=("127.0.0.1", 0)):
+    with HTTPServer(address, Handler) as server:
         if context is not None:
             server.socket = context.wrap_socket(server.socket, server_side=True)
         thread = threading.Thread(target=server.serve_forever, args=(0.05,))
@@ -68,17 +67,17 @@ def blocking(url, body=None, **options):
 
 
 def on_reactor(url, body=None, **options):
-    options = {"timeout_s": 10, "size_octets_max": 1000} | options
+    options = {"timeout_s": 10, "size_octets_max": 1000, "total_s": 10} | options
     reactor, results = SelectReactor(), []
 
     def send():
-        sent = ensureDeferred(reactor_client.fetch(reactor, url, {"X-Key": "key"}, body, **options))
+        sent = ensureDeferred(
+            client.fetch_in_thread(reactor, url, {"X-Key": "key"}, body, **options)
+        )
         sent.addBoth(results.append).addBoth(lambda _: reactor.stop())
 
     reactor.callLater(0, send)
-    # Twisted schedules request bodies and TLS writes on the global reactor.
-    with patch("twisted.internet.reactor", reactor, create=True):
-        reactor.run(installSignalHandlers=False)
+    reactor.run(installSignalHandlers=False)
     if isinstance(results[0], Failure):
         results[0].raiseException()
     return results[0]
@@ -123,23 +122,54 @@ def test_on_the_reactor_a_limit_of_zero_skips_the_body(url):
 
 def test_a_body_that_ends_early_is_not_taken_for_complete(url):
     assert blocking(f"{url}/cut").is_cut
-    with pytest.raises(FetchError):
-        on_reactor(f"{url}/cut")
 
 
-def test_the_total_time_is_limited(url):
-    with pytest.raises(FetchError) as raised:
-        blocking(url, total_s=0)
+@both
+def test_the_total_time_is_limited_even_before_the_head_arrives(fetch):
+    with socket.create_server(("127.0.0.1", 0)) as silent, pytest.raises(FetchError) as raised:
+        fetch(f"http://127.0.0.1:{silent.getsockname()[1]}", timeout_s=3600, total_s=0.1)
     assert isinstance(raised.value.cause, TimeoutError)
 
 
-def test_a_redirect_is_followed_only_if_the_check_accepts_it(url):
-    def refuse(source, target):
-        raise OSError
+def test_a_waiting_request_does_not_keep_the_process_alive():
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        url, before = f"http://127.0.0.1:{silent.getsockname()[1]}", set(threading.enumerate())
+        limits = {"timeout_s": 60, "total_s": 60, "size_octets_max": 0}
+        ensureDeferred(client.fetch_in_thread(SelectReactor(), url, {}, **limits))
+        with silent.accept()[0]:
+            assert {thread.daemon for thread in set(threading.enumerate()) - before} == {True}
 
-    assert blocking(f"{url}/moved", check_redirect=lambda *_: None).body == b"/target"
-    with pytest.raises(FetchError):
-        blocking(f"{url}/moved", check_redirect=refuse)
+
+PUBLIC, PRIVATE = "127.0.0.2", "127.0.0.1"
+
+
+def follow_redirect(monkeypatch, first, later):
+    """Fetch a moved page from a name that resolves to *first* once, and then to *later*."""
+    answers, resolve = iter([first]), socket.getaddrinfo
+
+    def getaddrinfo(host, *rest, **named):
+        return resolve(next(answers, later) if host == "list.test" else host, *rest, **named)
+
+    monkeypatch.setattr(socket, "getaddrinfo", getaddrinfo)
+    with serving() as port, serving(address=(PUBLIC, port)):
+        url = f"http://list.test:{port}/moved"
+        return blocking(url, follows_redirects=True, is_public=lambda address: address == PUBLIC)
+
+
+@pytest.mark.parametrize("addresses", [(PUBLIC, PUBLIC), (PRIVATE, PRIVATE), (PRIVATE, PUBLIC)])
+def test_a_redirect_is_followed_on_request(monkeypatch, addresses):
+    assert follow_redirect(monkeypatch, *addresses).body == b"/target"
+
+
+def test_a_public_server_can_not_redirect_to_a_private_address_of_the_same_name(monkeypatch):
+    with pytest.raises(FetchError) as raised:
+        follow_redirect(monkeypatch, PUBLIC, PRIVATE)
+    assert isinstance(raised.value.cause, PermissionError)
+
+
+def test_loopback_private_and_link_local_addresses_are_not_public():
+    assert client.is_global("9.9.9.9")
+    assert not any(map(client.is_global, ("127.0.0.1", "::1", "10.1.2.3", "169.254.0.1")))
 
 
 def test_a_proxy_in_the_environment_is_used_only_on_request(url, monkeypatch):
@@ -155,6 +185,7 @@ def test_an_untrusted_certificate_is_accepted_only_on_request(fetch, tmp_path):
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(tmp_path / "server.pem")
     with serving(context) as port:
-        with pytest.raises(FetchError if fetch is blocking else reactor_client.CertificateError):
+        with pytest.raises(FetchError) as raised:
             fetch(f"https://127.0.0.1:{port}")
+        assert isinstance(raised.value.cause, ssl.SSLCertVerificationError)
         assert fetch(f"https://127.0.0.1:{port}", verifies_certificate=False).status == 200
