@@ -7,7 +7,6 @@ import dns.dnssec
 import dns.name
 import dns.rdata
 import dns.rdataset
-from dns_node.service.changes.zone_signing import find_keys
 
 from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.dns.zone.overlay import OverlayReader
@@ -15,6 +14,7 @@ from dns_node.dns.zone.pool_choices import POOL, POOLS, parse_choices
 from dns_node.dns.zone.zone_text import zone_file_lines
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.request import Edits, Options
+from dns_node.service.changes.zone_signing import find_keys
 from dns_node.service.reading import rrsets_of
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset

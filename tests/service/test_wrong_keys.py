@@ -4,7 +4,6 @@ were not made with the one that was published."""
 import asyncio
 
 import pytest
-from dns_node.service.changes.zone_signing import open_keys
 from msgspec.structs import replace
 
 from dns_node.cluster.operations.needs import secret_name
@@ -27,6 +26,7 @@ from dns_node.features.dnssec.wanted_keys import KeyWish, make_keys
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import NO_OPTIONS, Edits
 from dns_node.service.changes.sealed_settings import seal_for_voters
+from dns_node.service.changes.zone_signing import open_keys
 from dns_node.service.signing.zone_keys import active_keys, compose_keys
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset

@@ -4,7 +4,6 @@ import asyncio
 from dataclasses import replace
 
 import pytest
-from dns_node.service.changes.zone_signing import find_due
 
 from dns_node.cluster.operations.records import Add
 from dns_node.diagnostics.errors import StoreError
@@ -14,6 +13,7 @@ from dns_node.features.dnssec.renewal import SignatureRenewer
 from dns_node.features.dnssec.wanted_keys import ANY_KEYS
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.request import NO_OPTIONS, Edits
+from dns_node.service.changes.zone_signing import find_due
 from dns_node.service.signing.signature_life import USED_S
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrtypes import DNSKEY, TXT, A

@@ -5,7 +5,6 @@ import subprocess
 import time
 
 import pytest
-from dns_node.service.changes.zone_signing import open_keys
 
 from dns_node.cluster.operations.records import Add
 from dns_node.dns.dnssec.keys import ED25519, P256, RSASHA256
@@ -18,6 +17,7 @@ from dns_node.features.dnssec.signing_state import describe_signing
 from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyWish
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import NO_OPTIONS, Edits, Options
+from dns_node.service.changes.zone_signing import open_keys
 from dns_node.service.reading import rrsets_of
 from dns_node.service.signing.parent_ds import ParentDs
 from dns_node.wire.names import parse_name

@@ -5,7 +5,6 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from dns_node.service.changes.zone_signing import find_keys, kind_of
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -20,6 +19,7 @@ from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import BringBack, Edits, Undo
+from dns_node.service.changes.zone_signing import find_keys, kind_of
 from dns_node.service.signing.zone_keys import own_rrsets
 from dns_node.store.audit import audit
 from dns_node.store.garbage import delete_garbage
