@@ -4,10 +4,10 @@ import asyncio
 import json
 from typing import Any
 
+from dns_node.features.accounts.accounts import SECRET_OCTETS, NewAccount, make_account
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.interfaces.http.router import HttpReply, HttpRequest
 from dns_node.processes.node.interfaces import Interfaces
-from dns_node.service.access.accounts import SECRET_OCTETS, NewAccount, make_account
 from tests.interfaces.fake_node import ME, FakeNode, features_of
 
 ZONES = "/api/v1/servers/localhost/zones"

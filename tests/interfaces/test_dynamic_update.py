@@ -10,8 +10,8 @@ from dns_node.cluster.operations.records import Add
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.dns.zone.snapshot import SourceKey
+from dns_node.features.accounts.accounts import SECRET_OCTETS, NewAccount, make_account
 from dns_node.features.transfers.dynamic_update import update
-from dns_node.service.access.accounts import SECRET_OCTETS, NewAccount, make_account
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.operation_ids import UPDATE_PERIOD_MS
 from dns_node.service.changes.request import Edits, Undo, actor_of

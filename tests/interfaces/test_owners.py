@@ -28,6 +28,7 @@ from dns_node.dns.zone.owner import (
     parse_owner,
 )
 from dns_node.dns.zone.snapshot import SourceKey
+from dns_node.features.accounts.accounts import make_account
 from dns_node.features.transfers.dynamic_update import update
 from dns_node.features.transfers.processes.handover import Handover
 from dns_node.features.transfers.secondary_zone_changes import change_of
@@ -37,7 +38,6 @@ from dns_node.interfaces.console.conversation import Conversation
 from dns_node.interfaces.console.session import Session
 from dns_node.interfaces.http.router import HttpRequest
 from dns_node.processes.node.interfaces import Interfaces
-from dns_node.service.access.accounts import make_account
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.request import Actor, Edits, Undo
 from dns_node.wire.codes import NOERROR

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from dns_node.cluster.operations.conditions import IsInZone, find_unmet
 from dns_node.cluster.operations.secrets import PutAccount
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.service.access.accounts import NewAccount, find_actor, make_account
+from dns_node.features.accounts.accounts import NewAccount, find_actor, make_account
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import NO_OPTIONS, Edits, Options
 from dns_node.wire.names import parse_name

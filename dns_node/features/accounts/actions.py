@@ -10,8 +10,8 @@ from dns_node.cluster.operations.conditions import AccountIs
 from dns_node.cluster.operations.secrets import TSIG_SECRETS
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.accounts import accounts
 from dns_node.features.accounts.logins import Logins
-from dns_node.service.access import accounts
 from dns_node.service.access.rules import Need
 from dns_node.service.access.tsig_keys import make_tsig_key, new_secret, parse_secret
 from dns_node.service.actions import messages

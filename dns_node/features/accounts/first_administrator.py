@@ -6,8 +6,8 @@ from typing import Final
 
 from dns_node.config.secret_input import WantedSecret, find_secret
 from dns_node.diagnostics.errors import InputError
+from dns_node.features.accounts.accounts import change_account
 from dns_node.features.accounts.logins import Logins
-from dns_node.service.access.accounts import change_account
 from dns_node.service.access.rules import TEMPLATES
 from dns_node.service.changes.answer import Refused
 from dns_node.service.changes.request import Actor

@@ -23,6 +23,15 @@ from dns_node.cluster.operations.sealing import NONCE_SIZE_OCTETS, seal, unseal
 from dns_node.cluster.operations.secrets import SESSIONS_MAX, PutSecret
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.accounts.accounts import (
+    SECRET_OCTETS,
+    actor_of,
+    change_account,
+    compose_token,
+    find_account,
+    hash_of,
+    require_local,
+)
 from dns_node.features.accounts.login_limits import LoginLimits, network_of
 from dns_node.features.accounts.login_queue import LoginQueue
 from dns_node.features.accounts.passwords import (
@@ -32,15 +41,6 @@ from dns_node.features.accounts.passwords import (
     find_totp_step,
     hash_password,
     is_password,
-)
-from dns_node.service.access.accounts import (
-    SECRET_OCTETS,
-    actor_of,
-    change_account,
-    compose_token,
-    find_account,
-    hash_of,
-    require_local,
 )
 from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.request import Actor

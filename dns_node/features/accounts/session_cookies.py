@@ -10,8 +10,8 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.accounts.accounts import require_cluster
 from dns_node.features.accounts.logins import SESSION_S
-from dns_node.service.access.accounts import require_cluster
 from dns_node.service.actions.errors import ActionError
 from dns_node.store.reader import LmdbReader
 

@@ -10,6 +10,7 @@ from typing import Annotated
 from msgspec import Meta, Struct
 
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.accounts.accounts import is_of_provider
 from dns_node.features.accounts.logins import LINK_S, Logins, NoLogin, OpenSession
 from dns_node.features.accounts.passwords import (
     LENGTH_MAX,
@@ -18,7 +19,6 @@ from dns_node.features.accounts.passwords import (
     totp_uri,
 )
 from dns_node.features.accounts.session_cookies import compose_cookie
-from dns_node.service.access.accounts import is_of_provider
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call, WithHeaders

@@ -6,11 +6,10 @@ from collections.abc import Iterator
 
 from dns_node.config.address import Address
 from dns_node.diagnostics.errors import InputError
-from dns_node.features.accounts import actions
+from dns_node.features.accounts import accounts, actions
+from dns_node.features.accounts.accounts import ADMINISTRATOR, NewAccount
 from dns_node.features.accounts.logins import LINK_S, Logins
 from dns_node.features.accounts.passwords import SALT_OCTETS, hash_password
-from dns_node.service.access import accounts
-from dns_node.service.access.accounts import ADMINISTRATOR, NewAccount
 from dns_node.service.access.rule_warnings import find_rule_warnings
 from dns_node.service.access.rules import TEMPLATES, Need, expand_role
 from dns_node.service.actions.action import action

@@ -23,6 +23,7 @@ from dns_node.diagnostics.errors import DnsNodeError, StoreError
 from dns_node.diagnostics.printable import printable
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import DIRECTADMIN, Panel
+from dns_node.features.accounts.accounts import find_actor
 from dns_node.features.accounts.logins import Logins, NoLogin
 from dns_node.features.accounts.session_cookies import refuse_other_sites
 from dns_node.features.zone_files.load_run import Sending
@@ -41,7 +42,6 @@ from dns_node.integrations.directadmin.requests import (
 )
 from dns_node.interfaces.http.router import HttpReply, HttpRequest
 from dns_node.interfaces.problems import STATUSES
-from dns_node.service.access.accounts import find_actor
 from dns_node.service.access.rules import PLAIN_HTTP, Need
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.alarms import REMOVAL

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.accounts.accounts import find_account, find_actor, is_token_of
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.accounts.session_cookies import KEY_HEADER, find_secrets, refuse_other_sites
 from dns_node.interfaces.http import jobs, repetition
@@ -22,7 +23,6 @@ from dns_node.interfaces.http.json_body import parse_body
 from dns_node.interfaces.http.openapi import ONCE, STALE_HEADER, UPLOADED
 from dns_node.interfaces.http.searches import Searches
 from dns_node.interfaces.problems import CONTENT_TYPE, problem_document
-from dns_node.service.access.accounts import find_account, find_actor, is_token_of
 from dns_node.service.access.local_user import Place
 from dns_node.service.actions.action import Action
 from dns_node.service.actions.endpoint import (

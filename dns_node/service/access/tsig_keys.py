@@ -18,7 +18,7 @@ from msgspec.structs import replace
 from dns_node.cluster.operations.sealing import unseal
 from dns_node.cluster.operations.secrets import TSIG_SECRETS, PutSecret
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.service.access.accounts import (
+from dns_node.features.accounts.accounts import (
     IDENTITY_OCTETS,
     change_account,
     check_account,

@@ -11,10 +11,10 @@ from twisted.internet.defer import Deferred, ensureDeferred
 from twisted.internet.task import Clock
 
 from dns_node.config.shared_settings import in_force
+from dns_node.features.accounts.accounts import check_account
 from dns_node.features.accounts.openid.errors import ProviderError
 from dns_node.features.accounts.openid.flow import ALARM, ATTEMPT_S, LOOK_AGAIN_S
 from dns_node.features.accounts.openid.people import account_name
-from dns_node.service.access.accounts import check_account
 from tests.cluster.operations.keyrings import first_keyring
 from tests.features.accounts.identity_provider import CLIENT, SECRET, IdentityProvider, new_key
 from tests.features.accounts.test_sessions import PASSWORD, Browser, at_once

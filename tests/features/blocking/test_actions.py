@@ -9,10 +9,10 @@ from twisted.internet.defer import Deferred
 from twisted.internet.task import deferLater
 
 from dns_node.cluster.operations.settings import PutSetting
+from dns_node.features.accounts.accounts import make_account
 from dns_node.features.zone_files.import_plan import STAGED_NAMES_MIN
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.interfaces.http.router import HttpRequest
-from dns_node.service.access.accounts import make_account
 from dns_node.service.changes.request import Edits
 from dns_node.wire.names import parse_name
 from tests.features.zone_files.file_case import FileCase

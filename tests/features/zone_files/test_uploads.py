@@ -11,11 +11,11 @@ from twisted.internet.task import deferLater
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import Panel, owner_of
+from dns_node.features.accounts.accounts import make_account
 from dns_node.features.zone_files.load_run import Sending
 from dns_node.features.zone_files.loader import STAGED_NAMES_MIN
 from dns_node.features.zone_files.managed_files import UPLOADS_MAX, ManagedFiles
 from dns_node.interfaces.http.router import HttpRequest
-from dns_node.service.access.accounts import make_account
 from dns_node.service.access.rules import parse_rule
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.request import NO_OPTIONS, Actor

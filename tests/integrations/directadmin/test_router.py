@@ -9,12 +9,12 @@ from twisted.internet.defer import Deferred, ensureDeferred
 
 from dns_node.cluster.operations.command import NotTaken
 from dns_node.cluster.replication.leader_calls import NotServedError
+from dns_node.features.accounts.accounts import SECRET_OCTETS, make_account
 from dns_node.features.accounts.passwords import SALT_OCTETS, hash_password
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.integrations.directadmin import router as module
 from dns_node.integrations.directadmin.router import PanelRouter
 from dns_node.interfaces.http.router import HttpRequest
-from dns_node.service.access.accounts import SECRET_OCTETS, make_account
 from dns_node.service.access.rules import TEMPLATES
 from tests.interfaces.fake_node import ME, FakeNode, made, router_of, session_at
 

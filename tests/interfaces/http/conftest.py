@@ -10,9 +10,9 @@ import pytest
 from twisted.internet import threads
 from twisted.internet.defer import maybeDeferred
 
+from dns_node.features.accounts.accounts import SECRET_OCTETS, NewAccount, make_account
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.interfaces.http.router import HttpReply, HttpRequest
-from dns_node.service.access.accounts import SECRET_OCTETS, NewAccount, make_account
 from tests.interfaces.fake_node import ME, FakeNode, router_of
 
 

@@ -22,6 +22,7 @@ from dns_node.cluster.operations.sealing import NONCE_SIZE_OCTETS, key_id, seal,
 from dns_node.config.openid_section import Provider
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.logs import LineLimit
+from dns_node.features.accounts.accounts import ADMINISTRATOR, change_account, check_account
 from dns_node.features.accounts.login_limits import network_of
 from dns_node.features.accounts.login_queue import LoginQueue
 from dns_node.features.accounts.logins import Logins, NoLogin, OpenSession
@@ -33,7 +34,6 @@ from dns_node.features.accounts.openid.provider import (
     discover,
     find_person,
 )
-from dns_node.service.access.accounts import ADMINISTRATOR, change_account, check_account
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import Actor
 from dns_node.service.changes.sealed_settings import find_password
