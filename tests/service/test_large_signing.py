@@ -16,10 +16,9 @@ from dns_node.features.dnssec import signed_by_us
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyWish
 from dns_node.service.access.rules import parse_rule
-from dns_node.service.changes import large_zones, zone_signing
+from dns_node.service.changes import large_signing, large_zones, zone_signing
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import Actor, Edits, Options, Undo
-from dns_node.service.signing import large_signing
 from dns_node.service.signing.signing_messages import Signed
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset

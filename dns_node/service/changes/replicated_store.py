@@ -57,6 +57,7 @@ from dns_node.service.changes.extent import Extent, find_extent
 from dns_node.service.changes.hidden_records import find_hidden_records, may_hide_records
 from dns_node.service.changes.hiding_warnings import describe_hiding
 from dns_node.service.changes.host import Host
+from dns_node.service.changes.large_signing import SIGNER, LargeSigning
 from dns_node.service.changes.large_work import LargeWork
 from dns_node.service.changes.leader_client import LeaderClient
 from dns_node.service.changes.leader_messages import Delegated, Denied, Submission
@@ -82,7 +83,6 @@ from dns_node.service.changes.validation import (
     Validation,
 )
 from dns_node.service.jobs import NoteProgress, note_nothing
-from dns_node.service.signing.large_signing import SIGNER, LargeSigning
 from dns_node.store.history import parse_history
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import compose_u64
