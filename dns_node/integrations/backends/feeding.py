@@ -6,9 +6,9 @@ has.
 """
 
 import time
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import msgspec
 
@@ -18,15 +18,16 @@ from dns_node.config.schema import Settings
 from dns_node.config.typed_values import duration_s, for_node
 from dns_node.features.statistics.readings import Readings
 from dns_node.features.transfers.processes.current_views import FixedViews
-from dns_node.integrations.backends.processes import FeedProcesses
 from dns_node.service.alarms import alarm_check
 from dns_node.service.changes.sealed_settings import find_password
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.status import NodeStatus, reports
-from dns_node.transfers.backend_state import BackendState, describe_delay
-from dns_node.transports.channel_processes import ProcessStart
+from dns_node.transfers.backend_state import BackendState, describe_delay, parse_state
+from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
+
+_MODULE: Final = "dns_node.integrations.backends.feed_process"
 
 
 def feeds(backend: BackendSection, node: str, *, is_leading: bool) -> bool:
@@ -45,6 +46,41 @@ def find_unowned(backends: Iterable[BackendSection], nodes: Collection[str]) -> 
         for backend in backends
         if backend.node is not None and backend.node not in nodes
     }
+
+
+class FeedProcesses:
+    """The feeder processes, by backend name. Call `look` once a second."""
+
+    def __init__(self, reactor: Any):
+        self._processes = ChannelProcesses(reactor, _MODULE, "feeds", self._take)
+        self._states: dict[str, BackendState] = {}
+
+    def look(self, wanted: Mapping[str, ProcessStart]) -> None:
+        """Start and stop processes so that exactly those in *wanted* run."""
+        self._processes.look(wanted)
+        self._states = {name: state for name, state in self._states.items() if name in wanted}
+
+    def _take(self, name: str, message: dict[str, Any]) -> None:
+        state = parse_state(message.get("state"))
+        if state is not None:
+            self._states[name] = state
+
+    @property
+    def pids(self) -> dict[str, int]:
+        """The ids of the running processes, by the names of the backends."""
+        return self._processes.pids
+
+    def states(self) -> dict[str, BackendState]:
+        """Return the state that each process last reported, by backend name."""
+        return dict(self._states)
+
+    def failing(self) -> list[str]:
+        """Return the names of the backends whose processes keep exiting."""
+        return self._processes.failing()
+
+    def stop(self) -> None:
+        """Stop all feeder processes."""
+        self.look({})
 
 
 class BackendFeeds:

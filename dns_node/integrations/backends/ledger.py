@@ -6,8 +6,9 @@ backend has acknowledged. So nothing is lost or written out of order, however lo
 unreachable.
 """
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from itertools import islice
 
 from dns_node.integrations.backends.retries import Retry, after_failure
 
@@ -97,7 +98,7 @@ class Ledger:
         """Return up to *most* zones that are to be written or deleted now."""
         fresh: list[str] = []
         gone: list[str] = []
-        for name in _first(self._due(now_s), most):
+        for name in islice(self._due(now_s), most):
             (fresh if name in self.wanted else gone).append(name)
         return Work(tuple(fresh), tuple(gone))
 
@@ -113,8 +114,3 @@ def _set(versions: dict[str, str], name: str, version: str | None) -> None:
         versions.pop(name, None)
     else:
         versions[name] = version
-
-
-def _first(names: Iterable[str], most: int) -> Iterator[str]:
-    for _, name in zip(range(most), names, strict=False):
-        yield name

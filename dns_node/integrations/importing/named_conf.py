@@ -2,7 +2,7 @@
 imported."""
 
 import os
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
 from typing import Any, Final
@@ -285,7 +285,7 @@ class _Reader:
         read = set() if read is None else read
         for item in (one for one in (servers.items if servers else ()) if one.words):
             said = dict(zip(item.words[1::2], item.words[2::2], strict=False))
-            port = said.get("port", _value_after("port", servers.words if servers else ()))
+            port = said.get("port", servers.word_after("port") if servers else "")
             if server := read_server(item.words[0], port, said.get("key", "")):
                 yield server
                 continue
@@ -297,11 +297,6 @@ class _Reader:
             elif item.words[0] not in read:
                 read.add(item.words[0])
                 yield from self._servers(named, read, depth_left - 1)
-
-
-def _value_after(word: str, words: Iterable[str]) -> str:
-    found = iter(words)
-    return next(found, "") if word in found else ""
 
 
 def _read_key(key: Statement) -> TsigKeyText:

@@ -72,7 +72,7 @@ class NamedSettings:
         if not options:
             yield f"{wildcard}:53"
         for one in options:
-            port = _value_after("port", one.words) or "53"
+            port = one.word_after("port") or "53"
             clients = read_match_list(one.items, self.acls)
             if everywhere in clients.networks:
                 yield f"{wildcard}:{port}"  # It includes all others.
@@ -110,8 +110,3 @@ class NamedSettings:
 
 def _addresses(servers: Iterable[OtherServer]) -> list[str]:
     return [server.with_port for server in servers]
-
-
-def _value_after(word: str, words: Iterable[str]) -> str:
-    found = iter(words)
-    return next(found, "") if word in found else ""

@@ -46,6 +46,11 @@ class Statement:
         """The statements inside this statement's last block."""
         return self.blocks[-1] if self.blocks else ()
 
+    def word_after(self, keyword: str) -> str:
+        """Return the word that follows *keyword*, such as ``port``, or '' if there is none."""
+        words = iter(self.words)
+        return next(words, "") if keyword in words else ""
+
 
 @dataclass(frozen=True, slots=True)
 class _Token:

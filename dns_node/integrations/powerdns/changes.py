@@ -1,6 +1,5 @@
 """Converts the RRset edits of a PowerDNS API request into one atomic change."""
 
-import logging
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from functools import partial
 from typing import Final
@@ -32,8 +31,6 @@ from dns_node.wire.soa import with_serial
 REASON: Final = "PowerDNS API"
 
 _HOW_TO_FORCE: Final = "If that is meant, add force=true to the query of the URL."
-
-_log = logging.getLogger("dns_node.powerdns")
 
 
 def operations_for(

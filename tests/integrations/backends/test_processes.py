@@ -10,7 +10,7 @@ import msgspec
 import pytest
 from twisted.internet.task import Clock
 
-from dns_node.integrations.backends.processes import FeedProcesses
+from dns_node.integrations.backends.feeding import FeedProcesses
 from dns_node.store.writer import StoreWriter
 from dns_node.transports.channel_processes import ProcessStart
 from tests.end_to_end.waiting import eventually
