@@ -89,7 +89,7 @@ def resolve_at_once(state: ResolutionState) -> Outcome | None:
     except StopIteration as end:
         outcome: Outcome = end.value
         return None if outcome.rcode == SERVFAIL else outcome
-    raise AssertionError("a resolution that asks nobody waits")
+    raise AssertionError("a resolution that may not send queries is waiting for a reply")
 
 
 def look_ahead(state: ResolutionState) -> Subtask[Outcome]:
@@ -258,7 +258,7 @@ def _has_just_failed(state: ResolutionState, question: Question) -> bool:
         state.explain(error.code, error.text)
         state.is_bogus |= error.code in BOGUS_CODES
     state.explain(CACHED_ERROR)
-    state.step(f"{question_text(question)} could not be resolved just now")
+    state.step(f"{question_text(question)} failed recently, and the failure is cached")
     return True
 
 

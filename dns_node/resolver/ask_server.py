@@ -182,7 +182,7 @@ def _take_reply(
     state.budget.draw_octets(len(event.octets))
     if is_udp and event.near_misses:
         # Near misses suggest spoofing, and a forged reply may have matched: don't trust it.
-        state.step("other replies arrived too: retrying over TCP")
+        state.step("mismatched replies suggest spoofing: retrying over TCP")
         return _go_over_tcp(name_server, attempt, state.now_s)
     if is_udp and len(event.octets) > DATAGRAM_OCTETS_MAX:
         state.step("the datagram is larger than requested: retrying over TCP")
@@ -264,7 +264,7 @@ def _wants_less_edns(
         return False
     if name_server.capabilities.has_edns and attempt.transport is UDP and not attempt.is_recheck:
         # Such a reply needs no question, so it is the easiest one to forge.
-        state.step("the server has known EDNS so far: asking again")
+        state.step("the server rejected EDNS, which it supported before: retrying")
         attempt.is_recheck = True
         return True
     may_know_edns = response.edns is not None or name_server.is_private

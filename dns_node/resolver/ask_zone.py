@@ -151,7 +151,7 @@ def _ask_servers(
                 # The budget may run out before all servers were asked, so explain it here too.
                 state.explain(NO_REACHABLE_AUTHORITY, _no_answer_from(delegation))
     if spare is not None:
-        state.step("using the answer of a resolver, as there is no other")
+        state.step("no authoritative answer: using a non-authoritative one")
         return spare
     state.explain(NO_REACHABLE_AUTHORITY, _no_answer_from(delegation))
     return None

@@ -131,7 +131,7 @@ def from_servers(
         case NameTooLong(aliases=answer):
             rcode = YXDOMAIN
         case _:
-            raise AssertionError("no server's word")
+            raise AssertionError("the response is not an answer")
     authority, security = classified.authority, Security.INDETERMINATE
     if validated is not None:
         answer, authority, security = validated.answer, validated.authority, validated.security

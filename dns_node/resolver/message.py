@@ -26,7 +26,7 @@ def parse_response(octets: bytes) -> Message:
     """
     message = parse(octets)
     if not message.flags & QR or message.opcode != QUERY:
-        raise WireError("it is no response to a QUERY")
+        raise WireError("not a response to a QUERY")
     for record in message.answer + message.authority:
         if record.spelled_rdata and message.question is not None:
             asked = octets[HEADER_SIZE_OCTETS : HEADER_SIZE_OCTETS + len(message.question.qname)]

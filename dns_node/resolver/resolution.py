@@ -147,7 +147,7 @@ class Resolution:
         actions = state.actions
         state.actions = []
         if not state.outstanding and not state.is_recalling:
-            raise AssertionError("a resolution waits for nothing")
+            raise AssertionError("a resolution is suspended without an outstanding query")
         if state.has_stale:
             self._plan_wake()
         return actions

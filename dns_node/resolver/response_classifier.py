@@ -285,7 +285,7 @@ class _Classifier:
         # A filter may send the SOA of its policy zone with a denial.
         has_soa = any(record.rrtype == SOA for record in response.authority)
         if soa is None and has_soa and not self.is_forwarder:
-            return UnusableResponse("its SOA is of another zone")
+            return UnusableResponse("its SOA belongs to another zone")
         if response.rcode == YXDOMAIN:
             return ErrorResponse(YXDOMAIN)
         if not response.flags & AA and response.flags & RA and not self.is_forwarder:

@@ -205,6 +205,6 @@ def check(entry: RRsetEntry) -> None:
         raise ValueError("an entry has the wrong type")
     held = (kept,) if isinstance(kept, OwnedRRset) else kept.authority
     if not all(is_spelling_of(owned.owner, owned.rrset) for owned in held):
-        raise ValueError("an entry's capitals are those of other records")
+        raise ValueError("an entry's mixed-case spellings don't match its records")
     if not is_rrset and state & KIND_BITS != NEGATIVE:
         raise ValueError("unknown kind of entry")

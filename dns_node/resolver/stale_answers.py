@@ -67,7 +67,7 @@ def use_at_once(
         return None
     for error in hold.errors:
         state.explain(error.code, error.text)
-    state.step(f"{question_text(question)} had no answer just now: using the expired one")
+    state.step(f"{question_text(question)} failed recently: using the expired answer")
     return stale
 
 

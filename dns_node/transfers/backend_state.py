@@ -52,11 +52,11 @@ def describe_delay(state: BackendState, now_ms: int) -> str:
     lag_s = state.lag_s(now_ms)
     if lag_s < BEHIND_S_MAX:
         return ""
-    why = state.last_error or "it takes the changes too slowly."
+    why = state.last_error or "the backend applies changes too slowly."
     how_many = "perhaps all" if state.pending is None else state.pending
     return (
         f"the backend {state.name} is {lag_s // 60} minutes behind, {how_many} zones are not "
-        f"up to date: {why} It gets today's contents as soon as it takes them."
+        f"up to date: {why} It will catch up as soon as it accepts updates."
     )
 
 

@@ -52,7 +52,7 @@ def read_members(
         elif owner.startswith(COO):
             properties[parent(owner)] = node[PTR]
     if version is None or version.rdatas != (VERSION_2,):
-        raise BrokenCatalog("it is not of version 2")
+        raise BrokenCatalog("it does not declare schema version 2")
     members = {}
     for zone, owner in owners.items():
         coo = _only_name(properties[owner], "a coo property") if owner in properties else None

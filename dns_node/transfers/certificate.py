@@ -30,7 +30,7 @@ def start_tls(connection: socket.socket, certificate: str) -> ssl.SSLSocket:
     wrapped = context.wrap_socket(connection)
     try:
         if PIN + pin_of(wrapped.getpeercert(binary_form=True) or b"") != certificate:
-            raise ValueError("its certificate has another public key than the pin in the settings")
+            raise ValueError("the public key of its certificate does not match the configured pin")
     except (OSError, ValueError):
         wrapped.close()
         raise

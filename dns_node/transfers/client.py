@@ -78,7 +78,7 @@ def fetch_soa(
     for record in records:
         if record.rrtype == SOA and record.owner == apex:
             return record
-    raise TransferError("the reply has no SOA of the zone: it is not served there")
+    raise TransferError("the reply has no SOA record: the primary does not serve the zone")
 
 
 def transfer(
@@ -219,7 +219,7 @@ def _reason(error: Exception) -> str:
     if isinstance(error, ssl.SSLCertVerificationError):
         return f"its certificate is not accepted: {error.verify_message}"
     if isinstance(error, ssl.SSLError):
-        return f"TLS fails: {error.reason or error}"
+        return f"TLS error: {error.reason or error}"
     if isinstance(error, TimeoutError):
         return "no reply in time"
     if isinstance(error, OSError):

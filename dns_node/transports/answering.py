@@ -206,7 +206,7 @@ class Answering:
             try:
                 self.reader.reset()
             except Exception as error:
-                self.report("the store can't be let go of", error)
+                self.report("the store snapshot can't be released", error)
         if self._pending:
             # Start these only now, because resolutions open their own snapshots.
             pending, self._pending = self._pending, []
@@ -364,7 +364,7 @@ class Answering:
         except Exception as error:
             # A query must never crash a worker: the client would retry and crash the next one.
             counters.add(_FAULTS)
-            self.report(f"a query of {client.address} could not be answered", error)
+            self.report(f"a query from {client.address} could not be answered", error)
             reply = respond_servfail(octets, client, self._now_s, self.settings)
         if isinstance(reply, Reply) and not _is_client_proven(client, reply):
             verdict = Verdict.SEND
@@ -492,7 +492,7 @@ class Answering:
             raise error
         self.native = None
         self.counters.add(_FAULTS)
-        self.report("the native data path failed, Python goes on", error)
+        self.report("the native data path failed; falling back to Python", error)
 
     def _report_fault(self) -> None:
         assert self.native is not None

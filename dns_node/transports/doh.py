@@ -32,7 +32,7 @@ _WRONG_TYPE: Final = refuse(415, b"The body must be application/dns-message.")
 _NO_QUERY: Final = refuse(400, b"The parameter dns must be a DNS query in base64url.")
 _TOO_LARGE: Final = refuse(413, b"A DNS message has at most 65,535 octets.")
 _UNCLEAR_CLIENT: Final = refuse(400, b"X-Forwarded-For and Forwarded must name one client.")
-NOT_DNS: Final = refuse(400, b"That is no DNS query.")
+NOT_DNS: Final = refuse(400, b"The request is not a valid DNS query.")
 
 
 class HttpRequest:

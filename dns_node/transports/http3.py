@@ -24,7 +24,7 @@ from dns_node.transports.quic_connection import ErrorCodes, QuicConnection
 from dns_node.transports.quic_port import QuicFactory
 from dns_node.wire.transport import HTTP3
 
-_HEAD_TOO_LARGE = refuse(431, b"The head of the request is too large.")
+_HEAD_TOO_LARGE = refuse(431, b"The header fields are too long.")
 
 
 class _DnsOverHttp3(QuicConnection):

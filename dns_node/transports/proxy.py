@@ -96,16 +96,16 @@ def _parse_text(octets: bytes) -> Proxied | None:
     if not end and len(line) < TEXT_SIZE_OCTETS_MAX:
         return None
     if not end or not line.endswith(b"\r"):
-        raise WireError("a PROXY header that does not end with CRLF")
+        raise WireError("PROXY header does not end with CRLF")
     if line.split()[1:2] == [b"UNKNOWN"]:
         return Proxied(len(line) + 1, (UNKNOWN, 0), None)
     found = _TEXT.fullmatch(line[:-1])
     if found is None or max(int(found[3]), int(found[4])) > 0xFFFF:
-        raise WireError("a PROXY header without two addresses and two ports")
+        raise WireError("PROXY header must have two addresses and two ports")
     try:
         source, destination = _address(found[1].decode()), _address(found[2].decode())
     except ValueError:
-        raise WireError("a PROXY header with a malformed address") from None
+        raise WireError("malformed address in PROXY header") from None
     return Proxied(len(line) + 1, (source, int(found[3])), (destination, int(found[4])))
 
 
@@ -115,7 +115,7 @@ def _parse_binary(octets: bytes) -> Proxied | None:
     command, kind = octets[12], octets[13]
     size_octets = HEADER_SIZE_OCTETS + (octets[14] << 8 | octets[15])
     if command not in (_LOCAL, _PROXY) or size_octets > SIZE_OCTETS_MAX:
-        raise WireError("a PROXY header of another version or too long")
+        raise WireError("PROXY header is too long, or has an unknown version or command")
     if len(octets) < size_octets:
         return None
     address_size_octets = _ADDRESS_SIZE_OCTETS.get(kind >> 4)
@@ -125,7 +125,7 @@ def _parse_binary(octets: bytes) -> Proxied | None:
         return Proxied(size_octets, (UNKNOWN, 0), None)
     start, step = HEADER_SIZE_OCTETS, address_size_octets
     if size_octets < start + 2 * step + 4:
-        raise WireError("a PROXY header that is too short for its addresses")
+        raise WireError("PROXY header is too short for its addresses")
     ports = octets[start + 2 * step : start + 2 * step + 4]
     return Proxied(
         size_octets,

@@ -25,9 +25,9 @@ def read_query(octets: bytes) -> bytes:
     errors of RFC 9250 section 4.3.3."""
     query = octets[2:]
     if len(query) != int.from_bytes(octets[:2], "big"):
-        raise ClientError(PROTOCOL_ERROR, "a stream must carry one message behind its length")
+        raise ClientError(PROTOCOL_ERROR, "a stream must carry exactly one length-prefixed message")
     if len(query) < HEADER_SIZE_OCTETS or query[2] & 0x80:
-        raise ClientError(PROTOCOL_ERROR, "the message is no DNS query")
+        raise ClientError(PROTOCOL_ERROR, "the message is not a DNS query")
     if query[:2] != b"\0\0":
         raise ClientError(PROTOCOL_ERROR, "the message ID must be 0")
     if _KEEPALIVE in query:

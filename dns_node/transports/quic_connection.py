@@ -321,7 +321,7 @@ class QuicConnection(ABC):
         self.process_pending()
 
     def _fail(self, error: Exception) -> None:
-        self._answering.report(f"a QUIC connection of {self._client.address} failed", error)
+        self._answering.report(f"a QUIC connection from {self._client.address} failed", error)
         self._close(self.codes.internal)
 
     def _close(self, code: int, reason: str = "") -> None:

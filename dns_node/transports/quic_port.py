@@ -160,7 +160,7 @@ class QuicPort:
             try:
                 connection = self._route(octets, peer, ancillary, is_passed_on)
             except Exception as error:
-                self.factory.answering.report("a datagram of QUIC could not be read", error)
+                self.factory.answering.report("a QUIC datagram could not be processed", error)
                 continue
             if connection is not None:
                 connection.receive(octets, peer)

@@ -66,8 +66,8 @@ class ServerCertificate:
             self._stamp = stamp
             self._options, self.problem = self._read(paths), ""
         except (OSError, ValueError, TypeError, SSL.Error) as error:
-            why = error.strerror if isinstance(error, OSError) else str(error) or "it is no PEM"
-            problem = f"the certificate {paths[0]} can't be used: {why}. The last one is in use."
+            why = error.strerror if isinstance(error, OSError) else str(error) or "invalid PEM"
+            problem = f"the certificate {paths[0]} can't be used: {why}. Keeping the previous one."
             if problem != self.problem:
                 _log.error("%s", problem)
             self.problem = problem

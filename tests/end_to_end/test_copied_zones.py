@@ -158,7 +158,7 @@ def test_a_zone_comes_over_tls(site: Site) -> None:
     refused = eventually(  # Once the node has heard of the other pin.
         lambda: (found := site.cluster.say(0, "RETRANSFER", name)).status == 1 and found.out, 20
     )
-    assert "another public key" in str(refused)
+    assert "does not match" in str(refused)
     site.copy(*(primary.entry() for primary in site.primaries.values()))
 
 

@@ -47,7 +47,7 @@ def read_filter(line: str) -> list[Found]:
     """Parse the ad blocker rule *line* into name rules. Raises LeftOut if only a browser could
     enforce it."""
     if _PAGE_RULE.search(line):
-        raise LeftOut("it is about the contents of web pages")
+        raise LeftOut("the rule filters the contents of web pages")
     rule = line.removeprefix("@@")
     is_exception = rule != line
     if expression := _EXPRESSION.fullmatch(rule):
@@ -78,13 +78,13 @@ def _check_modifier(name: str, value: str, *, is_exception: bool) -> None:
         others = [each.removeprefix("~").upper() for each in value.split("|") if each[:1] == "~"]
         if len(others) == value.count("|") + 1 and not {"A", "AAAA"} & set(others):
             return
-        raise LeftOut("it is for some record types only")
+        raise LeftOut("rules for some record types only are not supported")
     if name == "dnsrewrite" and not is_exception and _NOWHERE.fullmatch(value):
         return
     if name in ("client", "ctag"):
-        raise LeftOut("it is for some clients only")
+        raise LeftOut("rules for some clients only are not supported")
     if name not in _ABOUT_ALL or value:
-        raise LeftOut(f"the modifier {name[:40]} can't be followed by names alone")
+        raise LeftOut(f"the modifier {name[:40]} can't be enforced through DNS")
 
 
 def _keys_of_expression(text: str) -> tuple[RuleKey, ...]:
@@ -106,7 +106,7 @@ def _keys_of_pattern(text: str) -> tuple[RuleKey, ...]:
     if end:
         body = body[: end.start()]
     if not _BODY.fullmatch(body) or (end and body[-1] == "."):
-        raise LeftOut("it is about parts of web addresses")
+        raise LeftOut("the rule matches parts of web addresses, not domain names")
     name = body.removeprefix("*").removeprefix(".")
     is_whole = bool(end) or is_top_level_domain(name.rpartition(".")[2])
     if is_whole and "*" not in name:

@@ -13,8 +13,8 @@ from dns_node.wire.rrset import WireName
 TTL_S: Final = 300
 BLOCK: Final = Action(ActionKind.NXDOMAIN, TTL_S)
 EXEMPT: Final = Action(ActionKind.PASSTHRU, TTL_S)
-UNKNOWN: Final = "it is in none of the known formats"
-OTHER_ADDRESS: Final = "it gives the name an address instead of blocking it"
+UNKNOWN: Final = "the line is in none of the known formats"
+OTHER_ADDRESS: Final = "the line gives the name an address instead of blocking it"
 _WILDCARD: Final = b"\1*"
 
 
@@ -75,7 +75,7 @@ def key_of_address(text: str) -> RuleKey | None:
     except ValueError:
         return None
     if not address.is_global:
-        raise LeftOut("it is an address that is not on the Internet")
+        raise LeftOut("not a public IP address")
     return address_key(Trigger.IP, address.max_prefixlen, address.packed)
 
 

@@ -210,7 +210,7 @@ class _Lines:
         if not line:
             return []
         if len(line) > LINE_MAX:
-            raise LeftOut(f"it has more than {LINE_MAX} characters")
+            raise LeftOut(f"the line has more than {LINE_MAX} characters")
         if line[0] in "#!;" or line[:3] == "// " or re.match(r"\[[\w .-]+\]$", line):
             self._has_below |= bool(_BELOW.search(line))
             return []

@@ -78,15 +78,15 @@ class _Reader:
     def read(self) -> _Choice:
         """Return the whole expression; raises BadPattern."""
         if len(self._text) > OCTETS_MAX:
-            raise BadPattern(f"it is longer than {OCTETS_MAX} characters")
+            raise BadPattern(f"the pattern is longer than {OCTETS_MAX} characters")
         found = self._choice()
         if self.at < len(self._text):
-            raise BadPattern("a ) is without its (")
+            raise BadPattern("unmatched closing parenthesis")
         return found
 
     def _next(self) -> str:
         if self.at >= len(self._text):
-            raise BadPattern("it ends too early")
+            raise BadPattern("unexpected end of pattern")
         self.at += 1
         return self._text[self.at - 1]
 
@@ -122,20 +122,20 @@ class _Reader:
             case "$":
                 return _Characters(frozenset(END))
             case "*" | "+" | "?" | "{":
-                raise BadPattern(f"nothing stands before {character}")
+                raise BadPattern(f"nothing to repeat before {character}")
         return _Characters(frozenset(character.lower()))
 
     def _group(self) -> _Choice:
         self._has("?:")
         if self._has("?"):
-            raise BadPattern("it looks ahead or behind, or has options within")
+            raise BadPattern("lookahead, lookbehind and inline flags are not supported")
         self._depth += 1
         if self._depth > DEPTH_MAX:
-            raise BadPattern("its groups are nested too deeply")
+            raise BadPattern("groups are nested too deeply")
         found = self._choice()
         self._depth -= 1
         if not self._has(")"):
-            raise BadPattern("a ( is without its )")
+            raise BadPattern("missing closing parenthesis")
         return found
 
     def _escaped(self) -> _Characters:
@@ -151,13 +151,13 @@ class _Reader:
         while (character := self._next()) != "]":
             one = self._escaped() if character == "\\" else _Characters(frozenset(character))
             if one.is_other:
-                raise BadPattern("a class has its opposite within")
+                raise BadPattern("\\D, \\S and \\W are not supported inside a character class")
             if len(one.these) == 1 and self._begins_range():
                 [first], last = one.these, self._next()
                 if last == "\\":
                     last = self._next()
                 if not first <= last < "\x80":
-                    raise BadPattern(f"{first}-{last} is no range")
+                    raise BadPattern(f"bad character range {first}-{last}")
                 found |= {chr(number).lower() for number in range(ord(first), ord(last) + 1)}
             else:
                 found |= {each.lower() for each in one.these}
@@ -179,7 +179,7 @@ class _Reader:
         least, comma, most = numbers.partition(",")
         is_number = (least or "0").isdecimal() and (most or "0").isdecimal()
         if not closing or not is_number or not least + most or max(len(least), len(most)) > 3:
-            raise BadPattern("{ is followed by no number of up to three digits")
+            raise BadPattern("bad repeat count: expected {n} or {n,m} with up to three digits each")
         self.at += len(numbers) + 1
         if not comma:
             return int(least), int(least)
@@ -204,7 +204,7 @@ class _Places:
         """Compile *part* into NFA states that continue at state *then*, and return the entry state.
         Raises BadPattern if the NFA grows beyond *until* states."""
         if len(self.onward) > until:
-            raise BadPattern("it stands for too much")
+            raise BadPattern("the pattern is too complex")
         match part:
             case _Characters():
                 return self.add(part, then)

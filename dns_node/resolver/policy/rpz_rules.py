@@ -216,12 +216,12 @@ def read_pattern(node: Mapping[int, RRset]) -> tuple[RuleKey, Action]:
     """
     rrset = node.get(TXT)
     if rrset is None or len(rrset.rdatas) != 1:
-        raise BadRule("a pattern is one TXT record")
+        raise BadRule("a pattern rule must have exactly one TXT record")
     text, *target = _strings(rrset.rdatas[0])
     try:
         kind = TARGETS.get(parse_name(target[0].decode()) if target else ROOT)
         if kind is None or len(target) > 1:
-            raise BadRule("after the pattern stands an action, such as rpz-passthru")
+            raise BadRule("the pattern may only be followed by one action, such as rpz-passthru")
         NamePatterns((text.decode(),))
     except UnicodeDecodeError:
         raise BadRule("the pattern is not UTF-8") from None

@@ -142,7 +142,7 @@ class _Entries:
         if key in self._keys:
             why = "another rule has the same trigger"
         elif trigger == Trigger.PATTERN and len(self.patterns) >= PATTERNS_MAX:
-            why = f"there are {PATTERNS_MAX} patterns before it"
+            why = f"the limit of {PATTERNS_MAX} patterns is reached"
         if why:
             self._left_out.add(rule_text(self._apex, key), why)
             return False

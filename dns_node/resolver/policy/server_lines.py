@@ -48,7 +48,7 @@ def _dnsmasq(option: str, names: str | None, value: str) -> list[Found]:
     if option not in ("address", "server", "local") or names is None:
         raise LeftOut(f"the option {option[:40]} blocks no names")
     if option != "address" and value not in ("", "#"):
-        raise LeftOut("it names the server for a domain")
+        raise LeftOut("the line forwards a domain instead of blocking it")
     if option == "address" and value not in ("", "#") and not is_nowhere(value):
         raise LeftOut(OTHER_ADDRESS)
     keys = [key for name in names.split("/") for key in keys_of(name.strip("."), has_below=True)]
@@ -68,7 +68,7 @@ def _unbound(option: str, value: str) -> list[Found]:
     if option == "local-data" and (data := _DATA.fullmatch(value)):
         if data[2].upper() in ("A", "AAAA") and is_nowhere(data[3].strip()):
             return [Found(keys_of(data[1]))]
-        raise LeftOut("it gives the name records instead of blocking it")
+        raise LeftOut("the line gives the name records instead of blocking it")
     raise LeftOut(f"the option {option[:40]} blocks no names")
 
 

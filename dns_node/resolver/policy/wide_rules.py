@@ -17,7 +17,7 @@ from dns_node.wire.names import ROOT, labels, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
 TOO_WIDE: Final = (
-    "it stands for everything, or for a public suffix; only a rule of your own may do that"
+    "the rule matches everything, or a public suffix; only a rule of your own may do that"
 )
 _ABOUT_NAMES: Final = (Trigger.QNAME, Trigger.NSDNAME)
 _WILDCARD: Final = b"\1*"

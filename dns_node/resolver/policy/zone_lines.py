@@ -77,7 +77,7 @@ class ZoneLines:
             if self._apex == ROOT:
                 self._apex = self.origin
         elif what.upper() != "$TTL":
-            raise LeftOut(f"{what[:20]} is not followed in a list")
+            raise LeftOut(f"{what[:20]} is not supported in a block list")
         return []
 
     def _record(self, owner: str, rrtype: int, data: str) -> list[Found]:
@@ -112,7 +112,7 @@ class ZoneLines:
 def _check_trigger(key: RuleKey) -> None:
     match key[0]:
         case Trigger.CLIENT_IP:
-            raise LeftOut("only a rule of your own may be about clients")
+            raise LeftOut("only a rule of your own may match clients")
         case Trigger.QNAME | Trigger.NSDNAME if is_too_wide(key[1:]):
             raise LeftOut(TOO_WIDE)
         case Trigger.IP | Trigger.NSIP if key[1] < len(key[2:]) * 2:

@@ -76,7 +76,7 @@ class ResolverFiles:
             part = list(islice(entries, SLICE_ENTRIES))
             cache.load(part, self._clock.seconds())
         except Exception as error:
-            self._report("the cache of an earlier run can't be taken up", error)
+            self._report("the saved cache can't be loaded", error)
             return
         if part:
             self._clock.callLater(0, self._load_on, cache, entries)

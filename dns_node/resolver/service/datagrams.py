@@ -134,7 +134,7 @@ class Datagrams:
                 inquiry.near_misses += 1
                 if inquiry.near_misses >= NEAR_MISSES_MAX:
                     self.forget(inquiry)
-                    inquiry.on_failure("too many datagrams that are not the reply")
+                    inquiry.on_failure("too many datagrams that don't match the query")
                     return
         except BlockingIOError:
             return

@@ -133,7 +133,7 @@ def _zone_lines(
             yield from refusal_lines(asking)
         yield from _own_lines(ours)
     elif ours.name != qname:
-        yield f"our own zones lead on to {name_text(ours.name)}"
+        yield f"an alias in our own zones points to {name_text(ours.name)}"
 
 
 def _own_lines(ours: Reply) -> Iterator[str]:

@@ -50,7 +50,9 @@ def asking_in(settings: AnswerSettings, view_name: str) -> Asking:
     ]
     recursion = ANYONE if settings.recursion.texts or not alone else NOBODY
     made = msgspec.structs.replace(settings, views=Views(alone), query=ANYONE, recursion=recursion)
-    reason = "you named it" if view_name else "give from=ADDRESS or view=NAME to ask as another"
+    reason = (
+        "you named it" if view_name else "give from=ADDRESS or view=NAME to ask as another client"
+    )
     return Asking(Client(_LOCAL, 53, view_name=view_name), reason, made)
 
 

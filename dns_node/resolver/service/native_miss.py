@@ -120,7 +120,7 @@ class NativeMiss:
             if late:
                 self._hand_on(late)
         except Exception as error:
-            answering.report("what the core asked could not be answered", error)
+            answering.report("the native core's upstream replies could not be processed", error)
 
     @property
     def counts(self) -> tuple[int, int, int]:
@@ -163,7 +163,7 @@ class NativeMiss:
             self._give_back_all(rows)
             self._note_answers(rows)
         except Exception as error:
-            self._answering.report("the resolver could not be told what the core has learnt", error)
+            self._answering.report("native replies could not be copied to the RRset cache", error)
 
     def _note_answers(self, rows: "list[Row]") -> None:
         """Record the replies that the native core has resolved (*rows*) as successes in the server

@@ -125,7 +125,7 @@ class Asks:
         if flight is None or len(flight.tickets) >= FLIGHT_JOINERS_MAX:
             flight = _Flight(key, ask.server, client)
             if len(self._flights) >= FLIGHTS_MAX:
-                return self._refused(ask, flight, take, "too many queries are on their way")
+                return self._refused(ask, flight, take, "too many queries are in flight")
             is_first = not self._unanswered_of[ask.server, client]
             if not (self._has_room(ask.server) or is_first):
                 return self._refused(ask, flight, take, "too many queries wait for this server")

@@ -119,7 +119,7 @@ def make_list_table(apex: WireName, text: str, subject: str) -> bytes:
     rules = read_list(text, left_out)
     if not rules:
         why = f"; the first line that is left out: {left_out.example}" if left_out.count else ""
-        raise BadList(f"there are no names in it that a list may block{why}")
+        raise BadList(f"the list has no names that can be blocked{why}")
     _warn(left_out, subject)
     return make_table(apex, make_soa(int(time.time())), rules.items(), left_out)
 
@@ -165,8 +165,8 @@ class Feed(ABC):
             try:
                 wait_s = self.turn()
             except Exception as error:
-                _log.exception("a fault in the feed of the policy zone %s", self.name)
-                self._complain(f"a fault in the program ({error!r}); the log has more")
+                _log.exception("internal error while updating the policy zone %s", self.name)
+                self._complain(f"internal error ({error!r}); see the log")
                 wait_s = FAULT_RETRY_S
             time.sleep(wait_s)
 
@@ -362,7 +362,7 @@ class TransferFeed(Feed):
                 verify_zone(self.apex, PlainNodes(nodes))
                 return nodes
             except (BadTransfer, TransferError, InputError) as error:
-                _log.info("no IXFR of %s from %s: %s", self.name, primary, error)
+                _log.info("IXFR of %s from %s failed, trying AXFR: %s", self.name, primary, error)
         nodes = build_zone({}, transfer(self.apex, primary, key))
         verify_zone(self.apex, PlainNodes(nodes))
         return nodes

@@ -131,6 +131,6 @@ class PolicyProcess:
         _log.error("the process that feeds policy zones %s", what)
         self._failure = (
             f"policy zones are not updated: the process that feeds them {what}. They keep their "
-            "last rules. It is started again; the log has more if that fails."
+            "last rules. The process will be restarted; see the log if that fails."
         )
         self._timer = self._clock.callLater(RESTART_S, self._spawn)

@@ -195,7 +195,7 @@ class _Connection(Protocol):
                 inquiry.near_misses += 1
             if self._near_misses >= NEAR_MISSES_MAX:
                 self.replies = 0  # Prevents retries with this server.
-                self.fail("messages that are not the reply")
+                self.fail("too many messages that match no query")
 
     def _note_reply(self) -> None:
         took_s = self.streams.clock.seconds() - self._owes_since_s
@@ -322,7 +322,7 @@ class Streams:
         for connections in list(self._by_server.values()):
             for connection in list(connections):
                 connection.replies = 0
-                connection.fail("the worker stops")
+                connection.fail("the worker is shutting down")
 
     def _find(
         self, key: _Key, message_id: bytes, timeout_s: float, *, needs_new: bool = False

@@ -50,7 +50,7 @@ class HeaderDecoder:
         try:
             found, is_changed = self._decode(block)
         except IndexError:
-            raise HeaderError("a malformed header block") from None
+            raise HeaderError("malformed header block") from None
         if is_changed or len(self._known) >= _KNOWN_MAX:
             self._known.clear()
         if not is_changed:
@@ -70,7 +70,7 @@ class HeaderDecoder:
                 field = self._field(index)
             elif first & 0xE0 == 0x20:
                 if found:
-                    raise HeaderError("a change of the table's size behind a field")
+                    raise HeaderError("dynamic table size update after a header field")
                 size, at = _integer(block, at, 0x1F)
                 self._resize(size)
                 is_changed = True
@@ -95,7 +95,7 @@ class HeaderDecoder:
 
     def _field(self, index: int) -> tuple[bytes, bytes]:
         if not index:
-            raise HeaderError("a field without an index")
+            raise HeaderError("invalid table index 0")
         if index <= len(STATIC_FIELDS):
             return STATIC_FIELDS[index - 1]
         return self.entries[index - len(STATIC_FIELDS) - 1]
@@ -107,7 +107,7 @@ class HeaderDecoder:
 
     def _resize(self, octets_max: int) -> None:
         if octets_max > TABLE_OCTETS_MAX:
-            raise HeaderError("a larger table than allowed")
+            raise HeaderError("dynamic table size exceeds the limit")
         self._octets_max = octets_max
         self._evict()
 
@@ -133,7 +133,7 @@ def _integer(block: bytes, at: int, mask: int) -> tuple[int, int]:
             return number, at
         shift += 7
         if shift > 21:
-            raise HeaderError("an integer that is too large")
+            raise HeaderError("integer too large")
 
 
 def _decode_text(octets: bytes) -> bytes:
@@ -143,7 +143,7 @@ def _decode_text(octets: bytes) -> bytes:
         part, state, is_complete = _steps.get(state | octet) or _compute_step(state | octet)
         parts.append(part)
     if not is_complete:
-        raise HeaderError("a Huffman code that is cut short")
+        raise HeaderError("truncated Huffman code")
     return b"".join(parts)
 
 
@@ -163,7 +163,7 @@ def _compute_step(key: int) -> tuple[bytes, int, bool]:
     for half in (key >> 4 & 15, key & 15):
         state, flags, letter = HUFFMAN_TABLE[state * 16 + half]
         if flags & HUFFMAN_FAIL:
-            raise HeaderError("no Huffman code")
+            raise HeaderError("invalid Huffman code")
         if flags & HUFFMAN_EMIT_SYMBOL:
             text.append(letter)
     step = _steps[key] = bytes(text), state << 8, bool(flags & HUFFMAN_COMPLETE)
@@ -175,7 +175,7 @@ def _string(block: bytes, at: int) -> tuple[bytes, int]:
     size, at = (first & 0x7F, at + 1) if first & 0x7F < 0x7F else _integer(block, at, 0x7F)
     end = at + size
     if end > len(block):
-        raise HeaderError("a string that is cut short")
+        raise HeaderError("truncated string")
     octets = block[at:end]
     if first & 0x80:
         octets = _decode_short(octets) if size <= _SHORT_OCTETS else _decode_text(octets)

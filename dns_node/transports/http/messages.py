@@ -89,5 +89,5 @@ def read_size(fields: dict[bytes, bytes]) -> int | None:
     if (size := fields.get(b"content-length")) is None:
         return None
     if not size.isdigit():
-        raise ValueError("the Content-Length is no number")
+        raise ValueError("Content-Length is not a number")
     return int(size) if len(size) < 19 else _HUGE

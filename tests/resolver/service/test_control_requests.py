@@ -104,7 +104,7 @@ def test_why_tells_the_way_of_a_question_and_what_it_costs(pair):
     server, worker = pair
     told = "\n".join(run(worker, "why", name="away.ours.", type=A, is_fresh=False)["lines"])
     assert "zone ours. of this cluster contains it" in told
-    assert "our own zones lead on to web.example." in told
+    assert "an alias in our own zones points to web.example." in told
     assert f"{server.port}" in told, "the server that was asked"
     assert "of 50 queries" in told and "answer: NOERROR" in told and "192.0.2.1" in told
     again = "\n".join(run(worker, "why", name="web.example.", type=A, is_fresh=False)["lines"])
