@@ -18,7 +18,8 @@ from dns_node.cluster.operations.zones import DropZone
 from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.features.transfers.catalog_zone import CatalogUpdater
 from dns_node.features.transfers.processes.current_views import CurrentViews, FixedViews
-from dns_node.features.transfers.processes.notifier import Notifier, NotifyOrders
+from dns_node.features.transfers.processes.exchange_control import NotifyOrders
+from dns_node.features.transfers.processes.notifier import Notifier
 from dns_node.features.transfers.view_serials import ViewSerials
 from dns_node.integrations.backends.ledger import Ledger
 from dns_node.integrations.backends.store_source import StoreSource

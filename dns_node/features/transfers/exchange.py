@@ -1,20 +1,32 @@
 """Manages the exchange process, which talks to other DNS servers, and applies the updates it
 forwards."""
 
-import base64
 import socket
 from collections import OrderedDict
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, Final
 
+import msgspec
 from twisted.internet.defer import ensureDeferred
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.features.transfers.dynamic_update import update
 from dns_node.features.transfers.notify import NotifiedServers, allows_transfers
+from dns_node.features.transfers.processes.copy_list import plain_keys
 from dns_node.features.transfers.processes.current_views import FixedViews
+from dns_node.features.transfers.processes.exchange_control import (
+    AccessPart,
+    ConfigureNotify,
+    ExchangeCommand,
+    ExchangeReport,
+    Notified,
+    RequestCounts,
+    SecondaryReport,
+    UpdatePart,
+    UpdateResult,
+)
 from dns_node.features.transfers.processes.messages import SOCKET, ExchangeOutcome
 from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.service.access.rules import known_rules
@@ -26,11 +38,11 @@ from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.status import NodeStatus, reports
 from dns_node.service.workers import Workers
+from dns_node.system.typed_messages import parse_message
 from dns_node.system.unix_socket import bind_privately
 from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
 from dns_node.wire.codes import SERVFAIL
 from dns_node.wire.messages import BULK_LIMITS, parse
-from dns_node.wire.names import name_text
 from dns_node.wire.tsig import TsigKey
 
 SUBJECT: Final = "transfers"
@@ -108,7 +120,10 @@ class TransferServer:
         orders = pid, self._notices.orders(may_transfer=self.may_transfer())
         if pid is not None and orders != self._notice_orders:
             self._notice_orders = orders
-            self._processes.tell(SUBJECT, {"notify": orders[1]})
+            self._send(ConfigureNotify(orders[1]))
+
+    def _send(self, command: ExchangeCommand) -> None:
+        self._processes.tell(SUBJECT, msgspec.to_builtins(command))
 
     def may_transfer(self) -> bool:
         """Return whether a rule allows somebody to transfer zones."""
@@ -147,41 +162,42 @@ class TransferServer:
     def _tell(self, keys: list[TsigKey], rules: Iterable[str]) -> None:
         parts = [keys[at : at + KEYS_PER_PART] for at in range(0, len(keys), KEYS_PER_PART)] or [[]]
         for number, part in enumerate(parts):
-            self._processes.tell(SUBJECT, {
-                "first": not number,
-                "keys": [_row(key) for key in part],
-                "rules": [] if number else list(rules),
-                "last": number == len(parts) - 1,
-            })  # fmt: skip
+            is_first, is_last = number == 0, number == len(parts) - 1
+            own_rules = tuple(rules) if is_first else ()
+            self._send(AccessPart(plain_keys(part), own_rules, is_first, is_last))
 
     # ---- requests from other servers
 
     def _take(self, _name: str, message: dict[str, Any]) -> None:
-        for zone, address in message.get("notified", {}).items():
-            self._zones.check(zone, address)
-        if "counts" in message:
-            self._counts = message["counts"]
-        if "secondary" in message:
-            self._notices.take(message)
-        if "ask" not in message:
-            return
-        number = message["ask"]
+        match parse_message(message, ExchangeReport):
+            case UpdatePart() as part:
+                self._take_update(part)
+            case Notified(zones):
+                for zone, address in zones.items():
+                    self._zones.check(zone, address)
+            case RequestCounts(counts):
+                self._counts = counts
+            case SecondaryReport() as report:
+                self._notices.take(report)
+
+    def _take_update(self, part: UpdatePart) -> None:
+        number = part.number
         octets = self._parts.setdefault(number, bytearray())
-        octets += base64.b64decode(message["octets"])
-        if message["last"]:
+        octets += part.octets
+        if part.is_last:
             del self._parts[number]
-            done = ensureDeferred(self._carry_out(bytes(octets), message))
+            done = ensureDeferred(self._carry_out(bytes(octets), part))
             done.addErrback(lambda failure: self._fail(failure))
             done.addCallback(lambda outcome: self._answer(number, outcome))
         elif len(self._parts) > UNFINISHED_MAX:
             self._parts.popitem(last=False)
 
-    async def _carry_out(self, octets: bytes, asked: dict[str, Any]) -> ExchangeOutcome:
+    async def _carry_out(self, octets: bytes, asked: UpdatePart) -> ExchangeOutcome:
         message = parse(octets, BULK_LIMITS)
-        actor = self._find_actor(asked["account"], asked["address"])
+        actor = self._find_actor(asked.account, asked.address)
         wait = self._api.settings.transfers.update_wait
         try:
-            return await update(self._api.store, actor, octets, message, wait, asked["view"])
+            return await update(self._api.store, actor, octets, message, wait, asked.view_name)
         except DnsNodeError as error:
             return ExchangeOutcome(SERVFAIL, str(error))
 
@@ -200,9 +216,7 @@ class TransferServer:
         return ExchangeOutcome(SERVFAIL, "a fault in the program")
 
     def _answer(self, number: int, outcome: ExchangeOutcome) -> None:
-        self._processes.tell(SUBJECT, {
-            "ask": number, "rcode": outcome.rcode, "reason": outcome.reason, "info": outcome.info,
-        })  # fmt: skip
+        self._send(UpdateResult(number, outcome.rcode, outcome.reason, outcome.info))
 
     @alarm_check(may_begin=has_work)
     def problems(self) -> dict[str, str]:
@@ -216,7 +230,3 @@ class TransferServer:
     def stop(self) -> None:
         """Stop the exchange process."""
         self._processes.look({})
-
-
-def _row(key: TsigKey) -> list[str]:
-    return [name_text(key.name), name_text(key.algorithm), base64.b64encode(key.secret).decode()]

@@ -1,14 +1,14 @@
 """Selects the secondary servers that receive NOTIFY, and tracks how up to date they are."""
 
 import time
-from contextlib import suppress
-from typing import Any
-
-import msgspec
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.config.secondary_servers import SERVERS_MAX
 from dns_node.features.statistics.readings import Readings
+from dns_node.features.transfers.processes.exchange_control import (
+    NotifyOrders,
+    SecondaryReport,
+)
 from dns_node.service.access.rules import known_rules
 from dns_node.service.node import NodeApi
 from dns_node.service.status import NodeStatus, reports
@@ -30,8 +30,8 @@ class NotifiedServers:
         """Return the progress of the secondary servers that this node notifies."""
         return tuple(self._states)
 
-    def orders(self, *, may_transfer: bool) -> dict[str, Any]:
-        """Return the exchange process's `NotifyOrders` as JSON values. *may_transfer* says whether
+    def orders(self, *, may_transfer: bool) -> NotifyOrders:
+        """Return the NOTIFY configuration for the exchange process. *may_transfer* says whether
         any rule allows zone transfers."""
         settings = self._api.settings
         log = self._member.log
@@ -44,23 +44,22 @@ class NotifiedServers:
             for entry in settings.nodes.values()
             for address in (entry.raft_loc, *entry.query_loc)
         }
-        return {
-            "is_leading": is_leading,
-            "servers": list(settings.transfers.notify[:SERVERS_MAX]),
-            "has_ns": settings.transfers.notify_ns and may_transfer,
-            "own": sorted(own)[:SERVERS_MAX],
-            "sources": self._api.sources.addresses,
-        }
+        return NotifyOrders(
+            is_leading=is_leading,
+            servers=tuple(settings.transfers.notify[:SERVERS_MAX]),
+            has_ns=settings.transfers.notify_ns and may_transfer,
+            own=tuple(sorted(own)[:SERVERS_MAX]),
+            sources=self._api.sources.addresses,
+        )
 
-    def take(self, message: dict[str, Any]) -> None:
+    def take(self, report: SecondaryReport) -> None:
         """Receive the state of one secondary server from the exchange process. The states arrive as
         a series of messages, and replace the result of `states` when the last one has arrived."""
-        if message["first"]:
+        if report.is_first:
             self._coming = []
-        with suppress(msgspec.ValidationError):
-            if message["secondary"] is not None:
-                self._coming.append(msgspec.convert(message["secondary"], SecondaryState))
-        if message["last"]:
+        if report.state is not None:
+            self._coming.append(report.state)
+        if report.is_last:
             self._states = self._coming[:SERVERS_SHOWN]
 
     def problems(self) -> dict[str, str]:

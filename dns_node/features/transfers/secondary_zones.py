@@ -15,13 +15,17 @@ from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.statistics.cluster_statistics import MemberReadings
 from dns_node.features.statistics.readings import Readings
 from dns_node.features.transfers.processes.copy_list import (
+    CheckEnded,
     CheckZone,
     CopyCommand,
     CopyList,
+    CopyReport,
     Follow,
     ListedCopy,
+    RefreshStatus,
     StaleZones,
     Taken,
+    Transferred,
     plain_keys,
     write_list,
 )
@@ -35,6 +39,7 @@ from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.status import NodeStatus, reports
+from dns_node.system.typed_messages import parse_message
 from dns_node.transfers.secondary_zone_state import CopyState, read_states, stamp_of
 from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
 from dns_node.wire.key_names import key_text, spell_key
@@ -127,15 +132,15 @@ class SecondaryZones:
         return [key for key in found if key is not None]
 
     def _take(self, _name: str, message: dict[str, Any]) -> None:
-        match message:
-            case {"take": int() as number, "path": str() as path}:
+        match parse_message(message, CopyReport):
+            case Transferred(number, path):
                 done = ensureDeferred(self._log.take(Path(path)))
                 done.addErrback(self._fail, "taking copied zones")
                 done.addCallback(lambda why: self._answer(number, why))
-            case {"alarms": dict() as alarms, "stale": stale}:
+            case RefreshStatus(alarms, stale):
                 self._alarms = alarms
                 self._stale = stale if self._is_leading else None
-            case {"ended": int() as number, "why": str() as why}:
+            case CheckEnded(number, why):
                 if (asked := self._asked.pop(number, None)) is not None:
                     asked.callback(why)
 

@@ -25,9 +25,10 @@ from dns_node.dns.answer.respond import Client, answer_settings, respond
 from dns_node.features.aliases.refresh import AliasRefresher
 from dns_node.features.transfers.catalog_zone import CatalogUpdater
 from dns_node.features.transfers.processes.current_views import CurrentViews
+from dns_node.features.transfers.processes.exchange_control import NotifyOrders
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones
 from dns_node.features.transfers.processes.messages import FramedPart, RelayedRequest
-from dns_node.features.transfers.processes.notifier import Notifier, NotifyOrders
+from dns_node.features.transfers.processes.notifier import Notifier
 from dns_node.features.transfers.processes.outgoing import OutgoingTransfers
 from dns_node.features.transfers.processes.responder import KeysAndRules, Responder
 from dns_node.integrations.backends.ledger import Ledger

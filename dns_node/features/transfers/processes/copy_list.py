@@ -1,4 +1,4 @@
-"""The list of secondary zones, and the commands that the node sends to the process that transfers
+"""The list of secondary zones, and the messages between the node and the process that transfers
 them."""
 
 import base64
@@ -128,3 +128,27 @@ class Taken(msgspec.Struct, frozen=True, tag_field="do", tag="taken"):
 
 
 CopyCommand = Follow | CheckZone | StaleZones | Taken
+
+
+class Transferred(msgspec.Struct, frozen=True):
+    """Asks the node to commit the handover file at *path*, and to reply with `Taken`."""
+
+    number: int = msgspec.field(name="take")
+    path: str
+
+
+class RefreshStatus(msgspec.Struct, frozen=True):
+    """The *alarms* by zone name, and the contents of `StaleZones` if they are known."""
+
+    alarms: dict[str, str]
+    stale: dict[str, float] | None
+
+
+class CheckEnded(msgspec.Struct, frozen=True):
+    """The result of the `CheckZone` with this *number*: *why* it failed, or ''."""
+
+    number: int = msgspec.field(name="ended")
+    why: str
+
+
+CopyReport = Transferred | RefreshStatus | CheckEnded

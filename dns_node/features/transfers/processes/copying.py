@@ -10,8 +10,7 @@ Its startup parameters are passed in the environment (see `system.process`)::
 
 The list of zones is passed in a file (`copy_list`), because control messages are limited in size;
 TSIG keys are sent only over the control channel.  The node sends a `CopyCommand`, and receives
-``{"take": 1, "path": "/…"}``, ``{"alarms": {…}, "stale": {…} or null}``, and ``{"ended": 1, "why":
-""}`` after a numbered check.  The names of expired zones are written to a file (`expired_zones`).
+a `CopyReport`.  The names of expired zones are written to a file (`expired_zones`).
 """
 
 import asyncio
@@ -24,7 +23,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from itertools import count, islice
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 
@@ -33,11 +32,14 @@ from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.dns.zone.owner import is_listed_as, primary_serial
 from dns_node.features.transfers.processes.copies import Copies, ZoneProgress
 from dns_node.features.transfers.processes.copy_list import (
+    CheckEnded,
     CheckZone,
     CopyCommand,
     Follow,
+    RefreshStatus,
     StaleZones,
     Taken,
+    Transferred,
     parse_keys,
     read_list,
 )
@@ -54,6 +56,7 @@ from dns_node.store.reader import LmdbReader
 from dns_node.store.shared_store import SharedStore
 from dns_node.system import pipe
 from dns_node.system.process import init_helper
+from dns_node.system.typed_messages import parse_message, send_message
 from dns_node.transfers.client import Primary, TransferError
 from dns_node.transfers.refresh import Version
 from dns_node.transfers.secondary_zone_state import read_states, write_states
@@ -131,7 +134,7 @@ class Copying:
             stale = self._copies.stale(now_s)
             names = None if stale is None else {name_text(apex): s for apex, s in stale.items()}
             alarms = dict(islice(self._copies.alarms(now_s), ALARMS_MAX))
-            pipe.send(self._channel, {"alarms": alarms, "stale": names})
+            send_message(self._channel, RefreshStatus(alarms, names))
         if now_s - self._written_s >= WRITE_S + len(self._copies.zones) / ZONES_PER_WRITE_S:
             self._written_s = now_s
             states = self._copies.states(now_s, time.time_ns() // 1_000_000)
@@ -172,7 +175,7 @@ class Copying:
         finally:
             copy.is_busy = False
         for number in asked:
-            pipe.send(self._channel, {"ended": number, "why": why[:1000]})
+            send_message(self._channel, CheckEnded(number, why[:1000]))
 
     async def _check_with(self, copy: ZoneProgress, is_forced: bool) -> str:
         """Try each primary in turn.  Return '' on success, otherwise the reasons for the
@@ -256,7 +259,7 @@ class Copying:
         future: asyncio.Future[str] = asyncio.get_running_loop().create_future()
         self._taking[number] = future
         try:
-            if not pipe.send(self._channel, {"take": number, "path": str(path)}):
+            if not send_message(self._channel, Transferred(number, str(path))):
                 return "the node has too much to do"
             return await asyncio.wait_for(future, TAKE_S)
         except TimeoutError:
@@ -270,12 +273,12 @@ class Copying:
     def _follow_node(self) -> None:
         while (message := pipe.receive(self._channel)) is not None:
             try:
-                self._run_command(msgspec.convert(message, CopyCommand), time.monotonic())
+                self._run_command(message, time.monotonic())
             except (OSError, ValueError, KeyError, msgspec.ValidationError):
                 _log.exception("a message of the node can't be read")
 
-    def _run_command(self, command: CopyCommand, now_s: float) -> None:
-        match command:
+    def _run_command(self, message: dict[str, Any], now_s: float) -> None:
+        match parse_message(message, CopyCommand):
             case Follow(keys, is_leading):
                 wanted, self._fetcher.limits = read_list(self._directory, parse_keys(keys))
                 self._copies.lead(is_leading, now_s)
@@ -285,7 +288,7 @@ class Copying:
             case CheckZone(name, address, number):
                 is_copied = self._copies.tell(parse_name(name), address, now_s, number)
                 if number and not is_copied:
-                    pipe.send(self._channel, {"ended": number, "why": f"{name} is not copied here"})
+                    send_message(self._channel, CheckEnded(number, f"{name} is not copied here"))
             case StaleZones(stale):
                 ages_s = {parse_name(name): age_s for name, age_s in stale.items()}
                 self._copies.hear(ages_s, now_s)

@@ -12,14 +12,13 @@ from collections.abc import Callable, Iterator, Mapping
 from itertools import islice
 from typing import Final
 
-import msgspec
-
 from dns_node.config.secondary_servers import parse_secondary
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.views import NO_VIEWS
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
 from dns_node.features.transfers.processes.asking import Asker
 from dns_node.features.transfers.processes.current_views import CurrentViews
+from dns_node.features.transfers.processes.exchange_control import NotifyOrders
 from dns_node.features.transfers.processes.name_servers import NameServerAddresses, is_own_address
 from dns_node.store.history import parse_outline
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
@@ -45,21 +44,6 @@ ZONES_AT_ONCE: Final = 500
 PORT: Final = 53
 
 _log = logging.getLogger("dns_node.exchange")
-
-
-class NotifyOrders(msgspec.Struct, frozen=True):
-    """The notifier's configuration, sent by the node.
-
-    *servers* is the setting `transfers.notify`. With *has_ns*, the servers in NS records are
-    notified too, except for the cluster members' addresses (*own*). *sources* are the local
-    addresses to send from (see `Sources.addresses`).
-    """
-
-    is_leading: bool = False
-    servers: tuple[str, ...] = ()
-    has_ns: bool = False
-    own: tuple[str, ...] = ()
-    sources: tuple[tuple[str, ...], ...] = ()
 
 
 class Notifier:

@@ -8,24 +8,11 @@ Its startup parameters are passed in the environment (see `system.process`)::
     {"parent": PID, "channel": 7, "data_dir": "/…", "node": "0",
      "log_level": "info", "log_format": "text"}
 
-The node sends keys and rules over the control channel, in parts because messages are limited in
-size.  A part with ``first`` starts a new set, and one with ``last`` activates it::
-
-    {"first": true, "keys": [["name.", "hmac-sha256.", "BASE64"]], "rules": [], "last": true}
-
-An update is sent to the node in parts, ``{"ask": 1, "octets": "BASE64", "address": "…", "account":
-"…", "view": "", "last": true}``; the node replies with ``{"ask": 1, "rcode": 0, "reason": "",
-"info": 0}``.
-
-Incoming NOTIFY messages are reported as ``{"notified": {"example.com.": "192.0.2.1"}}``.  Workers
-connect to a socket in the data directory (`messages`).
-
-``{"notify": {…}}`` configures outgoing NOTIFY (`notifier.NotifyOrders`).  The state of each
-secondary server is reported as ``{"secondary": {…}, "first": true, "last": true}``.
+The node talks to it over the control channel (`exchange_control`).  Workers connect to a socket in
+the data directory (`messages`).
 """
 
 import asyncio
-import base64
 import contextlib
 import logging
 import os
@@ -35,12 +22,21 @@ from collections import Counter
 from collections.abc import AsyncGenerator
 from itertools import count
 from pathlib import Path
-from typing import Any, Final
-
-import msgspec
+from typing import Final
 
 from dns_node.diagnostics import logs
+from dns_node.features.transfers.processes.copy_list import parse_keys
 from dns_node.features.transfers.processes.current_views import CurrentViews
+from dns_node.features.transfers.processes.exchange_control import (
+    AccessPart,
+    ConfigureNotify,
+    ExchangeCommand,
+    Notified,
+    RequestCounts,
+    SecondaryReport,
+    UpdatePart,
+    UpdateResult,
+)
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones
 from dns_node.features.transfers.processes.incoming_notify import NoticeIntake
 from dns_node.features.transfers.processes.messages import (
@@ -51,7 +47,7 @@ from dns_node.features.transfers.processes.messages import (
     RelayedRequest,
     parse_request,
 )
-from dns_node.features.transfers.processes.notifier import Notifier, NotifyOrders
+from dns_node.features.transfers.processes.notifier import Notifier
 from dns_node.features.transfers.processes.outgoing import OutgoingTransfers
 from dns_node.features.transfers.processes.responder import (
     Asked,
@@ -62,12 +58,11 @@ from dns_node.features.transfers.processes.responder import (
 from dns_node.store.shared_store import SharedStore
 from dns_node.system import pipe
 from dns_node.system.process import init_helper
+from dns_node.system.typed_messages import parse_message, send_message
 from dns_node.system.unix_socket import bind_privately
 from dns_node.transfers.secondary_state import SecondaryState
 from dns_node.transports.framing import frame
 from dns_node.wire.codes import SERVFAIL
-from dns_node.wire.names import parse_name
-from dns_node.wire.tsig import TsigKey
 
 NICENESS: Final = 5
 """Run at a lower priority than the workers that answer queries."""
@@ -111,7 +106,7 @@ class Exchange:
         told: Counter[str] = Counter()
         while True:
             counts = self._responder.counts + self._transfers.counts
-            if counts != told and pipe.send(self._channel, {"counts": counts}):
+            if counts != told and send_message(self._channel, RequestCounts(counts)):
                 told = counts
             await asyncio.sleep(COUNTS_S)
 
@@ -163,27 +158,26 @@ class Exchange:
 
     def _follow_node(self) -> None:
         while (message := pipe.receive(self._channel)) is not None:
-            if "ask" in message:
-                future = self._asked.pop(message["ask"], None)
-                if future is not None and not future.done():
-                    outcome = ExchangeOutcome(message["rcode"], message["reason"], message["info"])
-                    future.set_result(outcome)
-            elif "keys" in message:
-                self._learn(message)
-            elif "notify" in message:
-                self._notifier.obey(msgspec.convert(message["notify"], NotifyOrders))
+            match parse_message(message, ExchangeCommand):
+                case UpdateResult(number, rcode, reason, info):
+                    future = self._asked.pop(number, None)
+                    if future is not None and not future.done():
+                        future.set_result(ExchangeOutcome(rcode, reason, info))
+                case AccessPart() as part:
+                    self._learn(part)
+                case ConfigureNotify(orders):
+                    self._notifier.obey(orders)
 
-    def _learn(self, message: dict[str, Any]) -> None:
-        if message["first"]:
-            self._coming = KeysAndRules(rules=tuple(message["rules"]))
-        for name, algorithm, secret in message["keys"]:
-            key = TsigKey(parse_name(name), parse_name(algorithm), base64.b64decode(secret))
+    def _learn(self, part: AccessPart) -> None:
+        if part.is_first:
+            self._coming = KeysAndRules(rules=part.rules)
+        for key in parse_keys(part.keys).values():
             self._coming.keys[key.name] = key
-        if message["last"]:
+        if part.is_last:
             self._responder.access = self._coming
 
     def _tell_notices(self, zones: dict[str, str]) -> None:
-        pipe.send(self._channel, {"notified": zones})
+        send_message(self._channel, Notified(zones))
 
     def _tell_states(self, states: list[SecondaryState]) -> None:
         """Send the states of the secondary servers to the node if they have changed."""
@@ -191,12 +185,8 @@ class Exchange:
             return
         self._told = states
         for number, state in enumerate(states or [None]):
-            is_sent = pipe.send(self._channel, {
-                "secondary": msgspec.to_builtins(state),
-                "first": not number,
-                "last": number >= len(states) - 1,
-            })  # fmt: skip
-            if not is_sent:
+            report = SecondaryReport(state, is_first=not number, is_last=number >= len(states) - 1)
+            if not send_message(self._channel, report):
                 self._told = None
 
     async def _pass_on(self, asked: Asked, view_name: str) -> ExchangeOutcome:
@@ -204,16 +194,18 @@ class Exchange:
         number, octets, actor = next(self._numbers), asked.request.octets, asked.actor
         future: asyncio.Future[ExchangeOutcome] = asyncio.get_running_loop().create_future()
         self._asked[number] = future
+        account = actor.name if actor.account is not None else None
         for at in range(0, len(octets), PART_OCTETS):
-            is_sent = pipe.send(self._channel, {
-                "ask": number,
-                "octets": base64.b64encode(octets[at : at + PART_OCTETS]).decode(),
-                "address": actor.address,
-                "account": actor.name if actor.account is not None else None,
-                "view": view_name,
-                "last": at + PART_OCTETS >= len(octets),
-            })  # fmt: skip
-            if not is_sent:
+            end = at + PART_OCTETS
+            part = UpdatePart(
+                number,
+                octets[at:end],
+                actor.address,
+                account,
+                view_name,
+                is_last=end >= len(octets),
+            )
+            if not send_message(self._channel, part):
                 del self._asked[number]
                 return ExchangeOutcome(SERVFAIL, "too much to do; try again")
         try:

@@ -1,0 +1,83 @@
+"""The messages between the node and the exchange process."""
+
+import msgspec
+
+from dns_node.transfers.secondary_state import SecondaryState
+
+
+class AccessPart(msgspec.Struct, frozen=True):
+    """Some of the TSIG *keys* (see `plain_keys`). The first part starts a new set and has the
+    access *rules*; the last part activates the set."""
+
+    keys: list[list[str]]
+    rules: tuple[str, ...]
+    is_first: bool = msgspec.field(name="first")
+    is_last: bool = msgspec.field(name="last")
+
+
+class NotifyOrders(msgspec.Struct, frozen=True):
+    """The notifier's configuration, sent by the node.
+
+    *servers* is the setting `transfers.notify`. With *has_ns*, the servers in NS records are
+    notified too, except for the cluster members' addresses (*own*). *sources* are the local
+    addresses to send from (see `Sources.addresses`).
+    """
+
+    is_leading: bool = False
+    servers: tuple[str, ...] = ()
+    has_ns: bool = False
+    own: tuple[str, ...] = ()
+    sources: tuple[tuple[str, ...], ...] = ()
+
+
+class ConfigureNotify(msgspec.Struct, frozen=True):
+    """Replaces the configuration of outgoing NOTIFY."""
+
+    orders: NotifyOrders = msgspec.field(name="notify")
+
+
+class UpdateResult(msgspec.Struct, frozen=True):
+    """The fields of the `ExchangeOutcome` of the update with this *number*."""
+
+    number: int = msgspec.field(name="ask")
+    rcode: int
+    reason: str
+    info: int
+
+
+ExchangeCommand = UpdateResult | AccessPart | ConfigureNotify
+
+
+class UpdatePart(msgspec.Struct, frozen=True):
+    """A part of the DNS UPDATE with this *number*, from the client at *address*. *account* is None
+    if the update is not signed."""
+
+    number: int = msgspec.field(name="ask")
+    octets: bytes
+    address: str
+    account: str | None
+    view_name: str = msgspec.field(name="view")
+    is_last: bool = msgspec.field(name="last")
+
+
+class Notified(msgspec.Struct, frozen=True):
+    """The zones for which a NOTIFY has arrived, each with the address of the sender."""
+
+    zones: dict[str, str] = msgspec.field(name="notified")
+
+
+class RequestCounts(msgspec.Struct, frozen=True):
+    """The number of requests so far, by kind."""
+
+    counts: dict[str, int]
+
+
+class SecondaryReport(msgspec.Struct, frozen=True):
+    """One in a series of the states of all secondary servers; None if there is no server."""
+
+    state: SecondaryState | None = msgspec.field(name="secondary")
+    is_first: bool = msgspec.field(name="first")
+    is_last: bool = msgspec.field(name="last")
+
+
+ExchangeReport = UpdatePart | Notified | RequestCounts | SecondaryReport
