@@ -23,8 +23,8 @@ UNKNOWN_S: Final = 5.0
 
 
 def look_up_more(state: ResolutionState, delegation: Delegation, depth: int) -> Subtask[bool]:
-    """Resolve the pending name server names of *delegation* until a new address is found. Return
-    whether an address was added. Raises BudgetExceeded."""
+    """Look up the name servers of *delegation* that have no address yet, until a new address is
+    found. Return whether one was found. Raises BudgetExceeded."""
     limits = state.resolver.settings.limits
     if depth >= limits.depth_max:
         state.step("too many delegations depend on other delegations")
@@ -38,25 +38,24 @@ def look_up_more(state: ResolutionState, delegation: Delegation, depth: int) -> 
         at = state.resolver.rng(16) % len(delegation.pending)
         name = delegation.pending.pop(at)
         known = len(delegation.servers)
-        yield from _find(state, delegation, name, depth)
+        yield from _look_up_addresses(state, delegation, name, depth)
         if len(delegation.servers) > known:
             return True
     return False
 
 
-def _find(
+def _look_up_addresses(
     state: ResolutionState, delegation: Delegation, name: WireName, depth: int
 ) -> Subtask[None]:
-    """Look up the addresses of *name*."""
     settings, now_s = state.resolver.settings, state.now_s
     enclosing = state.delegations.deepest(name, now_s)
     found: list[NameServer] = []
     if enclosing is not None and name not in state.doubted:
         found += enclosing.glue.get(name, ())
     is_certain = True
-    for qtype, does in ((A, settings.does_ipv4), (AAAA, settings.does_ipv6)):
+    for qtype, is_enabled in ((A, settings.does_ipv4), (AAAA, settings.does_ipv6)):
         question = Question(name, qtype)
-        if not does or found:
+        if not is_enabled or found:
             continue
         if question in state.in_progress:
             # Only the name server itself could supply its address.
@@ -97,8 +96,8 @@ def servers_of(
                 if not is_host_address(rdata):
                     continue
                 server = Server(address_text(rdata), settings.server_port)
-                leads_here = is_of_this_host(rdata) and not is_ours or resolver.is_own(server)
-                if leads_here and not resolver.local_name_servers.lists(server.address):
+                is_local = is_of_this_host(rdata) and not is_ours or resolver.is_own(server)
+                if is_local and not resolver.local_name_servers.lists(server.address):
                     state.step(f"{server.address} is this host: not asked (local_name_servers)")
                     continue
                 found.append(resolver.name_servers.of(server))
@@ -122,8 +121,8 @@ def doubt_glue(state: ResolutionState, delegation: Delegation) -> None:
 def retry_absent(delegation: Delegation, now_s: float) -> None:
     """Queue the name servers that have no known address for another lookup, if their retry time has
     passed."""
-    over = [name for name, until_s in delegation.absent.items() if until_s <= now_s]
-    for name in over:
+    due = [name for name, until_s in delegation.absent.items() if until_s <= now_s]
+    for name in due:
         del delegation.absent[name]
         delegation.pending.append(name)
 

@@ -37,7 +37,7 @@ from dns_node.wire.rrset import WireName
 BOGUS_RETRIES_MAX: Final = 2
 """How many more servers are asked after a bogus response."""
 
-_BESIDE_ANSWER: Final = frozenset((
+_CODES_ON_SUCCESS: Final = frozenset((
     UNSUPPORTED_DNSKEY_ALGORITHM, UNSUPPORTED_DS_DIGEST_TYPE, DNSSEC_INDETERMINATE,
     SIGNATURE_EXPIRED_BEFORE_VALID, UNSUPPORTED_NSEC3_ITERATIONS_VALUE, SYNTHESIZED,
     NEGATIVE_TRUST_ANCHOR, *BLOCKING_CODES,
@@ -54,13 +54,13 @@ def resolve(state: ResolutionState) -> Subtask[Outcome]:
     try:
         outcome = yield from _follow(state)
     except BudgetExceeded as error:
-        _explain_excess(state, error)
+        _explain_budget_error(state, error)
         outcome = None
     except Exception:
         _note_failure(state)  # A bug also counts as a failure for the client.
         raise
     if outcome is not None:
-        if _is_withheld(state, outcome):
+        if _fails_sentinel(state, outcome):
             state.step("the root key sentinel does not match (RFC 8509)")
             return Outcome(SERVFAIL, steps=tuple(state.steps or ()))
         return outcome
@@ -93,23 +93,22 @@ def resolve_at_once(state: ResolutionState) -> Outcome | None:
 
 
 def look_ahead(state: ResolutionState) -> Subtask[Outcome]:
-    """Resolve `state.sought`, a later name in the alias chain, while an expired alias before it is
-    still being refreshed. A stale answer (`resolve_at_once`) then finds that name in the cache.
-    Raises BudgetExceeded."""
+    """Resolve an alias target (`state.sought`) early, while the expired alias that points to it is
+    still being refreshed. If a stale answer is needed, the target is then already cached. Raises
+    BudgetExceeded."""
     state.step(f"the alias has no answer yet: looking up {question_text(state.sought)} meanwhile")
     outcome = yield from _follow(state)
     return outcome or Outcome(SERVFAIL)
 
 
-def _explain_excess(state: ResolutionState, error: BudgetExceeded) -> None:
+def _explain_budget_error(state: ResolutionState, error: BudgetExceeded) -> None:
     is_time = error.limit == "time_max_s"
     state.explain(NO_REACHABLE_AUTHORITY if is_time else OTHER_ERROR, str(error))
     state.step(str(error))
 
 
 def _note_failure(state: ResolutionState) -> None:
-    """Record in the health statistics (`server_sets`) that no fresh answer was obtained for
-    `state.sought`."""
+    """Count the current question as failed in the health statistics of its upstream servers."""
     if state.is_refresh or not state.may_ask:
         return
     resolver, error = state.resolver, next(iter(state.errors), OTHER_ERROR)
@@ -138,7 +137,7 @@ def _note_answer(state: ResolutionState, question: Question) -> None:
         found.note_answer(question, state.now_s)
 
 
-def _is_withheld(state: ResolutionState, outcome: Outcome) -> bool:
+def _fails_sentinel(state: ResolutionState, outcome: Outcome) -> bool:
     validator = state.resolver.validator
     if validator is None or not state.validates or outcome.security is not Security.SECURE:
         return False
@@ -188,7 +187,7 @@ def _follow(state: ResolutionState) -> Subtask[Outcome | None]:
         result.authority + tuple(one for one in proofs if one not in result.authority),
         security,
         ttl_s,
-        tuple(each for each in state.errors.values() if each.code in _BESIDE_ANSWER),
+        tuple(each for each in state.errors.values() if each.code in _CODES_ON_SUCCESS),
         steps=tuple(state.steps or ()),
     )
     return stale_answers.as_stale(state, outcome) if is_stale else outcome
@@ -217,7 +216,7 @@ def _find(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
         if cached is not None and not cached.is_stale:
             state.step(f"{question_text(question)} is in the shared cache")
             return cached
-    if _has_just_failed(state, question):
+    if _has_cached_failure(state, question):
         # Stale data does not stand in for a bogus answer.
         return _NO_ANSWER if cached is None or state.is_bogus else cached
     if cached is None:
@@ -247,7 +246,7 @@ def _synthesize(
     )
 
 
-def _has_just_failed(state: ResolutionState, question: Question) -> bool:
+def _has_cached_failure(state: ResolutionState, question: Question) -> bool:
     """Return whether a failure of *question* is cached (RFC 9520). If so, add its extended errors
     to *state*."""
     failure = state.resolver.cache.find_failure(question, state.now_s, is_cd=state.is_cd)
@@ -267,15 +266,15 @@ def _renew(
 ) -> Subtask[LookupResult]:
     """Query servers for *question*, whose cached result *stale* has expired. If they fail, return
     whatever the cache holds at that point."""
-    asked_s, is_their_failure = state.now_s, True
+    asked_s, is_server_failure = state.now_s, True
     state.has_stale = state.is_renewing = True
     state.stale_target = stale.target
     try:
         result = yield from _ask(state, question, local)
     except BudgetExceeded as error:
-        _explain_excess(state, error)
+        _explain_budget_error(state, error)
         result = _NO_ANSWER
-        is_their_failure = question is state.question or error.limit == "time_max_s"
+        is_server_failure = question is state.question or error.limit == "time_max_s"
     finally:
         state.is_renewing, state.stale_target = False, None
         state.resolver.overdue.discard((question, state.is_cd))
@@ -284,7 +283,7 @@ def _renew(
     cached = stale_answers.find_cached(state, question)
     if cached is not None and cached.is_stale:
         state.step(f"no server answers for {question_text(question)}: using the expired answer")
-        if is_their_failure and not state.is_known_failure:
+        if is_server_failure and not state.is_known_failure:
             stale_answers.note_failure(state, question, asked_s)
     return cached or _NO_ANSWER
 

@@ -38,13 +38,12 @@ DATAGRAM_OCTETS_MAX: Final = 4096
 """Largest reply accepted over UDP, about three times the advertised size. After a larger reply the
 query is retried over TCP, where the sender can't be spoofed."""
 
-_NO_WAY: Final = ("network is unreachable", "cannot assign requested address")
-"""Substrings of a failure reason that mean that the whole address family is unreachable
-(ENETUNREACH, EADDRNOTAVAIL)."""
+_UNREACHABLE_ERRORS: Final = ("network is unreachable", "cannot assign requested address")
+"""Socket error texts which mean that IPv4 or IPv6 as a whole is unreachable (ENETUNREACH,
+EADDRNOTAVAIL)."""
 
 _NOT_SENT: Final = ("too many queries", "too many connections")
-"""Prefixes of a failure reason that mean that the query was never sent, so the server is not at
-fault."""
+"""Prefixes of the error texts for queries that our own limits kept from being sent."""
 
 
 def ask(
@@ -127,7 +126,7 @@ def send_query(
     attempt.sent_s, attempt.has_cookie = now_s, False
     if state.steps is not None:
         way = f" {way_text(attempt.without)}" if attempt.without else ""
-        state.step(f"ask {_shown(name_server, attempt)} for {question_text(question)}{way}")
+        state.step(f"ask {_server_text(name_server, attempt)} for {question_text(question)}{way}")
     is_lower_case = not attempt.has & CASE
     return state.send(name_server, attempt.transport, query, timeout_s, is_lower_case=is_lower_case)
 
@@ -163,13 +162,13 @@ def process_event(
     """
     result: Message | UnusableResponse | bool
     if isinstance(event, Failed):
-        result = _take_failure(state, name_server, attempt, event)
+        result = _handle_failure(state, name_server, attempt, event)
     else:
-        result = _take_reply(state, name_server, question, attempt, event)
+        result = _handle_reply(state, name_server, question, attempt, event)
     return result is True or evaluate(state, name_server, attempt, result or None)
 
 
-def _take_reply(
+def _handle_reply(
     state: ResolutionState,
     name_server: NameServer,
     question: Question,
@@ -183,7 +182,7 @@ def _take_reply(
     if is_udp and event.near_misses:
         # Near misses suggest spoofing, and a forged reply may have matched: don't trust it.
         state.step("mismatched replies suggest spoofing: retrying over TCP")
-        return _go_over_tcp(name_server, attempt, state.now_s)
+        return _switch_to_tcp(name_server, attempt, state.now_s)
     if is_udp and len(event.octets) > DATAGRAM_OCTETS_MAX:
         state.step("the datagram is larger than requested: retrying over TCP")
         attempt.transport = TCP
@@ -198,11 +197,11 @@ def _take_reply(
         return UnusableResponse(f"malformed response: {error}", serves_zone=True)
     if response.question is not None and response.question != question:
         return False
-    if attempt.has & capabilities.COOKIE and _wants_other_cookie(
+    if attempt.has & capabilities.COOKIE and _needs_cookie_retry(
         state, name_server, attempt, response
     ):
         return True
-    if attempt.has & EDNS and _wants_less_edns(state, name_server, attempt, response):
+    if attempt.has & EDNS and _needs_edns_fallback(state, name_server, attempt, response):
         return True
     if response.flags & TC:
         if not is_udp:
@@ -218,20 +217,20 @@ def was_sent(event: Failed) -> bool:
     return not event.reason.startswith(_NOT_SENT)
 
 
-def _take_failure(
+def _handle_failure(
     state: ResolutionState, name_server: NameServer, attempt: Attempt, event: Failed
 ) -> bool:
     now_s = state.now_s
     if state.steps is not None:
         reason = "no reply in time" if event.is_timeout else event.reason or "can't be asked"
-        state.step(f"{_shown(name_server, attempt)}: {reason}")
+        state.step(f"{_server_text(name_server, attempt)}: {reason}")
     if not was_sent(event) or attempt.trial is not None:
         return False
     if attempt.transport is UDP and event.near_misses:
         # Either replies are being spoofed, or the server changes the case of the question.
         name_server.note_failure(now_s, attempt.sent_s, attempt.kind)
         attempt.is_unechoed = event.is_timeout
-        return _go_over_tcp(name_server, attempt, now_s)
+        return _switch_to_tcp(name_server, attempt, now_s)
     if attempt.transport is TCP and name_server.over_tcp_until_s > now_s:
         # The server does not answer over TCP: use UDP again.
         name_server.over_tcp_until_s = 0.0
@@ -242,18 +241,18 @@ def _take_failure(
         attempt.transport, attempt.has_no_tcp = UDP, True
         return True
     name_server.note_failure(now_s, attempt.sent_s, attempt.kind)
-    if any(text in event.reason for text in _NO_WAY):
+    if any(text in event.reason for text in _UNREACHABLE_ERRORS):
         name_server.family.note_unreachable(now_s)
     return False
 
 
-def _go_over_tcp(name_server: NameServer, attempt: Attempt, now_s: float) -> bool:
+def _switch_to_tcp(name_server: NameServer, attempt: Attempt, now_s: float) -> bool:
     name_server.over_tcp_until_s = now_s + OVER_TCP_S
     attempt.transport = TCP
     return True
 
 
-def _wants_less_edns(
+def _needs_edns_fallback(
     state: ResolutionState, name_server: NameServer, attempt: Attempt, response: Message
 ) -> bool:
     """Return whether the reply rejects the cookie or EDNS, so that another query is needed."""
@@ -275,7 +274,7 @@ def _wants_less_edns(
     return True
 
 
-def _wants_other_cookie(
+def _needs_cookie_retry(
     state: ResolutionState, name_server: NameServer, attempt: Attempt, response: Message
 ) -> bool:
     """Return whether the cookie of the reply, or its rcode BADCOOKIE, requires another query."""
@@ -320,10 +319,10 @@ def explain_unusable(
 
 
 def question_text(question: Question) -> str:
-    """Return the question as text for the `WHY` trace."""
+    """Format *question* for the trace that the WHY command prints."""
     return f"{name_text(question.qname)} {type_text(question.qtype)}"
 
 
-def _shown(name_server: NameServer, attempt: Attempt) -> str:
+def _server_text(name_server: NameServer, attempt: Attempt) -> str:
     server = name_server.server
     return f"{server.address}#{server.port} ({attempt.transport.name})"

@@ -131,7 +131,7 @@ def _ask_servers(
             # changed.
             tries[name_server] = _NEVER if name_server.ignores(kind) else number + 1
             if classified is None:
-                if _is_hopeless(state, delegation):
+                if _check_outage(state, delegation):
                     break
                 continue
             if not isinstance(classified, ErrorResponse | UnusableResponse):
@@ -143,7 +143,7 @@ def _ask_servers(
             tries[name_server] = _NEVER
             if isinstance(classified, UnusableResponse) and classified.is_resolver:
                 spare = state.spare or spare
-            has_reply |= _pass_over(state, delegation, name_server, classified, is_partial)
+            has_reply |= _note_unusable(state, delegation, name_server, classified, is_partial)
     finally:
         if not has_reply:
             _note_silence(state, delegation, kind)
@@ -157,7 +157,7 @@ def _ask_servers(
     return None
 
 
-def _is_hopeless(state: ResolutionState, delegation: Delegation) -> bool:
+def _check_outage(state: ResolutionState, delegation: Delegation) -> bool:
     """Report a timeout of a server of *delegation* to the outage detector. Return whether this node
     is cut off from the Internet, so that asking the other servers is pointless."""
     if not state.delegations.is_learnt(delegation):
@@ -215,14 +215,14 @@ def _ask_server(
     )
     is_answer = isinstance(classified, PositiveAnswer | NoDataResponse | NxDomainResponse)
     if is_answer and response.flags & AA:
-        _note_own_servers(state, delegation, response)
+        _add_child_servers(state, delegation, response)
     if isinstance(classified, UnusableResponse) and classified.is_resolver:
-        state.spare = _believed(state, response, question, delegation)
+        state.spare = _as_authoritative(state, response, question, delegation)
         state.answered_by = name_server
     return classified
 
 
-def _believed(
+def _as_authoritative(
     state: ResolutionState, response: Message, question: Question, delegation: Delegation
 ) -> ClassifiedResponse | None:
     """Classify the *response* of a name server that answered like a recursive resolver, as if it
@@ -243,7 +243,7 @@ def _believed(
     )
 
 
-def _note_own_servers(state: ResolutionState, delegation: Delegation, response: Message) -> None:
+def _add_child_servers(state: ResolutionState, delegation: Delegation, response: Message) -> None:
     """Add the name servers that the child zone's NS RRset lists but the parent's does not.
 
     They are looked up only when the servers from the parent zone fail, and they expire with the
@@ -276,7 +276,7 @@ def _note_silence(state: ResolutionState, delegation: Delegation, kind: int) -> 
         delegation.note_failure(now_s)
 
 
-def _pass_over(
+def _note_unusable(
     state: ResolutionState,
     delegation: Delegation,
     name_server: NameServer,

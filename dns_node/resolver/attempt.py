@@ -7,13 +7,13 @@ from dns_node.wire.transport import TCP, UDP, Transport
 
 
 class Attempt:
-    """The parameters for querying one server: the transport, the header flags, the kind of question
-    (`ignored_queries.query_kind`), and the optional features to omit (*without*: mixed case, cookie
-    or EDNS; see `capabilities`).
+    """The parameters of a query to one server, which are adjusted between retries.
 
+    - *kind*: the group in which timeouts are counted (`ignored_queries.query_kind`).
+    - *without*: the optional features to omit, as a bitmask: mixed case, cookie and EDNS.
     - *has*: the optional features that the last query used.
     - *trial*: the running test of whether the server answers better with fewer features, if any.
-    - *scope*: the `Capabilities` scope, or None if no such test may be started.
+    - *scope*: the forwarded suffix (b"" for an authoritative server); None disables that test.
     - *is_recheck*: the query has already been repeated because of a suspicious reply.
     - *has_no_tcp*: that repetition failed over TCP.
     - *is_unechoed*: UDP replies arrived, but none echoed the letter case of the question.

@@ -26,9 +26,9 @@ EDNS: Final = 4
 """Bit flags for the optional features of a query. A query variant, called a *way*, is the bitmask
 of the features that it omits."""
 
-_WAYS: Final = (COOKIE, CASE, CASE | COOKIE, COOKIE | EDNS, CASE | COOKIE | EDNS)
+_VARIANTS: Final = (COOKIE, CASE, CASE | COOKIE, COOKIE | EDNS, CASE | COOKIE | EDNS)
 """The downgraded query variants, best first. EDNS is given up last because DNSSEC needs it."""
-TRIAL_QUERIES_MAX: Final = 2 + len(_WAYS)
+TRIAL_QUERIES_MAX: Final = 2 + len(_VARIANTS)
 
 REMEMBERED_S: Final = 900.0
 AFTER_SILENCE_S: Final = 3600.0
@@ -62,7 +62,7 @@ def rank_of(result: Result) -> Rank:
 
 
 def way_text(without: int) -> str:
-    """Describe the query variant that omits the features *without*, for the `WHY` trace."""
+    """Describe which features a query omits (the bitmask *without*), e.g. "without EDNS"."""
     parts = ["in lower case"] if without & CASE else []
     if without & (COOKIE | EDNS):
         parts.append("without EDNS" if without & EDNS else "without a cookie")
@@ -101,15 +101,16 @@ class Capabilities:
         self.until_s = now_s + (AFTER_SILENCE_S if self._was_silent else REMEMBERED_S)
 
     def settle(self, scope: WireName, now_s: float) -> None:
-        """Record that a normal query in *scope* returned records. The server evidently understands
-        our queries, so its negative answers and errors need not be retried with fewer features."""
+        """Record that the server has answered a normal query for the suffix *scope* with records.
+        It evidently understands our queries, so later errors need no retry with fewer features."""
         if self._settled_until_s is None:
             self._settled_until_s = {}
         until_s = self.until_s if self.without(now_s) else now_s + REMEMBERED_S
         self._settled_until_s[scope] = until_s
 
     def is_settled(self, scope: WireName, now_s: float) -> bool:
-        """Return whether a normal query in *scope* has recently returned records."""
+        """Return whether the server has recently answered a normal query for the suffix *scope*
+        with records, which shows that it needs no downgrade."""
         return self._settled_until_s is not None and self._settled_until_s.get(scope, 0.0) > now_s
 
     def begins_silent_trial(self, timeouts: int, now_s: float) -> bool:
@@ -129,30 +130,32 @@ class Capabilities:
 
 
 class Trial:
-    """Tests whether a downgraded query gets a better result than *first*, the result of the normal
-    query variant *baseline*.
+    """Tests whether a server answers better without mixed case, cookies or EDNS.
+
+    Query variants are bitmasks of omitted features. *baseline* is the normal variant, and *first*
+    the result that it got.
 
     The trial first omits all the features in *suspects*. If that improves the result, it repeats
     the normal query and then tries the downgraded variants in order until one is equally good.
     *way* is the variant to send next.
     """
 
-    __slots__ = ("_best", "_ways", "baseline", "first", "way")
+    __slots__ = ("_best", "_variants", "baseline", "first", "way")
 
     def __init__(self, baseline: int, suspects: int, first: Result):
         self.baseline, self.first = baseline, first
         self.way = baseline | suspects
-        plainer = dict.fromkeys(baseline | way & suspects for way in _WAYS)
-        self._ways = [baseline, *(way for way in plainer if way != baseline)]
+        downgraded = dict.fromkeys(baseline | way & suspects for way in _VARIANTS)
+        self._variants = [baseline, *(way for way in downgraded if way != baseline)]
         self._best: Rank | None = None
 
     @property
     def is_hopeful(self) -> bool:
-        """Whether the query without all suspect features got a better result than `first`."""
+        """Whether omitting all suspect features has improved the server's response."""
         return self._best is not None
 
     def take(self, result: Result, *, is_hurried: bool) -> bool | None:
-        """Process the *result* of the query variant `way`.
+        """Process the *result* of the trial's latest query, and choose the next variant to send.
 
         Return True to use this result, False to use `first`, or None if the next variant must be
         tried. *is_hurried*: there is time for only one more variant, so the normal query is
@@ -165,9 +168,9 @@ class Trial:
             self._best = rank
         elif rank >= self._best:
             return True
-        if not self._ways:
+        if not self._variants:
             return False
-        if is_hurried and self.baseline not in self._ways:
-            del self._ways[:-1]
-        self.way = self._ways.pop(0)
+        if is_hurried and self.baseline not in self._variants:
+            del self._variants[:-1]
+        self.way = self._variants.pop(0)
         return None

@@ -96,8 +96,8 @@ def compose_reply(
     sent_flags = flags | query.flags & (RD | CD)
     if not is_do and not query.flags & AD:
         sent_flags &= ~AD
-    room = client.find_room(edns) - len(opt)
-    octets = _fit(message, required_size_octets, query, sent_flags, opt, room)
+    octets_max = client.find_room(edns) - len(opt)
+    octets = _fit(message, required_size_octets, query, sent_flags, opt, octets_max)
     reply = Reply(octets, has_cookie=bool(recurse.cookie), has_good_cookie=recurse.has_good_cookie)
     key = MessageKey(query.qname, query.qtype, query.qclass, is_do, is_cd, scope)
     if has_local or outcome.ttl_s <= 0 or not message or outcome.rcode > 15:
@@ -143,21 +143,21 @@ def _compose(query: Query, sections: Sections, is_do: bool) -> tuple[bytes, int]
 
 
 def _fit(
-    message: bytes, required_size_octets: int, query: Query, flags: int, opt: bytes, room: int
+    message: bytes, required_size_octets: int, query: Query, flags: int, opt: bytes, octets_max: int
 ) -> bytes:
     """Return *message* as the reply to *query*, with the OPT record *opt* appended and at most
-    *room* octets before it. If the message is too long, its additional section is dropped. If that
-    is not enough, the reply has TC set and no records."""
+    *octets_max* octets before it. If the message is too long, its additional section is dropped. If
+    that is not enough, the reply has TC set and no records."""
     head = (query.message_id << 16 | flags).to_bytes(4, "big")
     additionals = 1 if opt else 0
-    if message and len(message) <= room:
+    if message and len(message) <= octets_max:
         if opt:
             additionals += message[10] << 8 | message[11]
             return b"".join(
                 (head, message[4:10], additionals.to_bytes(2, "big"), message[12:], opt)
             )
         return head + message[4:]
-    if message and required_size_octets <= room:
+    if message and required_size_octets <= octets_max:
         rest = message[12:required_size_octets]
         return b"".join((head, message[4:10], additionals.to_bytes(2, "big"), rest, opt))
     head = (query.message_id << 16 | flags | TC).to_bytes(4, "big")

@@ -31,7 +31,7 @@ CUT_FAILURE_MAX_S: Final = 60.0
 
 
 class Delegation:
-    """The servers of the zone at *apex*.
+    """A zone cut: the name servers of the zone at *apex*, their addresses and their backoff state.
 
     - *glue*: the addresses that the parent zone supplied for some of the name server *names*.
     - *pending*: names of servers whose addresses have not been looked up yet.
@@ -97,8 +97,8 @@ class Delegation:
 
     @property
     def scope(self) -> WireName:
-        """The key under which the capabilities of the servers are tracked (`Capabilities`): the
-        apex for forwarders, otherwise b""."""
+        """The key under which the servers' support for EDNS, cookies and mixed case is tracked: the
+        forwarded suffix, or b"" for authoritative servers."""
         return self.apex if self.is_forwarder else b""
 
     def limit_s(self, owner: WireName, rrtype: int) -> float:
@@ -187,8 +187,8 @@ class Delegations:
         return next((suffix for suffix in ancestors(start) if suffix in self._configured), ROOT)
 
     def is_parent_side(self, question: Question) -> bool:
-        """Return whether *question* asks for the DS of a configured suffix. The answer comes from
-        the parent zone and must not be cached as data of the suffix itself."""
+        """Return whether *question* asks for the DS of a forwarded or stub zone. The answer comes
+        from the parent zone, and must not be cached as data of the child."""
         return question.qtype == DS and question.qname in self._configured
 
     def find(self, apex: WireName, now_s: float) -> Delegation | None:
@@ -250,11 +250,11 @@ class Delegations:
                 delegation.failed_until_s = old.failed_until_s
         self._learnt[apex] = delegation
         self._cost += delegation.cost
-        spares_left = 32
+        skips_left = 32
         while self._cost > DELEGATIONS_COST_MAX:
             oldest = next(iter(self._learnt.values()))
-            if oldest.is_used and spares_left:
-                spares_left -= 1
+            if oldest.is_used and skips_left:
+                skips_left -= 1
                 oldest.is_used = False
                 self._learnt[oldest.apex] = self._learnt.pop(oldest.apex)
             else:
@@ -295,15 +295,15 @@ class Delegations:
     def sweep(self, now_s: float, entries_max: int) -> int:
         """Check the *entries_max* oldest delegations and remove the expired ones; return the number
         removed."""
-        over = []
+        expired = []
         for number, delegation in enumerate(self._learnt.values()):
             if number >= entries_max:
                 break
             if delegation.expires_s <= now_s:
-                over.append(delegation)
-        for delegation in over:
+                expired.append(delegation)
+        for delegation in expired:
             self._forget(delegation)
-        return len(over)
+        return len(expired)
 
     def _forget(self, delegation: Delegation) -> None:
         del self._learnt[delegation.apex]

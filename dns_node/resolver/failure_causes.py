@@ -66,7 +66,7 @@ EXPLANATIONS: Final = {
     Cause.SILENT: "there is no reply",
 }
 
-_OTHER_PATH: Final = (
+_USE_FORWARDER: Final = (
     "Forward to a resolver that supports DNSSEC, over TLS if the network intercepts port 53 "
     "({key}, with upstream_tls), or do without DNSSEC: set recursion.validation to false."
 )
@@ -82,8 +82,8 @@ REMEDIES: Final = {
         "Turn off the DNS redirection of the router or provider, or forward over TLS ({key}, with "
         "upstream_tls). If recursion.root_hints is set, check its addresses."
     ),
-    Cause.STRIPPED: _OTHER_PATH,
-    Cause.FORGED: _OTHER_PATH,
+    Cause.STRIPPED: _USE_FORWARDER,
+    Cause.FORGED: _USE_FORWARDER,
     Cause.UNSIGNED_ROUTE: "If it is private, list it in recursion.negative_trust_anchors.",
     Cause.CERTIFICATE: (
         "Check the name after # in {key}, the clock of this node and its CA certificates."
@@ -111,8 +111,8 @@ with that code."""
 
 def cause_of_bogus(code: int, *, is_route: bool) -> Cause | None:
     """Return the likely cause of validation failures with the extended error *code*, or None if the
-    code is inconclusive. *is_route*: the answers come from a configured route that has no trust
-    anchor of its own."""
+    code is inconclusive. *is_route* means that the answers are for a forwarded or stub zone without
+    its own trust anchor."""
     if is_route and code not in (SIGNATURE_EXPIRED, SIGNATURE_NOT_YET_VALID):
         return Cause.UNSIGNED_ROUTE
     return OF_EXTENDED_ERROR.get(code)
@@ -121,10 +121,10 @@ def cause_of_bogus(code: int, *, is_route: bool) -> Cause | None:
 def cause_of_failures(reasons: Collection[str]) -> tuple[Cause, str]:
     """Return the likely cause why several queries all went unanswered, and any useful details.
     *reasons* holds the `Failed.reason` of each query, '' for a timeout."""
-    for beginning, cause in ((BAD_CERTIFICATE, Cause.CERTIFICATE), (NO_TLS, Cause.NO_TLS)):
+    for prefix, cause in ((BAD_CERTIFICATE, Cause.CERTIFICATE), (NO_TLS, Cause.NO_TLS)):
         for reason in reasons:
-            if reason.startswith(beginning):
-                return cause, reason.removeprefix(f"{beginning}: ")
+            if reason.startswith(prefix):
+                return cause, reason.removeprefix(f"{prefix}: ")
     # Many networks have no route for one address family; then the other family decides.
     routed = [reason for reason in reasons if not any(text in reason for text in _NO_ROUTE)]
     if not routed:

@@ -18,8 +18,8 @@ SILENT_MAX: Final = 4
 PAUSE_S: Final = 1.0
 PAUSE_MAX_S: Final = 15.0
 OTHERS_MIN: Final = 2
-"""Number of queries of other kinds that must also fail before a server is considered completely
-unresponsive."""
+"""If a server drops queries of one type, this many queries of other types must also time out before
+the server is considered down."""
 
 
 def query_kind(qtype: int, *, is_partial: bool = False) -> int:
@@ -40,8 +40,8 @@ def pause_s(failures: int) -> float:
 
 
 class _Unanswered:
-    """The timeouts of one kind of query: *failures* in a row, the last at *failed_s*.
-    *is_certain*: the server answered other queries meanwhile."""
+    """Counts a server's consecutive timeouts for one query type. *is_certain* is set if the server
+    has answered other types meanwhile."""
 
     __slots__ = ("failed_s", "failures", "is_certain", "until_s")
 
@@ -117,7 +117,7 @@ class IgnoredQueries:
         return max((unanswered.until_s for unanswered in self._by_kind.values()), default=0.0)
 
     def are_certain(self, kind: int) -> bool:
-        """Return whether other queries were answered while those of *kind* were not."""
+        """Return whether the server is known to drop queries of *kind* while answering others."""
         unanswered = self._by_kind.get(kind)
         return unanswered is not None and unanswered.is_certain
 

@@ -33,8 +33,8 @@ def look_up(state: ResolutionState, question: Question) -> LookupResult | Delega
 
 
 def is_elsewhere(state: ResolutionState, zone: WireName, qtype: int, name: WireName) -> bool:
-    """Return whether *name*, although below *zone*, is served by a configured route or by one of
-    our own zones instead of the servers of *zone*."""
+    """Return whether *name*, although below *zone*, is not the responsibility of that zone's
+    servers, because it is in a forwarded zone, a stub zone or one of our own zones."""
     question = Question(name, qtype)
     if len(state.delegations.route(question)) > len(zone):
         return True

@@ -63,13 +63,13 @@ def from_cache(
 ) -> LookupResult | None:
     """Return the cached result for *question*, or None.
 
-    With *needs_validated*, data that was never validated is ignored. Data about names above *route*
-    (`Delegations.route`) is always ignored.
+    With *needs_validated*, data that was never validated is ignored. *route* is the forwarded or
+    stub zone that contains the name; data about names above that zone is always ignored.
     """
     qname, qtype = question.qname, question.qtype
     found = cache.find(qname, qtype, now_s, allows_stale=allows_stale, route=route)
     if found is not None and not found.is_stale and _may_use(found, needs_validated):
-        return _finding(found, found.kept, NOERROR)
+        return _from_entry(found, found.kept, NOERROR)
     if qtype not in BESIDE_ALIAS:
         alias = cache.find_alias(qname, now_s, allows_stale=allows_stale, rrtype=qtype, route=route)
         if alias is not None and _may_use(alias, needs_validated):
@@ -77,7 +77,7 @@ def from_cache(
             if found is None or not alias.is_stale:
                 return aliased
     if found is not None and _may_use(found, needs_validated):
-        return _finding(found, found.kept, NOERROR)
+        return _from_entry(found, found.kept, NOERROR)
     return None
 
 
@@ -85,7 +85,7 @@ def _may_use(found: FoundRRset, needs_validated: bool) -> bool:
     return not needs_validated or found.kept.security is not Security.INDETERMINATE
 
 
-def _finding(found: FoundRRset, kept: OwnedRRset | NegativeAnswer, rcode: int) -> LookupResult:
+def _from_entry(found: FoundRRset, kept: OwnedRRset | NegativeAnswer, rcode: int) -> LookupResult:
     if isinstance(kept, OwnedRRset):
         return LookupResult(rcode, (kept,), (), None, found.ttl_s, kept.security, found.is_stale)
     rcode = NXDOMAIN if kept.is_nxdomain else NOERROR
@@ -138,7 +138,7 @@ def from_servers(
         if security is Security.SECURE:
             rcode = validated.rcode
     if answer and answer[-1].rrset.rrtype == NS:
-        answer = tuple(_limited(owned, delegation, now_s) for owned in answer)
+        answer = tuple(_cap_ttl(owned, delegation, now_s) for owned in answer)
     ttl_max_s = settings.ttl_max_s
     answer = tuple(
         owned if owned.rrset.ttl_s <= ttl_max_s else _with_ttl(owned, ttl_max_s) for owned in answer
@@ -156,7 +156,7 @@ def from_servers(
     return LookupResult(rcode, answer, authority, target, ttl_s, security)
 
 
-def _limited(owned: OwnedRRset, delegation: Delegation, now_s: float) -> OwnedRRset:
+def _cap_ttl(owned: OwnedRRset, delegation: Delegation, now_s: float) -> OwnedRRset:
     rrset = owned.rrset
     left_s = delegation.limit_s(owned.owner, rrset.rrtype) - now_s
     if rrset.ttl_s <= left_s:
@@ -225,8 +225,8 @@ def from_sections(sections: Sections, question: Question) -> LookupResult | None
     For a name below a delegation from our zone, the result has *target* set and the NS RRset of the
     delegation in *authority*.
     """
-    answer = tuple(map(_held, sections.entries[ANSWER]))
-    authority = tuple(map(_held, sections.entries[AUTHORITY]))
+    answer = tuple(map(_to_owned, sections.entries[ANSWER]))
+    authority = tuple(map(_to_owned, sections.entries[AUTHORITY]))
     target = getattr(sections, "onward", None)
     if target is None and answer and not authority and sections.rcode == NOERROR:
         last = answer[-1]
@@ -246,7 +246,7 @@ def from_sections(sections: Sections, question: Question) -> LookupResult | None
     return LookupResult(sections.rcode, answer, authority, target, ttl_s, is_local=True)
 
 
-def _held(entry: Entry) -> OwnedRRset:
+def _to_owned(entry: Entry) -> OwnedRRset:
     rrset = entry.rrset
     if rrset.ttl_s != entry.ttl_s:
         rrset = rrset.with_ttl(entry.ttl_s)

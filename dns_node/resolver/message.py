@@ -41,17 +41,20 @@ def _without_echo(message: Message, asked: bytes) -> Message:
         return message  # The question is compressed, so it was not copied from our query.
     ends = [end for end in ancestors(asked) if end != end.lower()]
 
-    def mend(record: Record) -> Record:
+    def restore_case(record: Record) -> Record:
         spelled = record.spelled_rdata
         for end in ends:
             at = 0
             while (at := spelled.find(end, at)) >= 0:
-                behind = at + len(end)
-                spelled, at = spelled[:at] + record.rdata[at:behind] + spelled[behind:], behind
+                stop = at + len(end)
+                spelled, at = spelled[:at] + record.rdata[at:stop] + spelled[stop:], stop
         spelled = b"" if spelled == record.rdata else spelled
         return msgspec.structs.replace(record, spelled_rdata=spelled)
 
-    answer, authority = tuple(map(mend, message.answer)), tuple(map(mend, message.authority))
+    answer, authority = (
+        tuple(map(restore_case, message.answer)),
+        tuple(map(restore_case, message.authority)),
+    )
     return msgspec.structs.replace(message, answer=answer, authority=authority)
 
 

@@ -38,7 +38,7 @@ SPARED_MAX: Final = 32
 """Maximum number of recently used entries that eviction skips for one new entry. This bounds the
 time of an insertion."""
 
-_KEPT: Final = ~(TC | RD | CD) & 0xFFFF
+_CACHED_FLAGS: Final = ~(TC | RD | CD) & 0xFFFF
 _TTL_S_MAX: Final = 0x7FFF_FFFF
 
 
@@ -93,7 +93,7 @@ class MessageEntry(msgspec.Struct, gc=False):
 
     @property
     def size_octets(self) -> int:
-        """The size of the entry."""
+        """The memory that the entry counts against the cache's size limit."""
         octets = len(self.key.qname) + len(self.message) + 2 * len(self.ttl_offsets)
         return ENTRY_SIZE_OCTETS + octets
 
@@ -114,14 +114,14 @@ class FoundMessage(msgspec.Struct, frozen=True, gc=False):
         long.  The question and OPT always fit."""
         entry = self.entry
         message = bytearray(entry.message)
-        room = size_octets_max - len(opt)
-        flags = (message[2] << 8 | message[3]) & _KEPT | query.flags & (RD | CD)
+        octets_max = size_octets_max - len(opt)
+        flags = (message[2] << 8 | message[3]) & _CACHED_FLAGS | query.flags & (RD | CD)
         if not query.flags & AD and not (query.edns is not None and query.edns.is_do):
             flags &= ~AD
-        if len(message) > room:
+        if len(message) > octets_max:
             message[10:12] = b"\0\0"
             del message[entry.required_size_octets :]
-        if len(message) > room:
+        if len(message) > octets_max:
             flags |= TC
             message[6:10] = bytes(4)
             del message[HEADER_SIZE_OCTETS + len(query.question) :]
@@ -167,7 +167,7 @@ class MessageCache:
         """
         if (old := self._queue.get(key)) is not None:
             self._remove(old)
-        layout = _lay_out(key, message)
+        layout = _parse_layout(key, message)
         if layout is None:
             return False
         ttl_offsets, required_size_octets, ttl_s_min = layout
@@ -175,7 +175,7 @@ class MessageCache:
         entry = MessageEntry(key, message, ttl_offsets, required_size_octets, error, now_s, ttl_s)
         if ttl_s <= 0 or entry.size_octets > self.size_octets_max // 4:
             return False
-        self._make_room(entry.size_octets)
+        self._evict(entry.size_octets)
         if self._free:
             entry.slot = self._free.pop()
             self._slots[entry.slot] = entry
@@ -222,15 +222,15 @@ class MessageCache:
 
     def sweep(self, now_s: float, slots_max: int) -> int:
         """Remove expired entries from the next *slots_max* slots; return their number."""
-        gone = 0
+        removed = 0
         for _ in range(min(slots_max, len(self._slots))):
             self._next_slot = self._next_slot % len(self._slots)
             entry = self._slots[self._next_slot]
             if entry is not None and entry.is_over(now_s, self.stale_s):
                 self._remove(entry)
-                gone += 1
+                removed += 1
             self._next_slot += 1
-        return gone
+        return removed
 
     def _flush(self, entries: Iterator[MessageEntry]) -> int:
         found = list(entries)
@@ -239,12 +239,12 @@ class MessageCache:
             self._remove(entry)
         return len(found)
 
-    def _make_room(self, size_octets: int) -> None:
-        spares_left = SPARED_MAX
+    def _evict(self, size_octets: int) -> None:
+        skips_left = SPARED_MAX
         while self.size_octets + size_octets > self.size_octets_max:
             oldest = next(iter(self._queue.values()))
-            if oldest.is_used and spares_left:
-                spares_left -= 1
+            if oldest.is_used and skips_left:
+                skips_left -= 1
                 oldest.is_used = False
                 self._queue[oldest.key] = self._queue.pop(oldest.key)
             else:
@@ -257,7 +257,7 @@ class MessageCache:
         self.size_octets -= entry.size_octets
 
 
-def _lay_out(key: MessageKey, message: bytes) -> tuple[tuple[int, ...], int, int] | None:
+def _parse_layout(key: MessageKey, message: bytes) -> tuple[tuple[int, ...], int, int] | None:
     """Return the offsets of the TTLs, the offset of the additional section and the shortest TTL of
     *message*. Return None unless it is a well-formed reply, without OPT, to the question of
     *key*."""

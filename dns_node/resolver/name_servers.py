@@ -254,12 +254,12 @@ class NameServers:
         known = self._known.get(server)
         if known is None:
             if len(self._known) >= SERVERS_MAX:
-                self._forget_some()
+                self._evict()
             family = self._families[":" in server.address]
             known = self._known[server] = NameServer(server, family)
         return known
 
-    def _forget_some(self) -> None:
+    def _evict(self) -> None:
         # Evict the oldest, except those with outstanding queries; those that answered get a second
         # chance.
         for number, server in enumerate(list(self._known)):

@@ -11,11 +11,12 @@ WHOLE_NAME: Final = 0
 """The value of `NegativeAnswer.rrtype` for a name that does not exist; no type has this number."""
 
 PROOFS_SIZE_OCTETS_MAX: Final = 4096
-"""Larger sets of proofs are not cached."""
+"""Maximum size of a cached negative answer, including its NSEC or NSEC3 records."""
 
 
 class NegativeAnswer(msgspec.Struct, frozen=True, gc=False):
-    """*owner* has no RRset of type *rrtype* or, with WHOLE_NAME, does not exist.
+    """A cached negative answer for *owner*: NODATA for *rrtype*, or NXDOMAIN if *rrtype* is
+    WHOLE_NAME.
 
     *authority* holds the SOA, then the proofs.
     """
@@ -32,7 +33,7 @@ class NegativeAnswer(msgspec.Struct, frozen=True, gc=False):
 
 
 class ResolutionFailure(msgspec.Struct, frozen=True, gc=False):
-    """*question* could not be resolved, and should not be tried again for a while."""
+    """A cached failure to resolve *question*, which prevents retries for a while."""
 
     question: Question
     errors: tuple[ExtendedError, ...] = ()

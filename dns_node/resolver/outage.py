@@ -40,17 +40,17 @@ class Outage:
         self.shared: list[int] | memoryview[int] = [0]
         self.found: bool | None = None
         self._is_used = is_used
-        self._is_doubted = self._was_on = self._is_looking = False
+        self._is_suspected = self._was_on = self._is_probing = False
         self._wanted_s = -math.inf
-        self._next_look_s = 0.0
+        self._next_probe_s = 0.0
 
     def is_on(self, now_s: float) -> bool:
         """Return whether there is an outage."""
         return self.shared[0] > now_s * 1000
 
     def forbids(self, delegation: Delegation, now_s: float) -> bool:
-        """Return whether the servers of *delegation*, which came from a referral or the root hints,
-        should not be asked now."""
+        """Return whether to skip the servers of *delegation* because the Internet is
+        unreachable."""
         if not self.is_on(now_s):
             return False
         self._wanted_s = now_s
@@ -60,26 +60,26 @@ class Outage:
         )
 
     def note_silence(self, now_s: float) -> None:
-        """Record a timeout."""
-        self._is_doubted = self._is_used
+        """Record that a query timed out, which makes a probe of the root servers due."""
+        self._is_suspected = self._is_used
         self._wanted_s = now_s
 
     def is_due(self, now_s: float) -> bool:
         """Return whether the root servers should be probed now."""
-        if self._is_looking or now_s < self._next_look_s or now_s > self._wanted_s + WANTED_S:
+        if self._is_probing or now_s < self._next_probe_s or now_s > self._wanted_s + WANTED_S:
             return False
         # Another worker has just probed them.
         is_fresh = self.shared[0] > (now_s + HOLD_S - EVERY_S) * 1000
-        return (self._is_doubted or self.is_on(now_s)) and not is_fresh
+        return (self._is_suspected or self.is_on(now_s)) and not is_fresh
 
     def begin_look(self) -> None:
         """Record that a probe has started."""
-        self._is_looking, self._is_doubted = True, False
+        self._is_probing, self._is_suspected = True, False
 
     def end_look(self, now_s: float, *, has_reply: bool | None) -> None:
         """Record the result of a probe; *has_reply* is None when it was inconclusive."""
-        self._is_looking = False
-        self._next_look_s = now_s + (AFTER_REPLY_S if has_reply else EVERY_S)
+        self._is_probing = False
+        self._next_probe_s = now_s + (AFTER_REPLY_S if has_reply else EVERY_S)
         if has_reply is None:
             return
         if self.is_on(now_s) == has_reply:
@@ -87,7 +87,8 @@ class Outage:
         self.shared[0] = 0 if has_reply else int((now_s + HOLD_S) * 1000)
 
     def take_change(self, now_s: float) -> bool | None:
-        """Return whether there is an outage if that has changed since the last call, else None."""
+        """Return True if an outage has begun since the last call, False if one has ended, and
+        otherwise None."""
         is_on = self.is_on(now_s)
         if is_on == self._was_on:
             return None

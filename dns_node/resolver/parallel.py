@@ -30,7 +30,7 @@ rounds, all timeouts would expire before a slow resolver has answered."""
 _NEVER: Final = 1 << 20
 
 
-class _Open:
+class _PendingQuery:
     """An outstanding query."""
 
     __slots__ = ("attempt", "name_server", "tries")
@@ -56,17 +56,17 @@ def ask(
     success_rcodes = state.resolver.settings.success_rcodes
     others = partial(is_elsewhere, state, delegation.apex, question.qtype)
     tries: dict[NameServer, int] = dict.fromkeys(avoided, _NEVER)
-    open_: dict[int, _Open] = {}
-    spare: ClassifiedResponse | None = None
-    _ask_next(state, delegation, question, tries, open_, is_probe)
-    while open_:
+    pending: dict[int, _PendingQuery] = {}
+    last_resort: ClassifiedResponse | None = None
+    _ask_next(state, delegation, question, tries, pending, is_probe)
+    while pending:
         event = yield
-        one = open_.pop(event.number)
+        one = pending.pop(event.number)
         name_server, attempt = one.name_server, one.attempt
         response = ask_server.process_event(state, name_server, question, attempt, event)
         if response is True:
             number = ask_server.send_query(state, name_server, question, attempt, one.tries)
-            open_[number] = one
+            pending[number] = one
             continue
         if response is not False:
             is_spoof_proof = attempt.is_spoof_proof
@@ -89,14 +89,14 @@ def ask(
             elif (
                 rcode in success_rcodes or block_code_of(classified) or type(classified) is Refusal
             ):
-                for number in open_:
+                for number in pending:
                     state.forget(number)
                 state.answered_by, state.is_spoof_proof = name_server, is_spoof_proof
                 return classified
             else:
-                spare = classified
-        _ask_next(state, delegation, question, tries, open_, is_probe)
-    return spare
+                last_resort = classified
+        _ask_next(state, delegation, question, tries, pending, is_probe)
+    return last_resort
 
 
 def _ask_next(
@@ -104,15 +104,15 @@ def _ask_next(
     delegation: Delegation,
     question: Question,
     tries: dict[NameServer, int],
-    open_: dict[int, _Open],
+    pending: dict[int, _PendingQuery],
     is_probe: bool,
 ) -> None:
     """Ask the best remaining resolvers until enough queries are outstanding."""
     kind = query_kind(question.qtype)
-    busy = {one.name_server for one in open_.values()}
+    busy = {one.name_server for one in pending.values()}
     free = [each for each in delegation.servers if each not in busy]
     now_s = state.now_s
-    while len(open_) < delegation.in_parallel and now_s < state.until_s:
+    while len(pending) < delegation.in_parallel and now_s < state.until_s:
         at_s = math.inf if is_probe else now_s
         name_server = choose(free, tries, delegation.apex, at_s, state.resolver.rng, kind)
         number = ROUNDS_MAX if name_server is None else tries.get(name_server, 0)
@@ -129,5 +129,5 @@ def _ask_next(
             transport=delegation.transport,
             scope=delegation.scope,
         )
-        one = _Open(name_server, attempt, number)
-        open_[ask_server.send_query(state, name_server, question, attempt, number)] = one
+        one = _PendingQuery(name_server, attempt, number)
+        pending[ask_server.send_query(state, name_server, question, attempt, number)] = one

@@ -52,14 +52,14 @@ def prime(state: ResolutionState) -> Subtask[Delegation]:
                 for each in records
                 if each.owner in rrset.rdatas and each.rrtype in (A, AAAA)
             )
-            return _keep(state, rrset.rdatas, glue, state.now_s + rrset.ttl_s)
+            return _store_root(state, rrset.rdatas, glue, state.now_s + rrset.ttl_s)
         break
     root = Delegation(ROOT, hints.names, hints.servers, [], state.now_s + HINTS_S)
     state.delegations.put(root)
     return root
 
 
-def _keep(
+def _store_root(
     state: ResolutionState,
     names: tuple[WireName, ...],
     glue: tuple[OwnedRRset, ...],

@@ -1,4 +1,4 @@
-"""The values that a resolution exchanges with its driver.
+"""The actions, events and results exchanged between a resolution and the code that does its I/O.
 
 A resolution does no I/O.  It returns `Ask`, `Forget` and `Recall` actions, is fed an `Event` for
 each `Ask`, and ends with an `Outcome` (see `resolver.resolution`).
@@ -22,9 +22,9 @@ class Server(msgspec.Struct, frozen=True, gc=False):
     tls_name: str = ""
 
     def transport_for(self, configured: Transport) -> Transport:
-        """Return the transport to this server in a list with the *configured* one.  A server is
-        never asked in clear text if its certificate is to be checked, or if its port is that of TLS
-        (RFC 7858 section 3.1)."""
+        """Return the transport to use for this server: the *configured* one, except that TLS
+        replaces UDP if the server has a TLS name or the DNS over TLS port (RFC 7858 section
+        3.1)."""
         if configured is UDP and (self.tls_name or self.port == TLS.default_port):
             return TLS
         return configured
@@ -49,14 +49,14 @@ class Ask(msgspec.Struct, frozen=True, gc=False):
 
 
 class Forget(msgspec.Struct, frozen=True, gc=False):
-    """Cancel the query *number*."""
+    """Action: cancel the outstanding query with the ID *number*."""
 
     number: int
 
 
 class Recall(msgspec.Struct, frozen=True, gc=False):
-    """Action: fetch the entries for *keys* (`rrset_entry.key_of`) from the caches of other workers,
-    then call `Resolution.recalled`. Only resolvers in the same *group* are consulted."""
+    """Action: look up *keys* in the cache shared with other workers, and pass the entries to
+    `Resolution.recalled`. *group* identifies the resolvers that have the same settings."""
 
     keys: tuple[bytes, ...]
     group: bytes = b""

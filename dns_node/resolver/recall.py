@@ -24,7 +24,7 @@ def recall(state: ResolutionState, question: Question) -> Subtask[bool]:
     """Load the entries that other workers have for *question* into the cache. Return whether the
     other workers were asked."""
     resolver, qname = state.resolver, question.qname
-    if not resolver.has_others or not _is_common(resolver, qname, state.now_s, state.validates):
+    if not resolver.has_others or not _is_shareable(resolver, qname, state.now_s, state.validates):
         return False
     types = dict.fromkeys((question.qtype, CNAME, WHOLE_NAME))
     state.actions.append(Recall(tuple(key_of(qname, rrtype) for rrtype in types), resolver.group))
@@ -51,15 +51,15 @@ def note_learnt(resolver: ResolverState, keys: list[RRsetKey]) -> None:
 def read_shared_answers(resolver: ResolverState, question: Question, now_s: float) -> bool:
     """Copy newer entries for *question* from this node's shared table into the cache. Return
     whether the cache changed."""
-    shared_answers, cache, has_news = resolver.shared_answers, resolver.cache, False
+    shared_answers, cache, has_changed = resolver.shared_answers, resolver.cache, False
     if shared_answers is None:
         return False
     # An address shows that the name exists and is not an alias, whatever type is asked for.
     for rrtype in dict.fromkeys((question.qtype, CNAME, WHOLE_NAME, A, AAAA)):
         key = key_of(question.qname, rrtype)
         entry = shared_answers.find(key, cache.entry(key), now_s)
-        has_news |= entry is not None and cache.put_if_newer(entry)
-    return has_news
+        has_changed |= entry is not None and cache.put_if_newer(entry)
+    return has_changed
 
 
 def take_learnt(resolver: ResolverState, now_s: float) -> list[RRsetEntry]:
@@ -69,11 +69,13 @@ def take_learnt(resolver: ResolverState, now_s: float) -> list[RRsetEntry]:
     return [
         entry
         for entry in resolver.cache.dump(now_s, keys or ())
-        if _is_common(resolver, entry.owner, now_s, entry.security is not Security.INDETERMINATE)
+        if _is_shareable(resolver, entry.owner, now_s, entry.security is not Security.INDETERMINATE)
     ]
 
 
-def _is_common(resolver: ResolverState, owner: WireName, now_s: float, is_validated: bool) -> bool:
+def _is_shareable(
+    resolver: ResolverState, owner: WireName, now_s: float, is_validated: bool
+) -> bool:
     """Return whether data for *owner* can be shared with other resolvers. If validation is on, the
     data must be validated and not covered by a negative trust anchor."""
     validator = resolver.validator

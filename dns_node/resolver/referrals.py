@@ -117,7 +117,7 @@ def _descend(
     if delegation is None:
         delegation = yield from priming.prime(state)
     known, is_again = delegation.apex, False
-    remembered = None if depth else _remembered(state, delegation)
+    remembered = None if depth else _if_cached(state, delegation)
     minimises = state.resolver.settings.minimises_qname and question.qtype != DS
     while True:
         name = qname
@@ -127,30 +127,30 @@ def _descend(
             ask = ask_upstreams if delegation.is_forwarder else ask_zone
             classified = yield from ask(state, delegation, question, depth, avoided)
             if classified is None:
-                above = _above(state, delegation) if delegation is remembered else None
+                above = _parent_to_retry(state, delegation) if delegation is remembered else None
                 if above is None:
                     return None
                 delegation, known = above, above.apex
                 continue
             if question.qtype == DS:
-                if not is_again and _is_of_child(state, classified, delegation, qname):
+                if not is_again and _may_be_from_child(state, classified, delegation, qname):
                     is_again = minimises = True
                     continue
-                classified = _ds_of(classified, qname)
+                classified = _as_ds_answer(classified, qname)
             if type(classified) is not ReferralResponse:
                 return classified, delegation, question
         else:
             state.minimised += 1
-            asked, classified = yield from _ask_on_the_way(
+            asked, classified = yield from _ask_minimised(
                 state, delegation, Question(name, 0, question.qclass), depth, avoided
             )
             if delegation.apex == ROOT and _is_absent(classified):
                 # There are no names below one that does not exist (RFC 8020).
                 return classified, delegation, asked
             if type(classified) is not ReferralResponse:
-                is_there = _says_that_it_is_there(classified)
-                known = name if is_there else known
-                minimises = is_there
+                exists = _shows_existence(classified)
+                known = name if exists else known
+                minimises = exists
                 continue
         state.budget.draw_referral()
         above, delegation = delegation, store_referral(state, delegation, classified)
@@ -172,7 +172,7 @@ def _deepest(
     return delegation
 
 
-def _remembered(state: ResolutionState, delegation: Delegation) -> Delegation | None:
+def _if_cached(state: ResolutionState, delegation: Delegation) -> Delegation | None:
     """Return *delegation* if it was cached from a referral and its zone is not in backoff,
     otherwise None. Such a delegation may be outdated, so the parent zone is asked again if its
     servers fail."""
@@ -180,7 +180,7 @@ def _remembered(state: ResolutionState, delegation: Delegation) -> Delegation | 
     return delegation if is_learnt and delegation.failed_until_s <= state.now_s else None
 
 
-def _above(state: ResolutionState, delegation: Delegation) -> Delegation | None:
+def _parent_to_retry(state: ResolutionState, delegation: Delegation) -> Delegation | None:
     """Return the delegation of the parent zone, to ask it for a fresh referral. Return None if that
     was already tried for this client question."""
     if state.has_asked_above:
@@ -190,7 +190,7 @@ def _above(state: ResolutionState, delegation: Delegation) -> Delegation | None:
     return state.delegations.deepest(parent(delegation.apex), state.now_s)
 
 
-def _is_of_child(
+def _may_be_from_child(
     state: ResolutionState, classified: ClassifiedResponse, delegation: Delegation, qname: WireName
 ) -> bool:
     """Return whether a negative answer or alias in response to a DS query may have come from the
@@ -215,7 +215,7 @@ def _is_of_child(
     return True
 
 
-def _ds_of(classified: ClassifiedResponse, qname: WireName) -> ClassifiedResponse:
+def _as_ds_answer(classified: ClassifiedResponse, qname: WireName) -> ClassifiedResponse:
     """Convert a referral to *qname* itself into the answer to a DS query for *qname*. Other
     responses are returned unchanged.
 
@@ -224,13 +224,13 @@ def _ds_of(classified: ClassifiedResponse, qname: WireName) -> ClassifiedRespons
     """
     if type(classified) is not ReferralResponse or classified.zone != qname:
         return classified
-    beside = classified.authority
-    if beside and beside[0].rrset.rrtype == DS:
-        return PositiveAnswer((), qname, (), Credibility.ANSWER, answer=beside)
-    return NoDataResponse((), qname, None, beside, Credibility.ANSWER, 0)
+    authority_rrsets = classified.authority
+    if authority_rrsets and authority_rrsets[0].rrset.rrtype == DS:
+        return PositiveAnswer((), qname, (), Credibility.ANSWER, answer=authority_rrsets)
+    return NoDataResponse((), qname, None, authority_rrsets, Credibility.ANSWER, 0)
 
 
-def _ask_on_the_way(
+def _ask_minimised(
     state: ResolutionState,
     delegation: Delegation,
     about: Question,
@@ -251,7 +251,7 @@ def _ask_on_the_way(
     return asked, classified
 
 
-def _says_that_it_is_there(classified: ClassifiedResponse | None) -> bool:
+def _shows_existence(classified: ClassifiedResponse | None) -> bool:
     """Return whether the response shows that the minimised name exists.  An NXDOMAIN does not
     count: some servers send it for empty non-terminals (RFC 9156 section 3)."""
     match classified:

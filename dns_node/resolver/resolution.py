@@ -28,7 +28,7 @@ from dns_node.wire.edns_codes import OTHER_ERROR
 
 Action = Ask | Forget | Recall | Outcome
 
-_NUMBERS: Final = 1 << 20
+_NUMBERS_PER_TASK: Final = 1 << 20
 """Size of the range of query numbers reserved for each task of a resolution."""
 
 
@@ -44,45 +44,46 @@ class Resolution:
     """
 
     __slots__ = (
-        "_has_looked_ahead", "_inquiry", "_is_bogus_ahead", "_tasks", "_was_woken", "is_over",
+        "_has_looked_ahead", "_main_task", "_is_bogus_ahead", "_tasks", "_was_woken", "is_over",
         "next_wake_s", "outcome",
     )  # fmt: skip
 
     def __init__(self, state: ResolutionState, part: Subtask[Outcome]):
-        self._inquiry = state
+        self._main_task = state
         self._tasks = {state: part}
         self.is_over = self._was_woken = self._has_looked_ahead = self._is_bogus_ahead = False
         self.outcome: Outcome | None = None
         self.next_wake_s: float | None = None
-        """When to call `wake`, None when that is not needed."""
+        """The time at which the caller must call `wake`, or None if no timer is needed."""
 
     @property
     def question(self) -> Question:
         """The question being resolved."""
-        return self._inquiry.question
+        return self._main_task.question
 
     @property
     def is_cd(self) -> bool:
         """Whether the client set CD because it does its own validation."""
-        return self._inquiry.is_cd
+        return self._main_task.is_cd
 
     @property
     def budget(self) -> Budget:
         """The budget that limits the work for this question."""
-        return self._inquiry.budget
+        return self._main_task.budget
 
     @property
     def steps(self) -> tuple[Step, ...]:
-        """The `WHY` trace so far; empty unless requested."""
-        return tuple(self._inquiry.steps or ())
+        """The trace of the resolution so far, for the WHY command; empty unless requested."""
+        return tuple(self._main_task.steps or ())
 
     def begin(self, now_s: float) -> list[Action]:
         """Start the resolution; call this once, before anything else.  With cached data, the
         outcome comes at once."""
-        return self._advance(self._inquiry, None, now_s)
+        return self._advance(self._main_task, None, now_s)
 
     def feed(self, event: Event, now_s: float) -> list[Action]:
-        """Process the event of a query.  Events of queries that are not outstanding are ignored."""
+        """Process the reply to a query, or its failure, and return the next actions. Events for
+        queries that are not outstanding are ignored."""
         for state in self._tasks:
             name_server = state.outstanding.pop(event.number, None)
             if name_server is not None:
@@ -107,7 +108,7 @@ class Resolution:
         """
         if self.next_wake_s is None or now_s < self.next_wake_s or self.is_over:
             return []
-        state = self._inquiry
+        state = self._main_task
         state.now_s = now_s
         if state.stale_target is not None and not self._has_looked_ahead:
             actions = self._look_ahead(now_s)
@@ -118,7 +119,7 @@ class Resolution:
             actions = self._answer_at_once(now_s)
         else:
             actions = []
-        self._plan_wake()
+        self._schedule_wake()
         return actions
 
     def stop(self, now_s: float) -> list[Action]:
@@ -126,7 +127,7 @@ class Resolution:
         if self.is_over:
             return []
         error = ExtendedError(OTHER_ERROR, "the resolution was cancelled")
-        return self._close_all() + self._tell(Outcome(SERVFAIL, errors=(error,)))
+        return self._close_all() + self._deliver(Outcome(SERVFAIL, errors=(error,)))
 
     def _advance(self, state: ResolutionState, event: Event | None, now_s: float) -> list[Action]:
         state.now_s = now_s
@@ -149,21 +150,21 @@ class Resolution:
         if not state.outstanding and not state.is_recalling:
             raise AssertionError("a resolution is suspended without an outstanding query")
         if state.has_stale:
-            self._plan_wake()
+            self._schedule_wake()
         return actions
 
     def _end(self, state: ResolutionState, outcome: Outcome) -> list[Action]:
         """Finish the task *state* with its *outcome*; return the resulting actions."""
         actions = self._close(state)
-        if state is not self._inquiry:
+        if state is not self._main_task:
             self._is_bogus_ahead |= state.is_bogus
             return actions + self._answer_at_once(state.now_s) if self._was_woken else actions
         if not outcome.is_stale:
             actions += self._close_all()
         self.next_wake_s = None
-        return actions + self._tell(outcome)
+        return actions + self._deliver(outcome)
 
-    def _tell(self, outcome: Outcome) -> list[Action]:
+    def _deliver(self, outcome: Outcome) -> list[Action]:
         if self.outcome is not None:
             return []
         self.outcome, self.next_wake_s = outcome, None
@@ -190,13 +191,13 @@ class Resolution:
     # ---- stale answers
 
     def _client_deadline_s(self, share: float = 1.0) -> float:
-        state = self._inquiry
+        state = self._main_task
         return state.budget.began_s + share * state.resolver.settings.cache.stale_client_timeout_s
 
-    def _plan_wake(self) -> None:
+    def _schedule_wake(self) -> None:
         if self.outcome is not None or self._was_woken:
             self.next_wake_s = None
-        elif self._inquiry.stale_target is not None and not self._has_looked_ahead:
+        elif self._main_task.stale_target is not None and not self._has_looked_ahead:
             self.next_wake_s = self._client_deadline_s(0.5)
         else:
             self.next_wake_s = self._client_deadline_s()
@@ -204,9 +205,13 @@ class Resolution:
     def _look_ahead(self, now_s: float) -> list[Action]:
         self._has_looked_ahead = True
         actions: list[Action] = []
-        for number, question in enumerate(names_ahead(self._inquiry), 1):
-            state = self._inquiry.fork(self.budget)
-            state.sought, state.next_number, state.is_refresh = question, number * _NUMBERS, True
+        for number, question in enumerate(names_ahead(self._main_task), 1):
+            state = self._main_task.fork(self.budget)
+            state.sought, state.next_number, state.is_refresh = (
+                question,
+                number * _NUMBERS_PER_TASK,
+                True,
+            )
             self._tasks[state] = look_ahead(state)
             actions += self._advance(state, None, now_s)
         return actions
@@ -217,8 +222,8 @@ class Resolution:
         is_bogus = self._is_bogus_ahead or any(state.is_bogus for state in self._tasks)
         if self.outcome is not None or is_bogus:
             return []
-        self._inquiry.now_s = now_s
-        outcome = resolve_at_once(self._inquiry)
+        self._main_task.now_s = now_s
+        outcome = resolve_at_once(self._main_task)
         if outcome is None:
             return []
-        return ([] if outcome.is_stale else self._close_all()) + self._tell(outcome)
+        return ([] if outcome.is_stale else self._close_all()) + self._deliver(outcome)

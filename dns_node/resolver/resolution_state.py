@@ -32,8 +32,8 @@ Subtask = Generator[None, Event, T]
 """A subtask of a resolution that returns a T."""
 
 FindRRset = Callable[["ResolutionState", Question, int], Subtask[tuple[OwnedRRset, ...] | None]]
-"""`own_lookups.find_rrset`: finds the addresses of a name server, which may need other name servers
-first.  The number is the depth of this recursion."""
+"""A function that resolves a name server's address (`own_lookups.find_rrset`). Its last argument is
+the nesting depth, since one such lookup may require another."""
 
 Prepare = Callable[[Question], bool]
 """Loads the native core's cached data for a question into the RRset cache, and returns whether the
@@ -45,7 +45,7 @@ an answer in time."""
 
 
 class ResolutionState:
-    """The state that the subtasks of one resolution share.
+    """The mutable state of resolving one question, shared by all steps of the resolution.
 
     - *client*: the client's netblock, empty for this node's own lookups.
     - *sought*: the question being resolved now: first the client's, then each alias target.
@@ -156,8 +156,8 @@ class ResolutionState:
         self.heard: dict[Question, LookupResult] = {}
 
     def fork(self, budget: Budget | None) -> "ResolutionState":
-        """Return the state for another task that works on the same question and is charged to
-        *budget*. The tasks share `heard` and the trace."""
+        """Return the state for a concurrent task that works on the same question and is charged to
+        *budget*. Both tasks share the received results and the trace."""
         other = ResolutionState(
             self.resolver,
             self.question,

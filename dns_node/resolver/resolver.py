@@ -198,19 +198,19 @@ class Resolver(ResolverState):
         *apex* is None. Return the number of entries removed."""
         if self.validator is not None:
             self.validator.flush(apex)
-        gone = self.delegations.flush(apex)
+        removed = self.delegations.flush(apex)
         if self.fallback is not None:
-            gone += self.fallback.flush(apex)
+            removed += self.fallback.flush(apex)
         if apex is None:
-            return gone + self.cache.flush_all()
-        return gone + self.cache.flush_subtree(apex)
+            return removed + self.cache.flush_all()
+        return removed + self.cache.flush_subtree(apex)
 
     def sweep(self, now_s: float, entries_max: int) -> int:
         """Check about *entries_max* entries of each cache and remove the expired ones; return the
         number removed."""
-        gone = self.cache.sweep(now_s, entries_max) + self.delegations.sweep(now_s, entries_max)
+        removed = self.cache.sweep(now_s, entries_max) + self.delegations.sweep(now_s, entries_max)
         if self.fallback is not None:
-            gone += self.fallback.sweep(now_s, entries_max)
+            removed += self.fallback.sweep(now_s, entries_max)
         if self.validator is not None:
-            gone += self.validator.sweep(now_s, entries_max)
-        return gone
+            removed += self.validator.sweep(now_s, entries_max)
+        return removed

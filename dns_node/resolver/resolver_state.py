@@ -25,8 +25,8 @@ RandomBits = Callable[[int], int]
 """``rng(bits)`` returns an unpredictable integer with that many bits (`secrets.randbits`)."""
 
 LocalData = Callable[[Question], Sections | None]
-"""Answers a question from our own zones (`answer.lookup.look_up`, with DO); None outside them.  A
-referral leads to the servers of a delegated zone, `Sections.onward` to the target of an alias."""
+"""A function that answers a question from our own zones, with DNSSEC records, or returns None for
+other names. The answer may be a referral, or an alias that leaves our zones."""
 
 IsOwn = Callable[[Server], bool]
 """Returns whether this node itself listens at the address and port of a server."""
@@ -72,8 +72,8 @@ class ResolverState:
         """The shared table with the latest answers of this node's workers, or None if this is the
         only worker."""
         self.overdue: set[tuple[Question, bool]] = set()
-        """The (question, CD flag) pairs that are still being resolved after the client response
-        timer has expired (`stale_answers`)."""
+        """The (question, CD flag) pairs whose resolution is taking so long that further clients get
+        a stale answer immediately (RFC 8767)."""
         self.name_servers = NameServers()
         is_recursive = settings.mode is Mode.RECURSIVE or not settings.upstreams
         has_root = is_recursive or settings.falls_back
@@ -83,7 +83,7 @@ class ResolverState:
         """The delegations used to fall back to recursion when the forwarders fail, or None if
         fallback is disabled."""
         self.upstream_checks: dict[tuple[WireName, NameServer], UpstreamCheck] = {}
-        """The latest check of each forwarder, by the suffix that is forwarded to it."""
+        """Whether each forwarder recently refused or signed a test query, by suffix and server."""
         self.hint_addresses: dict[WireName, list[NameServer]] = {}
         self.outstanding_max = OUTSTANDING_MAX
         """Maximum number of questions waiting for the servers of one zone. It is a fraction of the

@@ -132,7 +132,7 @@ class _Classifier:
 
     __slots__ = (
         "aliases", "authority", "believes_dname", "zone", "groups", "is_elsewhere", "is_forwarder",
-        "leads_away", "question", "response",
+        "leaves_zone", "question", "response",
     )  # fmt: skip
 
     def __init__(
@@ -145,7 +145,7 @@ class _Classifier:
         is_elsewhere: Callable[[WireName], bool],
     ):
         self.response, self.question, self.zone = response, question, zone
-        self.is_elsewhere, self.leads_away = is_elsewhere, False
+        self.is_elsewhere, self.leaves_zone = is_elsewhere, False
         self.is_forwarder, self.believes_dname = is_forwarder, is_spoof_proof
         self.groups = group_records(response.answer, zone, question.qclass)
         adopt_signatures(self.groups, response.additional)
@@ -158,7 +158,7 @@ class _Classifier:
         target = self._follow_aliases()
         if isinstance(target, UnusableResponse | NameTooLong):
             return target
-        found = () if self.leads_away else self._find(target)
+        found = () if self.leaves_zone else self._find(target)
         if found or self.aliases:
             if not response.flags & AA and response.flags & RA and not self.is_forwarder:
                 return UnusableResponse(
@@ -244,8 +244,8 @@ class _Classifier:
             if name in seen:
                 return UnusableResponse("its aliases form a loop", serves_zone=True)
             seen.add(name)
-            self.leads_away = not is_subdomain(name, self.zone) or self.is_elsewhere(name)
-            if self.leads_away or (name, qtype) in groups:
+            self.leaves_zone = not is_subdomain(name, self.zone) or self.is_elsewhere(name)
+            if self.leaves_zone or (name, qtype) in groups:
                 break
         return name
 
@@ -260,7 +260,7 @@ class _Classifier:
     def _negative(self, target: WireName) -> ClassifiedResponse:
         """Classify a response that lacks the requested RRset at *target*."""
         response = self.response
-        if self.aliases and (self.leads_away or len(self.aliases) >= ALIASES_MAX):
+        if self.aliases and (self.leaves_zone or len(self.aliases) >= ALIASES_MAX):
             return self._alias(target)
         self.authority = self._group_authority()
         adopt_signatures(self.authority, response.additional)
@@ -271,8 +271,8 @@ class _Classifier:
             if self.is_forwarder and self._is_referral():
                 return UnusableResponse("it sends a referral, so it does not resolve this name")
             # Signed proofs count as authoritative, even without AA and SOA.
-            speaks = response.flags & AA or self._proofs()
-            if not self.is_forwarder and (not speaks or self._refers_upwards()):
+            is_credible = response.flags & AA or self._proofs()
+            if not self.is_forwarder and (not is_credible or self._refers_upwards()):
                 is_empty = not any(record.rrtype in (NS, SOA) for record in response.authority)
                 return UnusableResponse(
                     "it sends neither an answer nor a referral below the zone",
@@ -339,7 +339,7 @@ class _Classifier:
         zone = ROOT if self.is_forwarder else self.zone
         return group_records(self.response.authority, zone, self.question.qclass)
 
-    def _is_about_aliases(self, proof: Group) -> bool:
+    def _is_relevant_proof(self, proof: Group) -> bool:
         """Return whether *proof* is signed by a zone that can contain one of the names in the alias
         chain."""
         names = [self.question.qname]
@@ -357,7 +357,7 @@ class _Classifier:
             owned_rrset(owner, rrtype, group)
             for (owner, rrtype), group in self.authority.items()
             if rrtype in (NSEC, NSEC3) and group.rdatas and group.signatures
-            if not self.is_forwarder or self._is_about_aliases(group)
+            if not self.is_forwarder or self._is_relevant_proof(group)
         ]
         return tuple(proofs[:PROOFS_MAX])
 

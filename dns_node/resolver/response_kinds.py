@@ -36,13 +36,13 @@ class _Aliased(msgspec.Struct, frozen=True, gc=False):
 
 
 class PositiveAnswer(_Aliased, frozen=True, gc=False, kw_only=True):
-    """The requested RRset, or several for ANY, at the end of the aliases."""
+    """A response with the requested RRset (several for ANY), possibly after an alias chain."""
 
     answer: tuple[OwnedRRset, ...]
 
 
 class AliasResponse(_Aliased, frozen=True, gc=False):
-    """Only aliases: *target* has to be looked up next, possibly in another zone."""
+    """A response with only CNAME or DNAME records; *target* must be looked up next."""
 
 
 class ReferralResponse(msgspec.Struct, frozen=True, gc=False):
@@ -78,11 +78,11 @@ class _Negative(msgspec.Struct, frozen=True, gc=False):
 
 
 class NoDataResponse(_Negative, frozen=True, gc=False):
-    """*target*, at the end of *aliases*, has no RRset of the requested type."""
+    """NODATA: *target*, the end of the alias chain, has no RRset of the requested type."""
 
 
 class NxDomainResponse(_Negative, frozen=True, gc=False):
-    """*target*, at the end of *aliases*, does not exist, and neither does any name below it (RFC
+    """NXDOMAIN: neither *target*, the end of the alias chain, nor any name below it exists (RFC
     8020)."""
 
 

@@ -53,7 +53,8 @@ CONFIGURED_S: Final = 2.5
 name first."""
 
 _LIMITS: Final = Limits(time_max_s=20.0)
-"""A probe has several steps, and must reach its result however low `recursion.limits` are."""
+"""The resolution limits for probes. They are fixed, so that a probe can finish however low
+`recursion.limits` are set."""
 
 
 def probe_root_servers(resolver: ResolverState, now_s: float) -> Resolution | None:
@@ -70,19 +71,19 @@ def probe_root_servers(resolver: ResolverState, now_s: float) -> Resolution | No
 def probe_lost_servers(resolver: ResolverState, now_s: float) -> Iterator[Resolution]:
     """Yield a resolution that probes each set of servers (`server_sets`) that is due for a probe,
     because its questions are failing or its last probe failed."""
-    for found in resolver.server_sets:
+    for server_set in resolver.server_sets:
         # During an outage, `probe_root_servers` probes the root servers.
-        if found.is_due(now_s) and not (found.is_root and resolver.outage.is_on(now_s)):
-            found.begin_look()
-            apex = found.delegation.apex
+        if server_set.is_due(now_s) and not (server_set.is_root and resolver.outage.is_on(now_s)):
+            server_set.begin_look()
+            apex = server_set.delegation.apex
             question = Question(apex, NS if apex == ROOT else SOA)
             budget = Budget(_LIMITS, now_s)
             state = ResolutionState(
                 resolver, question, now_s, find_rrset, is_refresh=True, budget=budget
             )
-            if found.is_root and resolver.fallback is not None:
+            if server_set.is_root and resolver.fallback is not None:
                 state.delegations = resolver.fallback
-            yield Resolution(state, _probe_set(state, found))
+            yield Resolution(state, _probe_set(state, server_set))
 
 
 def note_outage(resolver: ResolverState, now_s: float) -> None:
@@ -99,89 +100,89 @@ def _probe(state: ResolutionState, outage: Outage) -> Subtask[Outcome]:
     root, has_reply = state.resolver.server_sets.root, None
     assert root is not None, "names are resolved from the root down"
     try:
-        heard = yield from _ask_any(state, root, state.question, takes_any=True)
-        if isinstance(heard, Finding) and heard.cause in UNREACHABLE:
+        result = yield from _ask_any(state, root, state.question, accepts_any=True)
+        if isinstance(result, Finding) and result.cause in UNREACHABLE:
             has_reply = False
-            root.conclude(state.now_s, heard)
-        elif heard is not None:
+            root.conclude(state.now_s, result)
+        elif result is not None:
             has_reply = True
             if root.finding.cause in UNREACHABLE:
-                root.conclude(state.now_s, heard if isinstance(heard, Finding) else Finding())
+                root.conclude(state.now_s, result if isinstance(result, Finding) else Finding())
     finally:
         outage.end_look(state.now_s, has_reply=has_reply)
     return Outcome(NOERROR)
 
 
-def _probe_set(state: ResolutionState, found: ServerSet) -> Subtask[Outcome]:
+def _probe_set(state: ResolutionState, server_set: ServerSet) -> Subtask[Outcome]:
     finding = None
     try:
-        finding = yield from _examine(state, found)
+        finding = yield from _diagnose(state, server_set)
     finally:
-        found.end_look(state.now_s, finding)
+        server_set.end_look(state.now_s, finding)
     return Outcome(NOERROR)
 
 
-def _examine(state: ResolutionState, found: ServerSet) -> Subtask[Finding | None]:
-    """Probe the server set *found* and return the diagnosis, or None if no server could be
+def _diagnose(state: ResolutionState, server_set: ServerSet) -> Subtask[Finding | None]:
+    """Probe *server_set* and return the diagnosis, or None if no server could be
     queried."""
     state.until_s = state.now_s + CONFIGURED_S
     question = state.question
-    heard = yield from _ask_any(state, found, question)
-    if isinstance(heard, Finding) and heard.cause in (Cause.REFUSED, Cause.ERRORS):
+    result = yield from _ask_any(state, server_set, question)
+    if isinstance(result, Finding) and result.cause in (Cause.REFUSED, Cause.ERRORS):
         # Some routers reject the query for the apex but answer all client queries.
-        return Finding() if (yield from _answers_again(state, found)) else heard
-    if heard is None or isinstance(heard, Finding):
-        return heard
-    if found.is_lost:
-        _forget_failures(state, found)
+        return Finding() if (yield from _answers_again(state, server_set)) else result
+    if result is None or isinstance(result, Finding):
+        return result
+    if server_set.is_lost:
+        _forget_failures(state, server_set)
     first = state.answered_by
-    error = yield from _check_apex(state, found, heard)
-    if error is None or (yield from _answers_again(state, found, must_be_secure=True)):
+    error = yield from _check_apex(state, server_set, result)
+    if error is None or (yield from _answers_again(state, server_set, must_be_secure=True)):
         return Finding()
     # A resolution tries other servers after a bogus answer, so one bad server does no harm.
     state.until_s = state.now_s + CONFIGURED_S
-    heard = yield from _ask_any(state, found, question, avoided=first)
-    if heard is not None and not isinstance(heard, Finding):
-        other_error = yield from _check_apex(state, found, heard)
+    result = yield from _ask_any(state, server_set, question, avoided=first)
+    if result is not None and not isinstance(result, Finding):
+        other_error = yield from _check_apex(state, server_set, result)
         if other_error is None:
             return Finding()
     return Finding((yield from _explain_bogus(state, question.qname, error)), error.text)
 
 
 def _check_apex(
-    state: ResolutionState, found: ServerSet, heard: ClassifiedResponse
+    state: ResolutionState, server_set: ServerSet, result: ClassifiedResponse
 ) -> Subtask[ExtendedError | None]:
-    """Validate *heard*, the response of the server set *found* to the probe. Return the extended
+    """Validate *result*, the response of *server_set* to the probe. Return the extended
     error if it is bogus, otherwise None."""
-    validated = yield from _validate(state, found, state.question, heard)
+    validated = yield from _validate(state, server_set, state.question, result)
     if validated is None or validated.security is not Security.BOGUS:
         return None
     return validated.errors[0]
 
 
 def _answers_again(
-    state: ResolutionState, found: ServerSet, *, must_be_secure: bool = False
+    state: ResolutionState, server_set: ServerSet, *, must_be_secure: bool = False
 ) -> Subtask[bool]:
-    """Repeat the last question that the configured servers in *found* answered, and return whether
-    they still answer it. With *must_be_secure*, the answer must also validate as secure."""
-    question = found.answered
-    if question is None or found.is_root:
+    """Repeat the last question that the configured servers in *server_set* answered, and return
+    whether they still answer it. With *must_be_secure*, the answer must also validate as secure."""
+    question = server_set.answered
+    if question is None or server_set.is_root:
         return False
     state.until_s = state.now_s + CONFIGURED_S
-    heard = yield from _ask_any(state, found, question)
-    if heard is None or isinstance(heard, Finding):
+    result = yield from _ask_any(state, server_set, question)
+    if result is None or isinstance(result, Finding):
         return False
     if not must_be_secure:
         return True
-    validated = yield from _validate(state, found, question, heard)
+    validated = yield from _validate(state, server_set, question, result)
     return validated is not None and validated.security is Security.SECURE
 
 
-def _forget_failures(state: ResolutionState, found: ServerSet) -> None:
+def _forget_failures(state: ResolutionState, server_set: ServerSet) -> None:
     """Clear the backoff, lame and bogus state of a server set that responds again, so that
     questions reach it immediately."""
-    apex = found.delegation.apex
-    delegation = state.delegations.deepest(apex, state.now_s) or found.delegation
+    apex = server_set.delegation.apex
+    delegation = state.delegations.deepest(apex, state.now_s) or server_set.delegation
     delegation.note_answer()
     for known in delegation.servers:
         known.lame_until_s = None
@@ -190,14 +191,14 @@ def _forget_failures(state: ResolutionState, found: ServerSet) -> None:
 
 
 def _validate(
-    state: ResolutionState, found: ServerSet, question: Question, heard: ClassifiedResponse
+    state: ResolutionState, server_set: ServerSet, question: Question, result: ClassifiedResponse
 ) -> Subtask[ValidationResult | None]:
-    """Validate *heard*, the response of the server set *found* to *question*, without caching it.
+    """Validate *result*, the response of *server_set* to *question*, without caching it.
     Return None if validation is off or the response is a referral."""
-    if not state.validates or isinstance(heard, ReferralResponse):
+    if not state.validates or isinstance(result, ReferralResponse):
         return None
     state.until_s = state.budget.deadline_s
-    return (yield from validate(state, question, heard, found.delegation, 0))
+    return (yield from validate(state, question, result, server_set.delegation, 0))
 
 
 def _explain_bogus(state: ResolutionState, apex: WireName, error: ExtendedError) -> Subtask[Cause]:
@@ -213,22 +214,24 @@ def _explain_bogus(state: ResolutionState, apex: WireName, error: ExtendedError)
 
 def _ask_any(
     state: ResolutionState,
-    found: ServerSet,
+    server_set: ServerSet,
     question: Question,
     *,
-    takes_any: bool = False,
+    accepts_any: bool = False,
     avoided: NameServer | None = None,
 ) -> Subtask[ClassifiedResponse | Finding | None]:
-    """Query several servers of the set *found* in parallel.
+    """Query several servers of *server_set* in parallel.
 
     Return the first usable response, otherwise a `Finding` with the cause, or None if no server
-    could be queried. With *takes_any*, the first reply ends the probe, even if it is unusable.
+    could be queried. With *accepts_any*, the first reply ends the probe, even if it is unusable.
     """
-    delegation = found.delegation
+    delegation = server_set.delegation
     kind, asked = query_kind(question.qtype), {}
     is_rd = delegation.is_forwarder
     is_cd = is_rd and state.validates
-    for known in _some(state) if found.is_root else delegation.servers[:SERVERS_MAX]:
+    for known in (
+        _pick_root_servers(state) if server_set.is_root else delegation.servers[:SERVERS_MAX]
+    ):
         if known is avoided:
             continue
         attempt = first_attempt(
@@ -248,14 +251,14 @@ def _ask_any(
             continue
         has_reply = True
         if not isinstance(response, bool):
-            heard = _evaluate(found, question, response)
-            if takes_any or not isinstance(heard, Finding):
+            result = _evaluate(server_set, question, response)
+            if accepts_any or not isinstance(result, Finding):
                 for number in asked:
                     state.forget(number)
                 state.answered_by = known
-                return heard
-            finding = heard
-        elif takes_any:
+                return result
+            finding = result
+        elif accepts_any:
             return Finding()
         elif response:
             number = ask_server.send_query(state, known, question, attempt, ASKED_BEFORE)
@@ -266,37 +269,37 @@ def _ask_any(
 
 
 def _evaluate(
-    found: ServerSet, question: Question, response: Message | UnusableResponse
+    server_set: ServerSet, question: Question, response: Message | UnusableResponse
 ) -> ClassifiedResponse | Finding:
-    """Return the classified *response* of a server of *found*, or why it is unusable."""
-    heard: ClassifiedResponse
+    """Return the classified *response* of a server of *server_set*, or why it is unusable."""
+    result: ClassifiedResponse
     if isinstance(response, UnusableResponse):
-        heard = response
-    elif found.is_root and response.flags & RA and not response.flags & AA:
+        result = response
+    elif server_set.is_root and response.flags & RA and not response.flags & AA:
         return Finding(Cause.INTERCEPTED, "the reply comes from a resolver")
     else:
-        apex, is_forwarder = found.delegation.apex, found.delegation.is_forwarder
-        heard = classify_response(response, question, apex, is_forwarder=is_forwarder)
-    if isinstance(heard, Refusal):
-        heard = ErrorResponse(REFUSED)
-    if isinstance(heard, ErrorResponse):
-        cause = Cause.REFUSED if heard.rcode == REFUSED else Cause.ERRORS
-        detail = dns.rcode.to_text(dns.rcode.Rcode.make(heard.rcode))
-    elif isinstance(heard, UnusableResponse):
-        cause, detail = Cause.ERRORS, heard.reason
+        apex, is_forwarder = server_set.delegation.apex, server_set.delegation.is_forwarder
+        result = classify_response(response, question, apex, is_forwarder=is_forwarder)
+    if isinstance(result, Refusal):
+        result = ErrorResponse(REFUSED)
+    if isinstance(result, ErrorResponse):
+        cause = Cause.REFUSED if result.rcode == REFUSED else Cause.ERRORS
+        detail = dns.rcode.to_text(dns.rcode.Rcode.make(result.rcode))
+    elif isinstance(result, UnusableResponse):
+        cause, detail = Cause.ERRORS, result.reason
     else:
-        return heard
+        return result
     # A real root server never rejects the question for the root servers.
-    return Finding(Cause.INTERCEPTED if found.is_root else cause, detail)
+    return Finding(Cause.INTERCEPTED if server_set.is_root else cause, detail)
 
 
-def _some(state: ResolutionState) -> list[NameServer]:
+def _pick_root_servers(state: ResolutionState) -> list[NameServer]:
     """Return root servers at random, equally many of each address family if possible."""
     servers, rng = state.resolver.hints.servers, state.resolver.rng
     families: tuple[list[NameServer], list[NameServer]] = [], []
     for known in servers:
         families[":" in known.server.address].append(known)
-    found: list[NameServer] = []
-    while len(found) < SERVERS_MAX and any(families):
-        found += [family.pop(rng(16) % len(family)) for family in families if family]
-    return found
+    chosen: list[NameServer] = []
+    while len(chosen) < SERVERS_MAX and any(families):
+        chosen += [family.pop(rng(16) % len(family)) for family in families if family]
+    return chosen

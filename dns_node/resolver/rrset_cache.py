@@ -189,9 +189,9 @@ class RRsetCache:
             self._remove(old)
         self._count(entry, 1)
         for refuted in find_refuted(self._entries, entry, has_nxdomains=self._nxdomains > 0):
-            self._bury(refuted)
+            self._invalidate(refuted)
         if self.size_octets + size_octets > self.size_octets_max:
-            self._make_room(size_octets)
+            self._evict(size_octets)
         if self._free:
             entry.slot = self._free.pop()
             self._slots[entry.slot] = entry
@@ -202,7 +202,7 @@ class RRsetCache:
         self.size_octets += size_octets
         return True
 
-    def _bury(self, entry: RRsetEntry) -> None:
+    def _invalidate(self, entry: RRsetEntry) -> None:
         """Replace *entry* with a tombstone, an entry without data. The tombstone keeps older
         entries, which *entry* superseded, from being served again."""
         ended = tombstone(entry.key, entry.state, learnt_s_of(entry))
@@ -226,8 +226,9 @@ class RRsetCache:
         """Return the cached RRset or negative answer for *owner* and *rrtype*, or None. The
         negative answer may be an NXDOMAIN for an ancestor.
 
-        Names above *route* are ignored (`Delegations.route`). Aliases are not followed; see
-        `find_alias`. With *allows_stale*, stale data is returned if there is nothing fresh.
+        *route* is the forwarded or stub zone that contains *owner*; entries above it are ignored.
+        Aliases are not followed; see `find_alias`. With *allows_stale*, stale data is returned if
+        there is nothing fresh.
         """
         entry = self._entries.get(key_of(owner, rrtype))
         if (
@@ -261,8 +262,9 @@ class RRsetCache:
         rrtype: int = A,
         route: WireName = ROOT,
     ) -> FoundRRset | None:
-        """Return the CNAME of *owner*, or else the closest DNAME above it up to *route*, or None. A
-        stale alias is returned only if there is no newer entry for *owner* and *rrtype*."""
+        """Return the cached CNAME of *owner*, or else the closest DNAME above it but within the
+        suffix *route*, or None. A stale alias is returned only if there is no newer entry for
+        *owner* and *rrtype*."""
         suffix, has_expired, live = _CNAME_SUFFIX, False, None
         for name in ancestors(owner) if self._dnames else (owner,):
             if len(name) < len(route):
@@ -349,7 +351,7 @@ class RRsetCache:
     def _nxdomain(
         self, owner: WireName, now_s: float, credibility_min: int, route: WireName
     ) -> FoundRRset | None:
-        """Return the NXDOMAIN of *owner* or of a name above it, up to *route*."""
+        """Return the cached NXDOMAIN for *owner*, or for an ancestor within the suffix *route*."""
         for ancestor in ancestors(owner):
             if len(ancestor) < len(route):
                 break
@@ -412,7 +414,7 @@ class RRsetCache:
     def sweep(self, now_s: float, slots_max: int) -> int:
         """Remove entries too old even for a stale answer from the next *slots_max* slots; return
         their number."""
-        gone, stale_s = 0, self.settings.stale_max_s
+        removed, stale_s = 0, self.settings.stale_max_s
         for _ in range(min(slots_max, len(self._slots))):
             self._next_swept %= len(self._slots)
             entry = self._slots[self._next_swept]
@@ -421,8 +423,8 @@ class RRsetCache:
                 continue
             if now_s >= entry.expires_s + (0 if entry.is_failure else stale_s):
                 self._remove(entry)
-                gone += 1
-        return gone
+                removed += 1
+        return removed
 
     def _flush(self, entries: Iterator[RRsetEntry]) -> int:
         found = list(entries)
@@ -430,16 +432,16 @@ class RRsetCache:
             self._remove(entry)
         return len(found)
 
-    def _make_room(self, size_octets: int) -> None:
-        spares_left, slots = SPARED_MAX, self._slots
+    def _evict(self, size_octets: int) -> None:
+        skips_left, slots = SPARED_MAX, self._slots
         while self.size_octets + size_octets > self.size_octets_max:
             self._hand %= len(slots)
             entry = slots[self._hand]
             self._hand += 1
             if entry is None:
                 continue
-            if entry.state & USED and spares_left:
-                spares_left -= 1
+            if entry.state & USED and skips_left:
+                skips_left -= 1
                 entry.state &= ~USED
             else:
                 self.evictions += 1

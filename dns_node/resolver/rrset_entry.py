@@ -74,7 +74,7 @@ class RRsetEntry(msgspec.Struct, gc=False):
 
     @property
     def is_failure(self) -> bool:
-        """Whether it is a resolution failure."""
+        """Whether the entry records a resolution failure."""
         return self.state & KIND_BITS == FAILURE
 
     @property
@@ -132,36 +132,36 @@ def key_of(owner: WireName, rrtype: int) -> RRsetKey:
 
 
 def failure_key(question: Question, is_cd: bool) -> RRsetKey:
-    """Return the key of the failure of *question*."""
+    """Return the cache key under which a failure to resolve *question* is stored."""
     return question.qname + (b"\1" if is_cd else b"\0") + question.qtype.to_bytes(2, "big")
 
 
 def pack_rrset(rrset: RRset, ttl_s: int) -> bytes:
-    """Return the data for an RRset to store for *ttl_s*."""
+    """Serialize *rrset* for the cache, with the TTL *ttl_s*."""
     if rrset.ttl_s != ttl_s:
         rrset = rrset.with_ttl(ttl_s)
     return _encode(rrset)
 
 
 def pack_negative(negative: NegativeAnswer, ttl_s: int) -> bytes:
-    """Return the data for a negative answer to store for *ttl_s*."""
+    """Serialize a negative answer for the cache, with the TTL *ttl_s*."""
     sets = [(owned.owner, owned.rrset, int(owned.security)) for owned in negative.authority]
     return _encode((ttl_s, sets))
 
 
 def pack_failure(errors: tuple[ExtendedError, ...]) -> bytes:
-    """Return the data for a failure."""
+    """Serialize the extended errors of a resolution failure for the cache."""
     return _encode([(error.code, error.text) for error in errors])
 
 
 def unpack_failure(question: Question, entry: RRsetEntry) -> ResolutionFailure:
-    """Return the failure in *entry*."""
+    """Decode *entry* as the cached failure to resolve *question*."""
     errors = _decode_failure(entry.packed)
     return ResolutionFailure(question, tuple(ExtendedError(code, text) for code, text in errors))
 
 
 def ttl_s_of(entry: RRsetEntry) -> int:
-    """Return the TTL with which *entry* was stored; it must not be a failure."""
+    """Return the original TTL of *entry*, a cached RRset or negative answer."""
     if entry.state & KIND_BITS:
         return _decode_absence(entry.packed)[0]
     return _decode_rrset(entry.packed).ttl_s

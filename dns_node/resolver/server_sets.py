@@ -25,11 +25,11 @@ EVERY_S: Final = 2.0
 AFTER_REPLY_S: Final = 10.0
 """Minimum interval between a successful probe and the next probe."""
 IDLE_EVERY_S: Final = 30.0
-"""Interval between probes of a lost set when no question has failed for `IDLE_S`."""
+"""Interval between probes of failing servers when no question has failed for `IDLE_S`."""
 IDLE_S: Final = 60.0
 SHOWN_MAX: Final = 3
 FORGOTTEN_S: Final = 900.0
-"""A set is no longer reported as lost once no question has failed for this long."""
+"""Servers are no longer reported as failing once no question has failed for this long."""
 DOMAINS_MAX: Final = 20
 """The number of domains whose latest result is kept."""
 
@@ -59,7 +59,7 @@ class SetReport(msgspec.Struct, frozen=True):
     - *are_forwarders*: the servers are resolvers, not authoritative servers.
     - *view*: the view that configures these servers as its own route or upstreams, if any.
     - *unanswered*: number of questions that failed since the last successful probe.
-    - *cause*, *detail*, *since_s*: why the set is lost, and since when (Unix time).
+    - *cause*, *detail*, *since_s*: why the servers are failing, and since when (Unix time).
     """
 
     route: str
@@ -90,7 +90,7 @@ class SetReport(msgspec.Struct, frozen=True):
 
     @property
     def explanation(self) -> str:
-        """The cause, in words."""
+        """A description of why the servers are failing."""
         assert self.cause is not None, "the set is lost"
         return EXPLANATIONS[self.cause]
 
@@ -118,7 +118,7 @@ class ServerSet:
     servers. *answered* is the last question that they answered."""
 
     __slots__ = (
-        "_asked_s", "_domain_labels", "_is_looking", "_next_look_s", "_results", "answered",
+        "_asked_s", "_domain_labels", "_is_probing", "_next_probe_s", "_results", "answered",
         "delegation", "finding", "is_root", "since_s", "unanswered",
     )  # fmt: skip
 
@@ -128,8 +128,8 @@ class ServerSet:
         self.answered: Question | None = None
         self.unanswered = 0
         self.since_s = 0.0
-        self._is_looking = False
-        self._asked_s = self._next_look_s = -math.inf
+        self._is_probing = False
+        self._asked_s = self._next_probe_s = -math.inf
         self._results: dict[int, Result] = {}
         self._domain_labels = max(2, len(labels(delegation.apex)) + 1)
 
@@ -142,16 +142,16 @@ class ServerSet:
         """Record a question that failed with the info code *error*."""
         self.unanswered += 1
         self._asked_s = now_s
-        self._keep(question, now_s, error)
+        self._record_result(question, now_s, error)
 
     def note_answer(self, question: Question, now_s: float) -> None:
         """Record a question that the servers answered."""
         self.answered = question
         if self.unanswered and not self.is_lost:
             self.unanswered -= 1  # No probe is needed while most questions are answered.
-        self._keep(question, now_s, None)
+        self._record_result(question, now_s, None)
 
-    def _keep(self, question: Question, now_s: float, error: int | None) -> None:
+    def _record_result(self, question: Question, now_s: float, error: int | None) -> None:
         # A domain counts once, however many of its names are asked for.
         domain = zlib.crc32(b".".join(labels(question.qname)[-self._domain_labels :]))
         results = self._results
@@ -161,18 +161,18 @@ class ServerSet:
 
     def is_due(self, now_s: float) -> bool:
         """Return whether to probe the servers now."""
-        if self._is_looking or now_s < self._next_look_s:
+        if self._is_probing or now_s < self._next_probe_s:
             return False
         return self.is_lost or self.unanswered > 0
 
     def begin_look(self) -> None:
         """Record that a probe has started."""
-        self._is_looking = True
+        self._is_probing = True
 
     def end_look(self, now_s: float, finding: Finding | None) -> None:
         """Record that a probe has ended with the result *finding*, which is None if the probe was
         inconclusive."""
-        self._is_looking = False
+        self._is_probing = False
         self.conclude(now_s, finding)
 
     def conclude(self, now_s: float, finding: Finding | None) -> None:
@@ -183,13 +183,13 @@ class ServerSet:
             if self.is_lost:
                 self._results.clear()  # The recorded failures no longer apply.
             self.finding, self.unanswered = Finding(), 0
-            self._next_look_s = now_s + AFTER_REPLY_S
+            self._next_probe_s = now_s + AFTER_REPLY_S
             return
         if finding is not None:
             self.since_s = self.since_s if self.is_lost else now_s
             self.finding = finding
         is_idle = now_s > self._asked_s + IDLE_S
-        self._next_look_s = now_s + (IDLE_EVERY_S if is_idle else EVERY_S)
+        self._next_probe_s = now_s + (IDLE_EVERY_S if is_idle else EVERY_S)
 
     def report(self, now_s: float) -> SetReport:
         """Return the health report for this set."""
@@ -220,5 +220,5 @@ class ServerSets:
         yield from self._configured.values()
 
     def of_route(self, route: WireName) -> ServerSet | None:
-        """Return the set that is asked first for the names of *route* (`Delegations.route`)."""
+        """Return the servers configured for the suffix *route*, or else the root servers."""
         return self._configured.get(route) or self.root

@@ -23,7 +23,7 @@ class Mode(Enum):
 
 
 class Route(msgspec.Struct, frozen=True):
-    """The servers for names at and below *suffix*, whatever the general mode is.
+    """A forwarded or stub zone: names at and below *suffix* are sent to *servers* in every mode.
 
     The servers of a stub zone (*is_stub*) are authoritative: they are asked without RD, and their
     referrals are followed.  Otherwise they are resolvers, asked with RD.
@@ -36,7 +36,7 @@ class Route(msgspec.Struct, frozen=True):
 
 
 class Limits(msgspec.Struct, frozen=True):
-    """The limits of one client question, for all its subtasks together."""
+    """Limits on the total work that resolving one client question may cause."""
 
     queries_max: int = 50
     octets_max: int = 65_536

@@ -33,12 +33,12 @@ def find_cached(state: ResolutionState, question: Question) -> LookupResult | No
     cached = _from_own_cache(state, question)
     if cached is not None and not cached.is_stale:
         return cached
-    has_news = state.prepare is not None and state.prepare(question)
-    if has_news and cached is None:
+    has_changed = state.prepare is not None and state.prepare(question)
+    if has_changed and cached is None:
         cached = _from_own_cache(state, question)
     if cached is not None:
-        has_news |= read_shared_answers(state.resolver, question, state.now_s)
-    return _from_own_cache(state, question) if has_news else cached
+        has_changed |= read_shared_answers(state.resolver, question, state.now_s)
+    return _from_own_cache(state, question) if has_changed else cached
 
 
 def _from_own_cache(state: ResolutionState, question: Question) -> LookupResult | None:
@@ -55,7 +55,8 @@ def _from_own_cache(state: ResolutionState, question: Question) -> LookupResult 
 def use_at_once(
     state: ResolutionState, question: Question, stale: LookupResult
 ) -> LookupResult | None:
-    """Return *stale* if the client should not wait for the servers of *question*, else None."""
+    """Return the expired result *stale* if it should be served without querying the servers, e.g.
+    because they are slow or have just failed. Otherwise return None."""
     resolver = state.resolver
     if not state.may_ask or (question, state.is_cd) in resolver.overdue:
         state.step(f"{question_text(question)} has no answer yet: using the expired one")

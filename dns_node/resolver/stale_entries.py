@@ -34,13 +34,13 @@ which the answer was received."""
 
 
 def tombstone(key: RRsetKey, state: int, learnt_s: float) -> RRsetEntry:
-    """Return the tombstone of an answer from *learnt_s*, with the credibility and security in
-    *state*."""
+    """Return a tombstone for *key*: an empty cache entry that invalidates data received before
+    *learnt_s*. *state* supplies its credibility and security bits."""
     return RRsetEntry(key, b"", learnt_s, state & (CREDIBILITY_BITS | SECURITY_BITS) | TOMBSTONE)
 
 
 def learnt_s_of(entry: RRsetEntry) -> float:
-    """Return when servers sent *entry*, which must not be a failure."""
+    """Return the time at which the data in *entry* was received. Not valid for cached failures."""
     return entry.expires_s - ttl_s_of(entry) if entry.packed else entry.expires_s
 
 

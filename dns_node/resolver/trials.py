@@ -16,13 +16,14 @@ from dns_node.wire.transport import UDP
 def evaluate(
     state: ResolutionState, name_server: NameServer, attempt: Attempt, result: Result
 ) -> Message | UnusableResponse | bool:
-    """Process the *result* of *attempt*, starting or continuing a capability trial if necessary.
+    """Decide whether to accept a server's *result*, or to test whether it answers better without
+    mixed case, cookies or EDNS.
 
     Return the response to use, False if there is none, or True if *attempt* was changed and the
     query must be sent again.
     """
     if attempt.trial is not None:
-        return _go_on_with_trial(state, name_server, attempt, attempt.trial, result)
+        return _continue_trial(state, name_server, attempt, attempt.trial, result)
     if result is None:
         return False
     capabilities, rank = name_server.capabilities, rank_of(result)
@@ -37,7 +38,7 @@ def evaluate(
         # Meanwhile, another question has found out how to ask this server.
         attempt.without |= capabilities.without(state.now_s)
         return True
-    elif suspects := _suspects(name_server, attempt, result, state.now_s):
+    elif suspects := _suspect_features(name_server, attempt, result, state.now_s):
         state.step("the server may not have understood the query")
         attempt.trial = Trial(attempt.without, suspects, result)
         attempt.without, attempt.transport = attempt.trial.way, UDP
@@ -46,13 +47,13 @@ def evaluate(
 
 
 def _settle(state: ResolutionState, name_server: NameServer, attempt: Attempt) -> None:
-    """Record that a normal query returned records. Only UDP counts, because mixed case is not used
-    on other transports."""
+    """Record that the server understands our queries, because it has returned records. Only UDP
+    counts, because mixed case is not used on other transports."""
     if attempt.scope is not None and attempt.transport is UDP:
         name_server.capabilities.settle(attempt.scope, state.now_s)
 
 
-def _suspects(
+def _suspect_features(
     name_server: NameServer, attempt: Attempt, result: Message | UnusableResponse, now_s: float
 ) -> int:
     """Return the bitmask of the query features that may have caused the denial or error *result*,
@@ -79,10 +80,11 @@ def _is_own_failure(trial: Trial) -> bool:
     return rank_of(first) is Rank.FAILURE and first.edns is None and not trial.baseline & EDNS
 
 
-def _go_on_with_trial(
+def _continue_trial(
     state: ResolutionState, name_server: NameServer, attempt: Attempt, trial: Trial, result: Result
 ) -> Message | UnusableResponse | bool:
-    """Process the *result* of a query in *trial*. The return value is as for `evaluate`."""
+    """Process the *result* of a test query. Return the response to use, False if there is none, or
+    True if another query must be sent."""
     left_s = state.budget.deadline_s - state.now_s
     is_good = trial.take(result, is_hurried=left_s < 2 * name_server.timeout_s(0))
     if is_good is None:

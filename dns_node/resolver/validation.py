@@ -21,7 +21,7 @@ from dns_node.wire.codes import NOERROR, NXDOMAIN, YXDOMAIN
 from dns_node.wire.names import parent
 from dns_node.wire.rrtypes import DS
 
-_NOBODY: Final[frozenset[NameServer]] = frozenset()
+_NO_SERVERS: Final[frozenset[NameServer]] = frozenset()
 
 
 def validate(
@@ -31,30 +31,32 @@ def validate(
     delegation: Delegation,
     depth: int,
 ) -> Subtask[ValidationResult]:
-    """Return the validated response of the servers of *delegation* to *question*.  Raises
-    BudgetExceeded."""
+    """Validate the response that the servers of *delegation* gave to *question*, fetching DS and
+    DNSKEY records as needed. Raises BudgetExceeded."""
     zone = None if delegation.is_forwarder else delegation.apex
     claim = claim_of(question, classified, zone)
     validator = state.resolver.validator
     assert validator is not None, "validation is on"
     validation = validator.validate(claim, state.budget, state.now_s)
-    met_by: dict[Question, frozenset[NameServer]] = {}
+    fetched_from: dict[Question, frozenset[NameServer]] = {}
     fresh: dict[Question, Claim | None] = {}
     try:
         need = next(validation)
         while True:
             asked = need.question
-            avoided = met_by.get(asked, _NOBODY)
+            avoided = fetched_from.get(asked, _NO_SERVERS)
             is_again = need.is_fresh and asked in fresh
             if is_again and not _has_others(state, asked, avoided):
                 need = validation.send(fresh[asked])  # No other server is left to ask.
                 continue
-            met = yield from fetch_needed(state, need, depth, avoided if need.is_fresh else _NOBODY)
+            fetched = yield from fetch_needed(
+                state, need, depth, avoided if need.is_fresh else _NO_SERVERS
+            )
             if state.answered_by is not None:
-                met_by[asked] = avoided | {state.answered_by}
+                fetched_from[asked] = avoided | {state.answered_by}
             if need.is_fresh:
-                fresh[asked] = met
-            need = validation.send(met)
+                fresh[asked] = fetched
+            need = validation.send(fetched)
     except StopIteration as end:
         validated: ValidationResult = end.value
     if state.steps is not None:
@@ -93,7 +95,7 @@ def claim_of(question: Question, classified: ClassifiedResponse, zone: bytes | N
 
 
 def fetch_needed(
-    state: ResolutionState, need: Wanted, depth: int, avoided: frozenset[NameServer] = _NOBODY
+    state: ResolutionState, need: Wanted, depth: int, avoided: frozenset[NameServer] = _NO_SERVERS
 ) -> Subtask[Claim | None]:
     """Fetch the DS or DNSKEY RRset that the validator requested in *need*, from the cache or from
     servers. Return None if no server responds.
@@ -119,7 +121,7 @@ def fetch_needed(
         return None
     state.step(f"validation needs {question_text(question)}")
     if avoided and not _has_others(state, question, avoided):
-        avoided = _NOBODY
+        avoided = _NO_SERVERS
     state.in_progress.append(question)
     try:
         found = yield from referrals.follow(state, question, depth, avoided)

@@ -17,8 +17,8 @@ from dns_node.resolver.name_servers import NameServer
 SILENT_MAX: Final = 100
 """Maximum number of outstanding questions for a zone while all its servers are unresponsive."""
 FEWER: Final = 4
-"""A client is exempt from `SILENT_MAX` if it has at most 1/FEWER of the average number of
-outstanding questions per client."""
+"""Light clients may still query a zone with unresponsive servers. A client is light if it has at
+most 1/FEWER of the average number of outstanding questions per client."""
 FAILURES_PER_S: Final = 280.0
 """Maximum sustained rate of questions to a zone whose servers always fail."""
 FAILURES_MAX: Final = 60.0
@@ -63,7 +63,7 @@ class ZoneLoad:
         self.failed_s = self.answered_s = 0.0
 
     def begin(self, now_s: float, client: bytes = b"") -> None:
-        """Record that a question of *client* starts to wait."""
+        """Count a question from *client* as outstanding at the zone's servers."""
         if not self.outstanding:
             self.busy_s = now_s
         self.outstanding += 1

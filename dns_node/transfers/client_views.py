@@ -14,8 +14,8 @@ from dns_node.store.history import HistoryRow
 from dns_node.wire.rrset import WireName
 
 INTERFACE: Final = "views"
-"""The interface name that the change history shows when serials are increased because clients were
-reassigned to other views."""
+"""The source recorded in the change history for the automatic serial increase that follows when
+clients are reassigned to other views."""
 
 
 def choose_updated_view(

@@ -59,7 +59,7 @@ def find_difference(
     horizon = snapshot.meta().history_horizon
     if revisions_max is not None:
         horizon = max(horizon, snapshot.meta().revision + 1 - revisions_max)
-    past = _find_past(snapshot, apex, serial, view_name, records_max, horizon)
+    past = _client_version(snapshot, apex, serial, view_name, records_max, horizon)
     if past is None or _may_be_of_other_view(snapshot, apex, header, past, horizon):
         return None
     zone_id, before = past.zone_id, past.before
@@ -71,7 +71,7 @@ def find_difference(
             return None
         pairs = _pairs_of_zones(snapshot, zone_id, header.zone_id, before)
     if view_name:
-        pairs = _as_seen(snapshot, header, view_name, past, pairs)
+        pairs = _with_overlay(snapshot, header, view_name, past, pairs)
     old_soa = soa
     removed: list[Record] = []
     added: list[Record] = []
@@ -114,7 +114,7 @@ def _records(owner: WireName, rrset: RRset | None) -> set[Record]:
 
 
 @dataclass(slots=True)
-class _Past:
+class _ClientVersion:
     """The version of a zone that the IXFR client holds, reconstructed from the change history.
 
     That version had the id *zone_id* and was superseded at *revision*. *before* holds its values of
@@ -149,20 +149,20 @@ def _search_back(
         end = start
 
 
-def _find_past(
+def _client_version(
     snapshot: LmdbSnapshot,
     apex: WireName,
     serial: int,
     view_name: str,
     rrsets_max: int,
     horizon: int,
-) -> _Past | None:
+) -> _ClientVersion | None:
     """Reconstruct the zone's version with *serial*.  Return None if the history since revision
     *horizon* does not contain it, or if too many RRsets have changed."""
     # Always include the apex, because the history omits serial-only changes. Changes are tracked
     # per zone id, because UNDO can republish earlier contents under their old id.
     before_of: defaultdict[int, _Before] = defaultdict(lambda: {apex: {}})
-    past, rrsets = _Past(), 0
+    past, rrsets = _ClientVersion(), 0
     for row in _search_back(snapshot, apex, horizon, snapshot.meta().revision + 1):
         if row.settings or row.interface == INTERFACE:
             past.moves.append(msgspec.structs.replace(row, zones=()))
@@ -170,9 +170,9 @@ def _find_past(
             if not change.zone_id_before or not change.zone_id_after or change.has_other_overlays:
                 return None  # There was no zone for a while, or its views were exchanged.
             past.changes.append(msgspec.structs.replace(change, diff=()))
-            rrsets += _take_back(before_of[change.zone_id_after], change.diff)
+            rrsets += _record_old_values(before_of[change.zone_id_after], change.diff)
             for overlay in (each for each in change.overlays if each.name == view_name):
-                rrsets += _take_back(past.published, overlay.published)
+                rrsets += _record_old_values(past.published, overlay.published)
             if change.serial_before == serial:
                 past.revision, past.zone_id = row.revision, change.zone_id_before
                 past.before = before_of[past.zone_id]
@@ -182,7 +182,7 @@ def _find_past(
     return None
 
 
-def _take_back(before: _Before, diff: Iterable[RRsetDiff]) -> int:
+def _record_old_values(before: _Before, diff: Iterable[RRsetDiff]) -> int:
     """Record the old values of the RRsets in *diff* in *before*; return the number of new
     entries."""
     count = 0
@@ -194,7 +194,7 @@ def _take_back(before: _Before, diff: Iterable[RRsetDiff]) -> int:
 
 
 def _may_be_of_other_view(
-    snapshot: LmdbSnapshot, apex: WireName, header: ZoneHeader, past: _Past, horizon: int
+    snapshot: LmdbSnapshot, apex: WireName, header: ZoneHeader, past: _ClientVersion, horizon: int
 ) -> bool:
     """Return whether the client may hold another view's records. That is so if the *past* version
     had view-specific records, and clients may have been reassigned to other views since it was
@@ -214,26 +214,30 @@ def _may_be_of_other_view(
     return any(nodes for name, nodes in overlays.items() if name != POOLS)
 
 
-def _as_seen(
-    snapshot: LmdbSnapshot, header: ZoneHeader, view_name: str, past: _Past, pairs: Iterable[_Pair]
+def _with_overlay(
+    snapshot: LmdbSnapshot,
+    header: ZoneHeader,
+    view_name: str,
+    past: _ClientVersion,
+    pairs: Iterable[_Pair],
 ) -> Iterator[_Pair]:
     """Apply the view's overlay to the (owner, old, new) *pairs* of the base zone, and then yield
     pairs for the names that changed only in the overlay."""
     overlay, left = header.overlay(view_name), dict(past.published)
 
-    def see(owner: WireName, old: Node, new: Node) -> _Pair:
+    def apply_overlay(owner: WireName, old: Node, new: Node) -> _Pair:
         row = (overlay and snapshot.node(overlay.published_id, owner)) or {}
-        old_row = _as_it_was(row, left.pop(owner, {}))
+        old_row = _old_node(row, left.pop(owner, {}))
         return owner, seen_node(old, old_row) or {}, seen_node(new, row) or {}
 
     for pair in pairs:
-        yield see(*pair)
+        yield apply_overlay(*pair)
     for owner in list(left):
         same = snapshot.node(header.zone_id, owner) or {}
-        yield see(owner, same, same)
+        yield apply_overlay(owner, same, same)
 
 
-def _as_it_was(node: Node, before: Mapping[int, RRset | None]) -> Node:
+def _old_node(node: Node, before: Mapping[int, RRset | None]) -> Node:
     rrsets = {**node, **before}
     return {rrtype: rrset for rrtype, rrset in rrsets.items() if rrset is not None}
 
@@ -242,13 +246,14 @@ def _pairs_of_changes(snapshot: LmdbSnapshot, zone_id: int, before: _Before) -> 
     """Yield (owner, old node, new node) for each changed owner."""
     for owner, rrsets in before.items():
         node = snapshot.node(zone_id, owner) or {}
-        yield owner, _as_it_was(node, rrsets), node
+        yield owner, _old_node(node, rrsets), node
 
 
 def _pairs_of_zones(
     snapshot: LmdbSnapshot, old_id: int, new_id: int, before: _Before
 ) -> Iterator[_Pair]:
-    """Like `_pairs_of_changes`, for a zone that was replaced as a whole and so has a new id."""
+    """Yield (owner, old node, new node) for each name that may differ between two stored versions
+    of a zone. Used when the zone was replaced as a whole, and so has a new id."""
     left = dict(before)
     for key, old, new in _merge(_rows(snapshot, old_id), _rows(snapshot, new_id)):
         owner = None
@@ -260,11 +265,11 @@ def _pairs_of_zones(
         old_node = node_row.parse_node(old) if old else {}
         yield (
             owner or node_row.parse_owner_key(key),
-            _as_it_was(old_node, rrsets or {}),
+            _old_node(old_node, rrsets or {}),
             node_row.parse_node(new) if new else {},
         )
     for owner, rrsets in left.items():
-        yield owner, _as_it_was({}, rrsets), {}
+        yield owner, _old_node({}, rrsets), {}
 
 
 def _rows(snapshot: LmdbSnapshot, zone_id: int) -> Iterator[tuple[bytes, bytes]]:

@@ -95,31 +95,31 @@ class Notices:
     def want(self, server: Secondary, apex: WireName, serial: int, now_s: float) -> None:
         """Schedule a NOTIFY to *server*, as soon as allowed, for the new *serial* of the zone at
         *apex*."""
-        copies = self.zones.setdefault(apex, {})
-        copy = copies.get(server)
-        if copy is None:
-            copy = copies[server] = Copy(serial)
-        elif copy.wanted == serial and copy.is_told:
+        states = self.zones.setdefault(apex, {})
+        state = states.get(server)
+        if state is None:
+            state = states[server] = Copy(serial)
+        elif state.wanted == serial and state.is_told:
             return
-        copy.wanted, copy.is_told, copy.attempts = serial, False, 0
-        if not copy.is_current:
-            copy.behind_since_s = copy.behind_since_s or now_s
-            self._plan(apex, server, copy, max(now_s, copy.told_s + COALESCED_S))
+        state.wanted, state.is_told, state.attempts = serial, False, 0
+        if not state.is_current:
+            state.behind_since_s = state.behind_since_s or now_s
+            self._schedule(apex, server, state, max(now_s, state.told_s + COALESCED_S))
 
     def check(self, server: Secondary, apex: WireName, serial: int, due_s: float) -> None:
         """Schedule an SOA query to *server* at *due_s*, followed by a NOTIFY only if the server
         does not have *serial*.  Does nothing if the zone is already tracked for that server."""
-        copies = self.zones.setdefault(apex, {})
-        if server not in copies:
-            copies[server] = Copy(serial, is_told=True)
-            self._plan(apex, server, copies[server], due_s)
+        states = self.zones.setdefault(apex, {})
+        if server not in states:
+            states[server] = Copy(serial, is_told=True)
+            self._schedule(apex, server, states[server], due_s)
 
     def keep_only(self, apex: WireName, servers: Iterable[Secondary]) -> None:
-        """Forget the zone at *apex* for all but *servers*."""
-        copies = self.zones.get(apex, {})
-        for server in set(copies).difference(servers):
-            del copies[server]
-        if not copies:
+        """Stop tracking the zone at *apex* on all secondaries except *servers*."""
+        states = self.zones.get(apex, {})
+        for server in set(states).difference(servers):
+            del states[server]
+        if not states:
             self.zones.pop(apex, None)
 
     def take_due(self, now_s: float, tasks_max: int) -> list[Task]:
@@ -128,60 +128,60 @@ class Notices:
         found: list[Task] = []
         while self._queue and self._queue[0][0] <= now_s and len(found) < tasks_max:
             due_s, _, apex, server = heapq.heappop(self._queue)
-            copy = self.zones.get(apex, {}).get(server)
-            if copy is None or copy.due_s != due_s:
+            state = self.zones.get(apex, {}).get(server)
+            if state is None or state.due_s != due_s:
                 continue  # It has been rescheduled.
-            copy.due_s = -1.0
-            if not copy.is_told:
-                copy.told_s = now_s
-            found.append(Task("soa" if copy.is_told else "notify", server, apex, copy.wanted))
+            state.due_s = -1.0
+            if not state.is_told:
+                state.told_s = now_s
+            found.append(Task("soa" if state.is_told else "notify", server, apex, state.wanted))
         return found
 
     def on_reply(self, task: Task, reply: TaskResult, now_s: float) -> None:
         """Record the result of *task*, and schedule a retry or follow-up if needed."""
-        copy = self.zones.get(task.apex, {}).get(task.server)
-        if copy is None:
+        state = self.zones.get(task.apex, {}).get(task.server)
+        if state is None:
             return
-        was_silent, copy.error = bool(copy.error), reply.error
-        copy.serial = copy.serial if reply.serial is None else reply.serial
-        if copy.is_current:
-            copy.behind_since_s, copy.due_s, copy.is_told = None, -1.0, True
-            self._forget_some(task.apex)
+        was_silent, state.error = bool(state.error), reply.error
+        state.serial = state.serial if reply.serial is None else reply.serial
+        if state.is_current:
+            state.behind_since_s, state.due_s, state.is_told = None, -1.0, True
+            self._evict(task.apex)
             return
-        if copy.wanted != task.serial:
+        if state.wanted != task.serial:
             return  # The zone changed again meanwhile, and a task for that is already scheduled.
-        copy.behind_since_s = copy.behind_since_s or now_s
-        if task.kind == "soa" and not copy.told_s:
+        state.behind_since_s = state.behind_since_s or now_s
+        if task.kind == "soa" and not state.told_s:
             # A new leader's first check found the server behind, or got no serial.
-            copy.is_told, copy.attempts = False, 0
-            self._plan(task.apex, task.server, copy, now_s)
+            state.is_told, state.attempts = False, 0
+            self._schedule(task.apex, task.server, state, now_s)
             return
         if reply.is_refused and (task.kind == "soa" or not task.server.is_listed):
             # The server does not reveal its serial, or is not one of our secondaries.
-            copy.behind_since_s = None
+            state.behind_since_s = None
             return
         if reply.is_refused:
-            copy.attempts = max(copy.attempts, REFUSED_ATTEMPTS)
+            state.attempts = max(state.attempts, REFUSED_ATTEMPTS)
         elif task.kind == "notify" and not reply.error:
-            copy.is_told = True
-            copy.attempts = 0 if was_silent else copy.attempts
-        delay_s = min(FIRST_WAIT_S * 2**copy.attempts, WAIT_S_MAX)
-        copy.attempts = min(copy.attempts + 1, 8 * TELL_AGAIN)
-        if task.kind == "soa" and copy.attempts % TELL_AGAIN == 0:
-            copy.is_told = False
-        self._plan(task.apex, task.server, copy, now_s + delay_s)
+            state.is_told = True
+            state.attempts = 0 if was_silent else state.attempts
+        delay_s = min(FIRST_WAIT_S * 2**state.attempts, WAIT_S_MAX)
+        state.attempts = min(state.attempts + 1, 8 * TELL_AGAIN)
+        if task.kind == "soa" and state.attempts % TELL_AGAIN == 0:
+            state.is_told = False
+        self._schedule(task.apex, task.server, state, now_s + delay_s)
 
-    def _plan(self, apex: WireName, server: Secondary, copy: Copy, due_s: float) -> None:
-        copy.due_s = due_s
+    def _schedule(self, apex: WireName, server: Secondary, state: Copy, due_s: float) -> None:
+        state.due_s = due_s
         self._number += 1
         heapq.heappush(self._queue, (due_s, self._number, apex, server))
 
-    def _forget_some(self, apex: WireName) -> None:
+    def _evict(self, apex: WireName) -> None:
         """Mark *apex* as recently updated, and evict the oldest up-to-date zones beyond
         `ZONES_MAX`."""
         self.zones.move_to_end(apex)
         while len(self.zones) > ZONES_MAX:
             oldest = next(iter(self.zones))
-            if not all(copy.is_current for copy in self.zones[oldest].values()):
+            if not all(state.is_current for state in self.zones[oldest].values()):
                 break
             del self.zones[oldest]

@@ -13,6 +13,7 @@ from dns_node.store.changed_zone import changed_rows
 from dns_node.store.reader import LmdbReader
 from dns_node.transfers.differences import find_difference
 from dns_node.transfers.outgoing import Record, add_opt, compose_messages, soa_record, zone_records
+from dns_node.transports.framing import frame
 from dns_node.wire.codes import HEADER_SIZE_OCTETS
 from dns_node.wire.edns import Edns
 from dns_node.wire.messages import Message
@@ -82,7 +83,7 @@ class TransferResponse:
             if part and is_first and edns is not None:
                 end = 2 + int.from_bytes(part[:2], "big")
                 opt = Edns(UDP.size_octets_max, 0, edns.is_do, {})
-                yield _frame(add_opt(part[2:end], opt)) + part[end:]
+                yield frame(add_opt(part[2:end], opt)) + part[end:]
             else:
                 yield part
             is_first = is_first and not part
@@ -98,7 +99,7 @@ class TransferResponse:
     def _messages(self, records: list[Record]) -> Iterator[bytes]:
         request = self._request
         messages = compose_messages(request.message.message_id, request.question, records)
-        return map(_frame, messages)
+        return map(frame, messages)
 
     def _datagram(self, room_octets: int) -> bytes:
         """Return the difference, or our SOA alone when it does not fit (RFC 1995 section 2): then
@@ -148,7 +149,7 @@ def compose_whole_zone(
 ) -> Iterator[bytes]:
     """Yield the length-prefixed messages of an AXFR.  The native core produces the same octets."""
     records = zone_records(apex, snapshot.walk(zone_id))
-    return map(_frame, compose_messages(message_id, question, records))
+    return map(frame, compose_messages(message_id, question, records))
 
 
 def datagram_room(message: Message, signature_octets: int) -> int:
@@ -158,7 +159,3 @@ def datagram_room(message: Message, signature_octets: int) -> int:
     if message.edns is not None:
         size = min(message.edns.payload_size_octets, UDP.size_octets_max) - OPT_OCTETS
     return size if message.tsig is None else size - signature_octets
-
-
-def _frame(message: bytes) -> bytes:
-    return len(message).to_bytes(2, "big") + message

@@ -21,18 +21,18 @@ def build_zone(old: Nodes, parts: Iterable[Part]) -> Nodes:
     Raises BadTransfer if a difference does not match the old zone.  Exceptions from *parts*
     propagate.
     """
-    zone: _ZoneCopy | None = None
+    zone: _ZoneBuilder | None = None
     for part in parts:
         match part:
             case Unchanged():
                 return old
             case ZonePart(records):
                 old = {} if zone is None else old
-                zone = zone or _ZoneCopy(lambda _: None)
+                zone = zone or _ZoneBuilder(lambda _: None)
                 zone.add(records)
             case Difference():
-                zone = zone or _ZoneCopy(old.get)
-                zone.take(part)
+                zone = zone or _ZoneBuilder(old.get)
+                zone.apply(part)
     assert zone is not None, "a transfer has at least one part"
     nodes = dict(old)
     for owner, node in zone.finish().items():
@@ -52,9 +52,9 @@ def find_changes(
     *find_node* looks up a name in the zone before the transfer.  Raises BadTransfer if the
     differences don't match that zone.
     """
-    zone = _ZoneCopy(find_node)
+    zone = _ZoneBuilder(find_node)
     for part in parts:
-        zone.take(part)
+        zone.apply(part)
     changed = zone.finish()
     return compare({owner: find_node(owner) or {} for owner in changed}, changed)
 
@@ -77,16 +77,16 @@ def compare(old: Nodes, new: Nodes) -> tuple[Rows, Rows]:
     return removed, added
 
 
-class _ZoneCopy:
+class _ZoneBuilder:
     """Collects the nodes that a transfer changes.  *find_node* looks up names in the old zone."""
 
     def __init__(self, find_node: Callable[[WireName], Node | None]):
         self._find_node = find_node
-        self._own: dict[WireName, dict[int, RRset]] = {}
+        self._changed: dict[WireName, dict[int, RRset]] = {}
         # A signature may arrive before the records that it covers.
         self._incomplete: set[_Key] = set()
 
-    def take(self, part: Difference) -> None:
+    def apply(self, part: Difference) -> None:
         """Apply one IXFR difference."""
         self.remove((part.old_soa, *part.removed))
         self.add((part.new_soa, *part.added))
@@ -122,12 +122,12 @@ class _ZoneCopy:
         for owner, rrtype in self._incomplete:
             # Drop signatures that cover no records.
             self._node(owner).pop(rrtype, None)
-        return self._own
+        return self._changed
 
     def _node(self, owner: WireName) -> dict[int, RRset]:
-        node = self._own.get(owner)
+        node = self._changed.get(owner)
         if node is None:
-            node = self._own[owner] = dict(self._find_node(owner) or {})
+            node = self._changed[owner] = dict(self._find_node(owner) or {})
         return node
 
     def _put(self, node: dict[int, RRset], owner: WireName, rrset: RRset) -> None:

@@ -78,7 +78,8 @@ _RATE_NOTED: Final = INDEX["rate_noted"]
 _RATE_OCTETS: Final = INDEX["rate_octets"]
 
 Later = Recurse | Relay | Signed
-"""The decisions whose replies are produced asynchronously."""
+"""The requests that can't be answered immediately: they need recursion, another process, or TSIG
+verification."""
 
 Local = tuple[str, int]
 """The local address and port at which a query arrived."""
@@ -161,7 +162,7 @@ class Answering:
         self._now_us = time.monotonic_ns() // 1000
         version = self.block.secrets_version
         if version != self._secrets_version or self._now_s >= self._secrets_change_s:
-            self._take_secrets(version)
+            self._load_secrets(version)
         self._has_store_fault = False
         self._snapshot = self.reader
         if self.reader is not None:
@@ -214,7 +215,7 @@ class Answering:
                 if isinstance(decision, Relay):
                     self._relay(decision.client, octets, local, send)
                 elif isinstance(decision, Signed):
-                    self._check(decision.client, octets, local, send)
+                    self._verify_tsig(decision.client, octets, local, send)
                 elif self.recursion is None:
                     send(None)
                 else:
@@ -227,7 +228,7 @@ class Answering:
 
         self.relaying.ask(client, octets, finish)
 
-    def _check(self, client: Client, octets: bytes, local: Local, send: Send) -> None:
+    def _verify_tsig(self, client: Client, octets: bytes, local: Local, send: Send) -> None:
         """Have the TSIG signature of the request *octets* verified by the process that holds the
         keys. Answer the request if the signature is valid, and send an error reply otherwise."""
 
@@ -276,7 +277,7 @@ class Answering:
         reply = respond_servfail(octets, client, time.time(), self.settings)
         return reply if isinstance(reply, Reply) else None
 
-    def _take_secrets(self, version: int) -> None:
+    def _load_secrets(self, version: int) -> None:
         """Load the current cookie secrets from the node's shared memory, and note when they next
         change."""
         secrets = self.block.secrets()
@@ -304,7 +305,7 @@ class Answering:
             try:
                 configure_core(self.native, settings)
             except (ValueError, OverflowError) as error:
-                self._lose_core(error)
+                self._disable_core(error)
 
     def use_geo(self, path: str | None) -> None:
         """Point the native core to the node's copy of the geo database at *path*; None disables geo
@@ -313,11 +314,11 @@ class Answering:
             try:
                 self.native.configure_geo(path)
             except ValueError as error:
-                self._lose_core(error)
+                self._disable_core(error)
 
     def follow(self, *, has_relay: bool, expired: frozenset[WireName]) -> None:
-        """Set whether transfers, updates and similar requests are passed to `relaying`, and which
-        zones have *expired* and must not be served."""
+        """Set whether a process is available to handle transfers and updates (*has_relay*), and
+        which secondary zones have *expired* and must not be served."""
         new = msgspec.structs.replace(self.settings, has_relay=has_relay, expired=expired)
         if (has_relay, expired) != (self.settings.has_relay, self.settings.expired):
             self.settings = new
@@ -325,8 +326,8 @@ class Answering:
                 configure_exchange(self.native, new)
 
     def answer(self, octets: bytes, client: Client, local: Local) -> bytes | Later | None:
-        """Return the reply in wire format, None if nothing is to be sent, or a decision that the
-        caller must pass to `reply_later` or `relaying`."""
+        """Answer the request *octets*. Return the reply in wire format, or None to send nothing. If
+        the request needs recursion or another process, return a value to pass to `reply_later`."""
         self.counters.add(_RECEIVED, len(octets))
         if ":" in client.address:
             self.counters.add(_QUERIES_IPV6)
@@ -339,8 +340,8 @@ class Answering:
         self._blocked.note(octets, client.address)
 
     def take_top(self) -> dict[str, dict[str, int]]:
-        """Return the most frequent clients, names and blocked names since the last call, as
-        `top_sample.compute_top` does."""
+        """Return the most frequent clients, names and blocked names since the last call, with their
+        estimated query counts."""
         asked, blocked = [self._asked.take()], [self._blocked.take()]
         if self.native is not None:
             asked.append(self.native.take_sample(of_blocked=False))
@@ -378,8 +379,8 @@ class Answering:
                     reply.view_number,
                 )
             if verdict is Verdict.SEND:
-                verdict = self._evaluate_octets(octets, client, reply, self._now_us)
-            limited = self._obey(verdict, octets, client, reply, self._now_s)
+                verdict = self._check_amplification(octets, client, reply, self._now_us)
+            limited = self._apply_rate_limit(verdict, octets, client, reply, self._now_s)
             if limited is None:
                 return None
             reply = limited
@@ -389,8 +390,8 @@ class Answering:
         return self._finish(octets, client, local, reply, self._now_s)
 
     def reply_later(self, decision: Later, octets: bytes, local: Local, send: Send) -> None:
-        """Queue *decision* until the batch ends; *send* is called once with the reply, then or
-        later."""
+        """Queue a request that needs recursion or another process; it is started when the current
+        batch ends. *send* is called once with the reply."""
         self._pending.append((decision, octets, local, send))
 
     def finish_reply(
@@ -408,8 +409,8 @@ class Answering:
         if reply is not None and not _is_client_proven(client, reply):
             # Recursion clients are trusted to repeat a name without limit. But their addresses can
             # be spoofed, so the limit on amplification still applies.
-            verdict = self._evaluate_octets(octets, client, reply, time.monotonic_ns() // 1000)
-            limited = self._obey(verdict, octets, client, reply, now_s)
+            verdict = self._check_amplification(octets, client, reply, time.monotonic_ns() // 1000)
+            limited = self._apply_rate_limit(verdict, octets, client, reply, now_s)
             if limited is None:
                 return None
             reply = limited if isinstance(limited, Reply) else None
@@ -433,7 +434,9 @@ class Answering:
             reply = msgspec.structs.replace(reply, octets=padded)
         count_reply(self.counters, octets, reply)
         if self.sinks:
-            self._tell(Event(now_s, client, local, octets, reply.octets, resolving_s=resolving_s))
+            self._log_event(
+                Event(now_s, client, local, octets, reply.octets, resolving_s=resolving_s)
+            )
         return reply.octets
 
     def serve(
@@ -448,10 +451,10 @@ class Answering:
                 socket, is_wildcard, time.time(), time.monotonic_ns() // 1000, bool(self.sinks)
             )
         except BaseException as error:
-            self._lose_core(error)
+            self._disable_core(error)
             return 0, []
         if answers:
-            self._tell_answers(answers, local, UDP)
+            self._log_answers(answers, local, UDP)
         if not fallbacks:
             return received, []
         self._report_fault()
@@ -477,15 +480,15 @@ class Answering:
                 queries_max, bool(self.sinks),
             )  # fmt: skip
         except BaseException as error:
-            self._lose_core(error)
+            self._disable_core(error)
             return 0, 0, b"", "lost"
         if answers:
-            self._tell_answers(answers, local, client.transport)
+            self._log_answers(answers, local, client.transport)
         if end == "punt":
             self._report_fault()
         return consumed, queries, replies, end
 
-    def _lose_core(self, error: BaseException) -> None:
+    def _disable_core(self, error: BaseException) -> None:
         """Disable the native core after a failure that is not confined to one query, and continue
         in Python."""
         if isinstance(error, KeyboardInterrupt | SystemExit):
@@ -500,7 +503,7 @@ class Answering:
         if fault is not None:
             self.report("a query could not be answered natively", NativeFaultError(fault))
 
-    def _tell_answers(
+    def _log_answers(
         self,
         answers: "list[AnsweredQuery]",
         local: Local,
@@ -510,15 +513,15 @@ class Answering:
         now_s = time.time()
         for query, reply, address, port in answers:
             client = Client(address, port, transport)
-            self._tell(Event(now_s, client, local, query, reply, resolving_s=resolving_s))
+            self._log_event(Event(now_s, client, local, query, reply, resolving_s=resolving_s))
 
     def tell_pending(self, answers: "list[tuple[int, float, AnsweredQuery]]") -> None:
         """Log queries that the native core answered after resolving them. Each item has the
         socket's descriptor, the seconds that the client waited, and the query with its reply."""
         for socket, waited_s, answer in answers:
-            self._tell_answers([answer], self.readers[socket].local, UDP, waited_s)
+            self._log_answers([answer], self.readers[socket].local, UDP, waited_s)
 
-    def _tell(self, event: Event) -> None:
+    def _log_event(self, event: Event) -> None:
         if self.settings.views:
             is_from_zones = not event.is_resolved and event.reply[3] & 15 != REFUSED
             view_name = find_view_name(
@@ -529,7 +532,9 @@ class Answering:
             if not sink.put(event):
                 self.counters.add(_LOG_DROPPED)
 
-    def _evaluate_octets(self, octets: bytes, client: Client, reply: Reply, now_us: int) -> Verdict:
+    def _check_amplification(
+        self, octets: bytes, client: Client, reply: Reply, now_us: int
+    ) -> Verdict:
         excess_octets = len(reply.octets) + client.signature_octets - len(octets)
         verdict = self.limiter.evaluate_octets(
             client.address, excess_octets, reply.has_cookie, now_us
@@ -538,7 +543,7 @@ class Answering:
             self.counters.add(_RATE_OCTETS)
         return verdict
 
-    def _obey(
+    def _apply_rate_limit(
         self, verdict: Verdict, octets: bytes, client: Client, reply: Reply, now_s: float
     ) -> Reply | Drop | None:
         """Apply the rate limiter's *verdict*: return *reply*, the limited reply that replaces it,

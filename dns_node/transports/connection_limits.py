@@ -20,7 +20,7 @@ _REFUSED: Final = INDEX["tcp_refused"]
 _DISPLACED: Final = INDEX["tcp_displaced"]
 _OPEN: Final = INDEX["tcp_open"]
 
-_MOST: Final = 0xFFFF
+_COUNT_MAX: Final = 0xFFFF
 
 CLIENT: Final = (32, 64)
 """The IPv4 and IPv6 prefix lengths that count as one client; an IPv6 host can use every address of
@@ -36,7 +36,7 @@ class Connection(Protocol):
     *neighbours*, which keeps the connections from its netblock ordered by idle time."""
 
     neighbours: "OrderedDict[Any, Place]"
-    """The connections of its netblock, the idlest first."""
+    """The connections from the same netblock, the longest idle first."""
     active_s: float
     """The time of the last query."""
 
@@ -87,17 +87,17 @@ class ConnectionLimits(Generic[Held]):
         self._slots = block.addresses[block.worker]
         self._all_open, self._all_slots = block.connections, block.addresses
         self._by_slot: Counter[int] = Counter()
-        self._held: dict[Held, Place] = {}
+        self._registered: dict[Held, Place] = {}
         self._netblocks: dict[bytes, OrderedDict[Held, Place]] = {}
         # Reset the counts that a previous worker with this number left behind.
         self._open[0] = 0
         self._slots[:] = memoryview(bytes(ADDRESSES * 2)).cast("H")
 
     def __len__(self) -> int:
-        return len(self._held)
+        return len(self._registered)
 
     def __iter__(self) -> Iterator[Held]:
-        return iter(tuple(self._held))
+        return iter(tuple(self._registered))
 
     def connections(self) -> int:
         """Return how many connections the node has."""
@@ -115,7 +115,7 @@ class ConnectionLimits(Generic[Held]):
         *is_shared* says that the connection carries the clients of an HTTP proxy.
         """
         is_proxy = is_shared or self.proxies.protocol.lists(address)
-        if not self._place(connection, address, is_proxy=is_proxy):
+        if not self._register(connection, address, is_proxy=is_proxy):
             return False
         self._counters.add(_ACCEPTED)
         return True
@@ -125,32 +125,32 @@ class ConnectionLimits(Generic[Held]):
         Return False if that exceeds a limit and no idle connection can be closed. With *is_shared*,
         the per-client limit does not apply."""
         self.forget(connection)
-        return self._place(connection, address, is_proxy=is_shared)
+        return self._register(connection, address, is_proxy=is_shared)
 
     def forget(self, connection: Held) -> None:
         """Stop counting *connection*; does nothing if it is not counted."""
-        if (place := self._held.pop(connection, None)) is None:
+        if (place := self._registered.pop(connection, None)) is None:
             return
         del connection.neighbours[connection]
         if not connection.neighbours:
             del self._netblocks[place.netblock]
         self._count(place.slot, -1)
 
-    def _place(self, connection: Held, address: str, *, is_proxy: bool) -> bool:
+    def _register(self, connection: Held, address: str, *, is_proxy: bool) -> bool:
         limits, place = self.limits, Place(netblock(address, *NETBLOCK), self._slot(address))
         idlest, may_exceed = None, True
         if not is_proxy and self._sum(place.slot) >= limits.tcp_connections_per_address:
             idlest, may_exceed = self._idlest_of_client(place), False
         elif self.connections() >= limits.tcp_connections:
             # A worker without connections takes one anyway, else its clients would get no answers.
-            idlest, may_exceed = self._idlest_of_most(place.netblock), not self._held
+            idlest, may_exceed = self._idlest_of_largest(place.netblock), not self._registered
         if idlest is not None:
             self._counters.add(_DISPLACED)
             idlest.give_way()
         elif not may_exceed:
             self._counters.add(_REFUSED)
             return False
-        self._held[connection] = place
+        self._registered[connection] = place
         connection.neighbours = self._netblocks.setdefault(place.netblock, OrderedDict())
         connection.neighbours[connection] = place
         self._count(place.slot, 1)
@@ -162,7 +162,7 @@ class ConnectionLimits(Generic[Held]):
                 return connection
         return None
 
-    def _idlest_of_most(self, newcomer: bytes) -> Held | None:
+    def _idlest_of_largest(self, newcomer: bytes) -> Held | None:
         """Return the longest idle connection of the netblock with the most connections, counting
         the new connection toward the netblock *newcomer*."""
         found, most = None, 0
@@ -181,7 +181,7 @@ class ConnectionLimits(Generic[Held]):
         self._open[0] += number
         self._counters.add(_OPEN, number)
         self._by_slot[slot] += number
-        self._slots[slot] = min(self._by_slot[slot], _MOST)
+        self._slots[slot] = min(self._by_slot[slot], _COUNT_MAX)
         if not self._by_slot[slot]:
             del self._by_slot[slot]
 

@@ -58,7 +58,7 @@ class Dnstap:
         """Send two frames per event, one for the query and one for the reply. Raises OSError if the
         collector is unreachable or too slow."""
         if self._socket is not None and (self._is_replaced() or self._is_stalled(self._socket)):
-            self._give_up()
+            self._disconnect()
             self._next_try_s = 0.0
         connection = self._connect()
         frames = bytearray()
@@ -70,7 +70,7 @@ class Dnstap:
             connection.sendall(frames)
             self._unread_octets = _send_queue_octets(connection)
         except OSError:
-            self._give_up()
+            self._disconnect()
             raise
 
     def _is_replaced(self) -> bool:
@@ -91,7 +91,7 @@ class Dnstap:
             with contextlib.suppress(OSError):
                 self._socket.sendall(control_frame(_STOP))
                 _receive_control(self._socket, _FINISH)
-            self._give_up()
+            self._disconnect()
 
     def _connect(self) -> socket.socket:
         if self._socket is not None:
@@ -114,7 +114,7 @@ class Dnstap:
         self._socket, self._progress_s = connection, time.monotonic()
         return connection
 
-    def _give_up(self) -> None:
+    def _disconnect(self) -> None:
         if self._socket is not None:
             self._socket.close()
             self._socket = None

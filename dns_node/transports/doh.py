@@ -124,11 +124,11 @@ def respond_with(reply: bytes) -> HttpResponse:
     return HttpResponse(200, fields, reply)
 
 
-def offer_http3(places: Iterable[tuple[str, int]], host: str) -> tuple[Field, ...]:
+def offer_http3(listeners: Iterable[tuple[str, int]], host: str) -> tuple[Field, ...]:
     """Return the Alt-Svc field that advertises HTTP/3 (RFC 7838) to clients of the local address
-    *host*, or () if none of the HTTP/3 listeners in *places* serves that address."""
+    *host*, or () if none of the HTTP/3 listeners in *listeners* serves that address."""
     wildcard = "::" if ":" in host else "0.0.0.0"
-    ports = [port for other, port in places if other in (host, wildcard) and port]
+    ports = [port for other, port in listeners if other in (host, wildcard) and port]
     return ((b"Alt-Svc", b'h3=":%d"' % ports[0]),) if ports else ()
 
 

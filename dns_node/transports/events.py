@@ -56,7 +56,7 @@ class Writer(Protocol):
 
 
 class Sink(Protocol):
-    """Takes answered queries; it must never block."""
+    """A consumer of answered queries, such as the query log. It must never block."""
 
     def put(self, event: Event) -> bool:
         """Accept an event; return False if it was dropped."""
@@ -64,7 +64,8 @@ class Sink(Protocol):
 
 
 class EventRing:
-    """Carries events to *writer* on a thread called *title*; never blocks and never raises.
+    """A bounded queue whose background thread, named *title*, passes query log events to *writer*.
+    Adding an event never blocks or raises.
 
     *on_lost* is called by that thread with the number of events that the writer could not take
     and the reason.
@@ -74,32 +75,32 @@ class EventRing:
         self._writer = writer
         self._on_lost = on_lost
         self._events: deque[Event] = deque()
-        self._news = threading.Event()
+        self._wakeup = threading.Event()
         self._is_ending = False
         self._thread = threading.Thread(target=self._run, name=title, daemon=True)
         self._thread.start()
 
     def put(self, event: Event) -> bool:
-        """Take the event; False when the ring is full and the event is dropped."""
+        """Queue *event*. Return False if the queue is full and the event was dropped."""
         if len(self._events) >= RING_SIZE_MAX:
             return False
         self._events.append(event)
-        if not self._news.is_set():
-            self._news.set()
+        if not self._wakeup.is_set():
+            self._wakeup.set()
         return True
 
     def close(self, timeout_s: float = 1.0) -> None:
         """Write the queued events and stop the thread, waiting at most *timeout_s*."""
         self._is_ending = True
-        self._news.set()
+        self._wakeup.set()
         self._thread.join(timeout_s)
 
     def _run(self) -> None:
         set_title(self._thread.name)
         while True:
-            self._news.wait()
+            self._wakeup.wait()
             # Cleared before the ring is emptied: an event that comes in between sets it again.
-            self._news.clear()
+            self._wakeup.clear()
             while self._events:
                 count = min(len(self._events), BATCH_SIZE_MAX)
                 batch = [self._events.popleft() for _ in range(count)]

@@ -38,7 +38,7 @@ class HttpsConnection(TcpConnection):
     def __init__(self) -> None:
         super().__init__()
         self._http: Server[HttpRequest] | None = None
-        self._offer: tuple[Field, ...] = ()
+        self._alt_svc: tuple[Field, ...] = ()
         """The Alt-Svc field for HTTP/3.  Only the first response has it: clients remember it."""
         self._is_unencrypted = False
 
@@ -46,10 +46,10 @@ class HttpsConnection(TcpConnection):
     def _is_shared(self) -> bool:
         return self.factory.connections.proxies.http.lists(self._client.address)
 
-    def accept_unencrypted(self, beginning: bytes) -> bool:
-        """Return whether the first octets, *beginning*, look like plain HTTP. Such a connection is
-        accepted, but peers that are not listed proxies then get status 403."""
-        self._is_unencrypted = beginning[:1].isupper()
+    def accept_unencrypted(self, first_octets: bytes) -> bool:
+        """Return whether *first_octets* look like plain HTTP. Such a connection is accepted, but
+        peers that are not listed proxies then get status 403."""
+        self._is_unencrypted = first_octets[:1].isupper()
         return self._is_unencrypted
 
     def _answer_batch(self, began_s: float) -> tuple[int, bool]:
@@ -60,11 +60,11 @@ class HttpsConnection(TcpConnection):
         self._buffer.clear()
         done = 0
         has_core = self.factory.answering.native is not None
-        if isinstance(http, PlainDoh) and has_core and self._may_answer and not self._offer:
+        if isinstance(http, PlainDoh) and has_core and self._may_answer and not self._alt_svc:
             consumed, streams, queries = http.take_plain(octets)
             if streams:
                 octets, done = octets[consumed:], len(streams)
-                self._answer_plain(http, streams, queries)
+                self._answer_fast_path(http, streams, queries)
         if octets:
             http.receive(octets)
         while self._may_answer and (requests := http.take_requests()):
@@ -73,17 +73,17 @@ class HttpsConnection(TcpConnection):
         self._flush(http)
         return done, False
 
-    def _begin_http(self, beginning: bytes) -> Server[HttpRequest] | None:
+    def _begin_http(self, first_octets: bytes) -> Server[HttpRequest] | None:
         ports = self.factory.answering.settings.config.ports
-        self._offer = offer_http3(ports.get(HTTP3.name, ()), self._local[0])
-        http = begin_server(beginning, HttpRequest)
+        self._alt_svc = offer_http3(ports.get(HTTP3.name, ()), self._local[0])
+        http = begin_server(first_octets, HttpRequest)
         # The fast path treats the peer as the client, but a peer without TLS is always a proxy.
-        has_shortcut = self.factory.answering.native is not None and not self._is_unencrypted
-        if isinstance(http, Http2) and has_shortcut and (native := find_module()):
+        has_fast_path = self.factory.answering.native is not None and not self._is_unencrypted
+        if isinstance(http, Http2) and has_fast_path and (native := find_module()):
             return PlainDoh(native)
         return http
 
-    def _answer_plain(self, http: PlainDoh, streams: list[int], queries: bytes) -> None:
+    def _answer_fast_path(self, http: PlainDoh, streams: list[int], queries: bytes) -> None:
         """Answer the *queries* of the fast-path requests on *streams* with the native core.
         Requests that can't be answered this way fall back to the general HTTP/2 path."""
         answering = self.factory.answering
@@ -127,14 +127,14 @@ class HttpsConnection(TcpConnection):
         self, asked: list[Asked], client: Client, served: tuple[int, bytes, str] | None = None
     ) -> None:
         answering = self.factory.answering
-        answer_all(answering, asked, client, self._local, self._send, self._put_off, served)
+        answer_all(answering, asked, client, self._local, self._send, self._defer, served)
 
     def _send(self, request: HttpRequest, reply: bytes | None) -> None:
         assert self._http is not None, "there was a request"
         response = NOT_DNS if reply is None else respond_with(reply)
         self._respond(self._http, request, response)
 
-    def _put_off(self, request: HttpRequest) -> Send:
+    def _defer(self, request: HttpRequest) -> Send:
         self._pending += 1
         return partial(self._respond_later, request)
 
@@ -151,9 +151,9 @@ class HttpsConnection(TcpConnection):
         self, http: Server[HttpRequest], request: HttpRequest, response: HttpResponse
     ) -> None:
         # A proxy's clients connect to another address, where our HTTP/3 port may not be reachable.
-        if self._offer and request.forwarding is None and not self._is_unencrypted:
-            response = msgspec.structs.replace(response, fields=(*response.fields, *self._offer))
-        self._offer = ()
+        if self._alt_svc and request.forwarding is None and not self._is_unencrypted:
+            response = msgspec.structs.replace(response, fields=(*response.fields, *self._alt_svc))
+        self._alt_svc = ()
         http.respond(request.stream, response)
 
     def _flush(self, http: Server[HttpRequest]) -> None:

@@ -45,14 +45,17 @@ def load_recursion() -> "type[Recursion]":
 
 
 def make_core(
-    made_of: "type[Core]", counters: int | None = None, limits: int | None = None, worker: int = 0
+    core_class: "type[Core]",
+    counters: int | None = None,
+    limits: int | None = None,
+    worker: int = 0,
 ) -> "Core":
-    """Instantiate the native core class *made_of* for the worker with the number *worker*.
+    """Instantiate the native core class *core_class* for the worker with the number *worker*.
     *counters* and *limits* are the file descriptors of the shared memory that holds its counters
     and its limits."""
     if counters is None:
-        return made_of(limits=limits, worker=worker)
-    return made_of(counters, list(NAMES), FIRST_BUCKET, limits, worker)
+        return core_class(limits=limits, worker=worker)
+    return core_class(counters, list(NAMES), FIRST_BUCKET, limits, worker)
 
 
 def plain(networks: Iterable[str]) -> list[str]:

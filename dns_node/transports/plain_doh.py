@@ -30,10 +30,17 @@ class PlainDoh(Http2[HttpRequest]):
         """Parse the fast-path requests, if any, at the start of *octets*; the caller passes the
         rest to `receive`. Return the number of octets consumed, the stream IDs, and the
         length-prefixed queries."""
-        is_amid = self._buffer or self._block or self._kept_octets or not self._has_settings
-        is_behind = self._requests or self._sending or self._table_update
+        has_partial_input = (
+            self._buffer or self._block or self._kept_octets or not self._has_settings
+        )
+        has_backlog = self._requests or self._sending or self._table_update
         # A request has up to two frames.
-        if is_amid or is_behind or self.is_over or self._unproductive + 2 > UNPRODUCTIVE_MAX:
+        if (
+            has_partial_input
+            or has_backlog
+            or self.is_over
+            or self._unproductive + 2 > UNPRODUCTIVE_MAX
+        ):
             return 0, [], b""
         consumed, bodies_octets, streams, queries = self._read(
             octets, STATIC_FIELDS, self._decoder.entries, self._last,
@@ -57,13 +64,13 @@ class PlainDoh(Http2[HttpRequest]):
         return count, octets + 2 * count
 
     def hand_up(self, streams: list[int], queries: bytes, first: int) -> list[Asked]:
-        """Convert the results of `take_plain`, from index *first* on, into regular requests to be
-        answered with `respond`."""
+        """Turn the fast-path requests that are still unanswered (those from index *first* on) into
+        regular HTTP/2 requests, and return each with its DNS query."""
         left, asked = bytearray(queries), []
-        for place, stream in enumerate(streams):
+        for index, stream in enumerate(streams):
             query = take_message(left)
             assert query is not None, "each stream has its query"
-            if place >= first:
+            if index >= first:
                 self._waiting[stream] = 0
                 asked.append((HttpRequest(stream, b"GET", PATH, {}), query))
         return asked

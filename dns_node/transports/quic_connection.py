@@ -85,7 +85,7 @@ class QuicConnection(ABC):
         self._is_proven, self._is_counted = is_proven, False
         self._is_open = self._is_over = False
         self._ending_s: float | None = None
-        """When `finish` was called."""
+        """When the graceful close began, or None."""
         self._timeout_s = 0.0
         self._received: dict[int, int] = {}
         """The number of octets received on each stream whose query has not been processed yet."""
@@ -129,7 +129,7 @@ class QuicConnection(ABC):
         if self._is_over:
             return
         try:
-            self._take_events()
+            self._handle_events()
             self._answer_waiting()
             self._transmit()
             self._close_if_due()
@@ -142,7 +142,7 @@ class QuicConnection(ABC):
     def give_way(self) -> None:
         """Close immediately, because the connection is evicted or the worker exits."""
         try:
-            self._leave()
+            self._close_now()
         except Exception as error:
             self._fail(error)
 
@@ -170,7 +170,7 @@ class QuicConnection(ABC):
         if not self._is_counted:
             self._state.close(QuicErrorCode.CONNECTION_REFUSED, QuicFrameType.PADDING)
 
-    def _take_events(self) -> None:
+    def _handle_events(self) -> None:
         state = self._state
         if (peer := state.get_peer_address()) and peer[0] != self._client.address:
             # Access, views and limits go by the address, and the new one may be forged.
@@ -220,9 +220,9 @@ class QuicConnection(ABC):
             self._note_activity()
             self._counters.add(INDEX[self._client.transport.counter])
             asked, local = [(stream, query)], self._port.local
-            answer_all(self._answering, asked, client, local, self._send, self._put_off)
+            answer_all(self._answering, asked, client, local, self._send, self._defer)
 
-    def _put_off(self, stream: int) -> Send:
+    def _defer(self, stream: int) -> Send:
         self._pending += 1
         return partial(self._send_later, stream)
 
@@ -261,7 +261,7 @@ class QuicConnection(ABC):
         for sizes in (self._received, self._unacknowledged):
             for stream in [each for each in sizes if not state.has_stream(each)]:
                 del sizes[stream]
-        self._take_events()  # Registers newly issued connection IDs.
+        self._handle_events()  # Registers newly issued connection IDs.
 
     def _close_if_due(self) -> None:
         """Close the connection if QUIC is already closing it, if it has been idle for too long, or
@@ -278,7 +278,7 @@ class QuicConnection(ABC):
         if self._state.is_closing() or end_s <= now_s:
             is_idle = self._is_open and self._ending_s is None and not self._state.is_closing()
             self._counters.add(_IDLE_CLOSED, is_idle)
-            self._leave()
+            self._close_now()
         elif self._may_answer():
             self._wake_at(now_s)
         else:
@@ -293,7 +293,7 @@ class QuicConnection(ABC):
             return began_s  # No query can be on its way.
         return min(last_s + QUIET_S, began_s + self._timeout_s)
 
-    def _leave(self) -> None:
+    def _close_now(self) -> None:
         """Close now, without an error.  HTTP/3 first tells the client which of its requests it may
         repeat (RFC 9114 section 5.2)."""
         if self._is_open and not self._is_over and self._ending_s is None:

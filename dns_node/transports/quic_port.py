@@ -64,7 +64,7 @@ class Connection(Protocol):
     """The interface of `quic_connection.QuicConnection` that the port uses."""
 
     def receive(self, octets: bytes, peer: Peer) -> None:
-        """Take a datagram."""
+        """Process a received datagram."""
         ...
 
     def process_pending(self) -> None:
@@ -155,7 +155,7 @@ class QuicPort:
         """Route *datagrams* to their connections, then let each of these connections answer its
         queries in one batch. *is_passed_on* means that the other worker on this socket forwarded
         the datagrams."""
-        concerned: dict[Connection, None] = {}
+        affected: dict[Connection, None] = {}
         for octets, peer, ancillary in datagrams:
             try:
                 connection = self._route(octets, peer, ancillary, is_passed_on)
@@ -164,8 +164,8 @@ class QuicPort:
                 continue
             if connection is not None:
                 connection.receive(octets, peer)
-                concerned[connection] = None
-        for connection in concerned:
+                affected[connection] = None
+        for connection in affected:
             connection.process_pending()
 
     def send(self, octets: bytes, peer: Peer, ancillary: Ancillary) -> None:

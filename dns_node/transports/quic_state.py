@@ -100,7 +100,7 @@ class QuicState(QuicConnection):
         self._ids = ids
         self._concurrent_streams: int = self._local_max_streams_bidi.value
         self._last_streams: int | None = None
-        """How many streams the client may open in all, once that number has stopped growing."""
+        """The final limit on the client's streams during a graceful close; None before that."""
         self._rename(self._host_cids[0])
         self.host_cid = self._local_initial_source_connection_id = self._host_cids[0].cid
 
@@ -116,7 +116,8 @@ class QuicState(QuicConnection):
 
     @property
     def has_used_all_streams(self) -> bool:
-        """Whether the client has opened all streams that `freeze_stream_limit` has left it."""
+        """Whether the stream limit is frozen for a graceful close, and the client has reached
+        it."""
         used: int = self._local_max_streams_bidi.used
         return self._last_streams is not None and used >= self._last_streams
 

@@ -143,9 +143,9 @@ class TcpConnection(Protocol):
         """Whether the connection is a proxy's, which may use it for many clients."""
         return False
 
-    def accept_unencrypted(self, beginning: bytes) -> bool:
-        """Return whether a connection to a TLS port may continue without TLS, given its first
-        octets, *beginning*."""
+    def accept_unencrypted(self, first_octets: bytes) -> bool:
+        """Return whether a connection to a TLS port that starts with *first_octets* may continue
+        without TLS."""
         return False
 
     @property
@@ -178,7 +178,7 @@ class TcpConnection(Protocol):
         reading."""
         if self._may_have_header and not self._skip_header():
             return
-        done, is_share_used = self._answer_batch(time.perf_counter())
+        done, is_batch_full = self._answer_batch(time.perf_counter())
         if done:
             self.active_s = self.factory.clock.seconds()
             self.neighbours.move_to_end(self)
@@ -186,7 +186,7 @@ class TcpConnection(Protocol):
             return
         if self._pending >= PENDING_MAX or self._relayed is not None:
             self._pause_reading(True)
-        elif is_share_used:
+        elif is_batch_full:
             self._pause_reading(True)
             self._next_batch = self.factory.clock.callLater(0, self._run_batch)
         elif self._is_input_ended:
@@ -200,12 +200,12 @@ class TcpConnection(Protocol):
         answering = self.factory.answering
         if answering.native is not None:
             return self._answer_natively(began_s)
-        done = self._answer_by_definition(QUERIES_PER_BATCH_MAX, began_s)
+        done = self._answer_in_python(QUERIES_PER_BATCH_MAX, began_s)
         answering.counters.add(_QUERIES_TCP, done)
         answering.counters.add(_BATCHES, 1 if done else 0)
         return done, done == QUERIES_PER_BATCH_MAX
 
-    def _answer_by_definition(self, queries_max: int, began_s: float) -> int:
+    def _answer_in_python(self, queries_max: int, began_s: float) -> int:
         """Answer at most *queries_max* queries in Python; return how many."""
         answering = self.factory.answering
         done = replies = 0
@@ -226,24 +226,24 @@ class TcpConnection(Protocol):
         return done
 
     def _answer_natively(self, began_s: float) -> tuple[int, bool]:
-        """Like `_answer_batch`, with the native core; queries that it can't answer fall back to
-        Python."""
+        """Answer one batch with the native core, falling back to Python where needed. Return the
+        number of queries, and whether another batch should follow."""
         answering = self.factory.answering
         done, end = 0, "punt"
         while end == "punt" and self._may_answer:
             left = self.factory.queries_max - self._queries
-            share = min(NATIVE_QUERIES_PER_BATCH_MAX - done, left)
-            if share <= 0:
+            batch_max = min(NATIVE_QUERIES_PER_BATCH_MAX - done, left)
+            if batch_max <= 0:
                 return done, True
             consumed, queries, replies, end = answering.serve_stream(
-                bytes(self._buffer), self._client, self._local, share
+                bytes(self._buffer), self._client, self._local, batch_max
             )
             del self._buffer[:consumed]
             done += queries
             self._queries += queries
             if replies:
                 write_now(self.transport, replies)
-            if end == "punt" and self._answer_by_definition(1, began_s):
+            if end == "punt" and self._answer_in_python(1, began_s):
                 answering.counters.add(_QUERIES_TCP)
                 done += 1
         if end == "drop" or self._queries >= self.factory.queries_max:
@@ -307,9 +307,10 @@ class TcpConnection(Protocol):
         if not self._relayed:
             self.factory.clock.callLater(0, finish, False)
 
-    def _end_pending(self, has_held_up: bool) -> None:
+    def _end_pending(self, was_blocking: bool) -> None:
         """Continue after a deferred reply was sent: close the connection if it is ending, or else
-        resume answering. *has_held_up* says whether further queries were waiting for this reply."""
+        resume answering. *was_blocking* says whether further queries were waiting for this
+        reply."""
         self._pending -= 1
         if self._is_closing:
             return
@@ -318,7 +319,7 @@ class TcpConnection(Protocol):
         if self._is_ending or (self._is_input_ended and not self._buffer):
             if not self._pending:
                 self.finish()
-        elif has_held_up and self._next_batch is None and not self._is_paused:
+        elif was_blocking and self._next_batch is None and not self._is_paused:
             self._next_batch = self.factory.clock.callLater(0, self._run_batch)
 
     def take_header(self, octets: bytes | bytearray) -> int | None:

@@ -1,4 +1,4 @@
-"""Unix time together with the timers of a reactor that runs on the monotonic clock."""
+"""A reactor wrapper that reports Unix time, while its timers stay on the monotonic clock."""
 
 import time
 from typing import Any

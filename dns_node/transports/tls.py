@@ -17,7 +17,7 @@ from dns_node.transports.tcp import TcpConnection, TcpFactory
 from dns_node.wire.transport import TLS
 
 RECORD_OCTETS_MAX: Final = 16_384
-"""The most octets that one record of TLS carries (RFC 8446 section 5.1)."""
+"""Maximum plaintext size of a TLS record (RFC 8446 section 5.1)."""
 
 _QUERIES: Final = INDEX["queries_tls"]
 _HANDSHAKES: Final = INDEX["tls_handshakes"]
@@ -64,7 +64,7 @@ class TlsConnection(Protocol):
             self._tls = self._context.wrap_bio(self._received, self._to_send, server_side=True)
         self._received.write(data)
         try:
-            if self._is_open or self._shake_hands():
+            if self._is_open or self._handshake():
                 self._read()
         except ssl.SSLError:
             self._counters.add(_FAILED, 0 if self._is_open else 1)
@@ -100,7 +100,7 @@ class TlsConnection(Protocol):
         self._head = None
         return data[size_octets:]
 
-    def _shake_hands(self) -> bool:
+    def _handshake(self) -> bool:
         """Go on with the handshake; return whether it is done."""
         try:
             self._tls.do_handshake()
@@ -125,12 +125,12 @@ class TlsConnection(Protocol):
         except ssl.SSLWantReadError:
             pass  # a part of a record
         except ssl.SSLZeroReturnError:
-            self._hand_on(parts)
+            self._deliver(parts)
             self._end_reading()
             return
-        self._hand_on(parts)
+        self._deliver(parts)
 
-    def _hand_on(self, parts: list[bytes]) -> None:
+    def _deliver(self, parts: list[bytes]) -> None:
         if parts:
             self._inner.dataReceived(parts[0] if len(parts) == 1 else b"".join(parts))
         if self._to_send.pending:  # A response to a TLS message, such as a key update.
@@ -182,12 +182,12 @@ class TlsConnection(Protocol):
         self.transport.loseConnection()
 
     def __getattr__(self, name: str) -> Any:
-        if name not in _OF_THE_SOCKET:
+        if name not in _DELEGATED:
             raise AttributeError(name)
         return getattr(self.transport, name)
 
 
-_OF_THE_SOCKET: Final = {
+_DELEGATED: Final = {
     "abortConnection", "dataBuffer", "getHost", "getPeer", "pauseProducing", "producerPaused",
     "resumeProducing", "registerProducer", "unregisterProducer", "setTcpNoDelay",
 }  # fmt: skip
@@ -218,9 +218,9 @@ class _DnsOverTls(TcpConnection):
         super()._relay(query)
 
     def _answer_batch(self, began_s: float) -> tuple[int, bool]:
-        done, is_share_used = super()._answer_batch(began_s)
+        done, is_batch_full = super()._answer_batch(began_s)
         self.factory.answering.counters.add(_QUERIES, done)
-        return done, is_share_used
+        return done, is_batch_full
 
 
 class Connections(TcpFactory):

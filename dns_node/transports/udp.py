@@ -40,7 +40,7 @@ ANCILLARY_SIZE_OCTETS: Final = socket.CMSG_SPACE(20) + socket.CMSG_SPACE(16)
 
 _SO_MEMINFO: Final = 55
 _DATAGRAM_COST_OCTETS: Final = 832
-"""The room that a small datagram takes in the socket's buffer."""
+"""The kernel memory that a small datagram occupies in the socket's receive buffer."""
 
 _QUERIES_UDP: Final = INDEX["queries_udp"]
 _REPLIES_UDP: Final = INDEX["replies_udp"]
@@ -77,7 +77,7 @@ class UdpReader:
         answering.readers[udp.fileno()] = self
 
     def start(self, reactor: Any) -> None:
-        """Answer from now on."""
+        """Register the socket with *reactor*, and start answering queries."""
         self._reactor = reactor
         reactor.addReader(self)
 

@@ -23,13 +23,13 @@ def answer_all(
     client: Client,
     local: Local,
     send: Callable[[Request, bytes | None], None],
-    put_off: Callable[[Request], Send],
+    defer: Callable[[Request], Send],
     served: tuple[int, bytes, str] | None = None,
 ) -> None:
     """Answer the queries in *asked* with the native core, falling back to Python where needed.
 
     *send* is called with each request and its immediate reply, or None if it gets no reply. For a
-    deferred reply, *put_off(request)* returns the callback that will receive it. If the native core
+    deferred reply, *defer(request)* returns the callback that will receive it. If the native core
     has already processed the queries, *served* is its result: the number answered, their framed
     replies, and the reason for stopping (`Answering.serve_stream`).
     """
@@ -37,17 +37,15 @@ def answer_all(
         if served is None and answering.native is not None:
             octets = b"".join([frame(query) for _, query in asked])
             served = answering.serve_stream(octets, client, local, len(asked))[1:]
-        done, handed_up = 0, len(asked)
+        done, fallbacks = 0, len(asked)
         if served is not None:
             (done, replies, end), served = served, None
-            left, handed_up = bytearray(replies), int(end == "punt")
+            left, fallbacks = bytearray(replies), int(end == "punt")
             for request, _ in asked[:done]:
                 send(request, take_message(left))
-        if handed_up:
-            _answer_in_python(
-                answering, asked[done : done + handed_up], client, local, send, put_off
-            )
-        asked = asked[done + handed_up :]
+        if fallbacks:
+            _answer_in_python(answering, asked[done : done + fallbacks], client, local, send, defer)
+        asked = asked[done + fallbacks :]
 
 
 def _answer_in_python(
@@ -56,7 +54,7 @@ def _answer_in_python(
     client: Client,
     local: Local,
     send: Callable[[Request, bytes | None], None],
-    put_off: Callable[[Request], Send],
+    defer: Callable[[Request], Send],
 ) -> None:
     counters, began_s, replies = answering.counters, time.perf_counter(), 0
 
@@ -76,7 +74,7 @@ def _answer_in_python(
                 send(request, reply)
             else:
                 # A zone transfer is refused, as over UDP: the reply is one message.
-                answering.reply_later(reply, query, local, partial(send_later, put_off(request)))
+                answering.reply_later(reply, query, local, partial(send_later, defer(request)))
     finally:
         answering.end()
     if replies:

@@ -22,23 +22,27 @@ from dns_node.resolver.policy.rpz_rules import RuleKey, Trigger
 from dns_node.resolver.policy.wide_rules import TOO_WIDE, is_pattern_too_wide, is_top_level_domain
 from dns_node.wire.names import BadText, is_subdomain, parse_name
 
-_PAGE_RULE: Final = re.compile(r"#@?[$%?]{0,2}#|\$@?\$")
+_COSMETIC_RULE: Final = re.compile(r"#@?[$%?]{0,2}#|\$@?\$")
 _EXPRESSION: Final = re.compile(r"/(.+)/(?:\$([a-z~][^/]*))?")
 _START: Final = re.compile(r"\|\||\|?(?:[a-z]*\*?:)?//|\|", re.IGNORECASE)
 _END: Final = re.compile(r"(?:\^\*?\|?|/\*?\|?|\|)$")
 _BODY: Final = re.compile(r"[\w.*-]+")
 _NAME: Final = re.compile(r"[^\W_](?:[\w-]*\.)+[\w-]+")
 _MARKS: Final = frozenset("|^/$@*:")
-_ABOUT_ALL: Final = frozenset({"", "all", "document", "doc", "match-case", "network", "important"})
+_NEUTRAL_MODIFIERS: Final = frozenset(
+    {"", "all", "document", "doc", "match-case", "network", "important"}
+)
 """Modifiers that don't narrow a rule at the DNS level: they apply to a whole site, or are
 irrelevant to domain names."""
-_NOWHERE: Final = re.compile(r"(?:NXDOMAIN|REFUSED)(?:;;)?|(?:NOERROR;A+;)?(?:0\.0\.0\.0|::)", re.I)
+_BLOCKING_REWRITE: Final = re.compile(
+    r"(?:NXDOMAIN|REFUSED)(?:;;)?|(?:NOERROR;A+;)?(?:0\.0\.0\.0|::)", re.I
+)
 PATTERN_MIN: Final = 3
 
 
 def is_filter(line: str) -> bool:
     """Return whether *line* is unambiguously in ad blocker syntax."""
-    if line[:2] in ("||", "@@") or _PAGE_RULE.search(line):
+    if line[:2] in ("||", "@@") or _COSMETIC_RULE.search(line):
         return True
     return " " not in line and not _MARKS.isdisjoint(line.removeprefix("*."))
 
@@ -46,7 +50,7 @@ def is_filter(line: str) -> bool:
 def read_filter(line: str) -> list[Found]:
     """Parse the ad blocker rule *line* into name rules. Raises LeftOut if only a browser could
     enforce it."""
-    if _PAGE_RULE.search(line):
+    if _COSMETIC_RULE.search(line):
         raise LeftOut("the rule filters the contents of web pages")
     rule = line.removeprefix("@@")
     is_exception = rule != line
@@ -79,11 +83,11 @@ def _check_modifier(name: str, value: str, *, is_exception: bool) -> None:
         if len(others) == value.count("|") + 1 and not {"A", "AAAA"} & set(others):
             return
         raise LeftOut("rules for some record types only are not supported")
-    if name == "dnsrewrite" and not is_exception and _NOWHERE.fullmatch(value):
+    if name == "dnsrewrite" and not is_exception and _BLOCKING_REWRITE.fullmatch(value):
         return
     if name in ("client", "ctag"):
         raise LeftOut("rules for some clients only are not supported")
-    if name not in _ABOUT_ALL or value:
+    if name not in _NEUTRAL_MODIFIERS or value:
         raise LeftOut(f"the modifier {name[:40]} can't be enforced through DNS")
 
 
@@ -131,12 +135,12 @@ def _allowed(keys: tuple[RuleKey, ...], names: list[str]) -> list[Found]:
             name = parse_name(text)
         except BadText:
             continue  # List authors also put comments in this modifier.
-        if any(_concerns(key, text) for key in keys):
+        if any(_matches(key, text) for key in keys):
             found.append(Found(keys_for(name, has_below=True), EXEMPT, Rank.UNLESS_BLOCKED))
     return found
 
 
-def _concerns(key: RuleKey, text: str) -> bool:
+def _matches(key: RuleKey, text: str) -> bool:
     if key[0] == Trigger.PATTERN:
         return NamePatterns((key[1:].decode(),)).find(text.lower()) is not None
     return key[0] == Trigger.QNAME and is_subdomain(parse_name(text), key[1:].removeprefix(b"\1*"))

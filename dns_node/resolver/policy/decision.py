@@ -22,7 +22,8 @@ class PolicyRequest(msgspec.Struct, frozen=True, gc=False):
 
 
 class Resolve(msgspec.Struct, frozen=True, gc=False):
-    """*question* has to be resolved, or found in the cache, before policy can continue."""
+    """A request from a policy check to its caller: resolve *question*, and pass back the
+    outcome."""
 
     question: Question
 
@@ -42,15 +43,15 @@ class Answered(msgspec.Struct, frozen=True, gc=False):
 
 
 class Dropped(msgspec.Struct, frozen=True, gc=False):
-    """No reply is sent, because of *rule* in the policy zone at the apex *zone*."""
+    """The decision to drop the query, because of *rule* in the policy zone *zone*."""
 
     rule: str
     zone: WireName
 
 
 class Truncated(msgspec.Struct, frozen=True, gc=False):
-    """An empty reply with TC is sent because of *rule*, so that the client retries over TCP.  It is
-    never cached."""
+    """The decision to send an empty reply with TC because of *rule*, so that the client retries
+    over TCP. The reply is never cached."""
 
     rule: str
 

@@ -53,7 +53,7 @@ _ENCODINGS: Final = (
 _BELOW: Final = re.compile(r"syntax:.*(wildcard|including)", re.IGNORECASE)
 """Matches the header comment with which a plain list declares that its entries include
 subdomains."""
-_NOTE: Final = re.compile(r"(?:^|\s)#.*|\s;.*")
+_COMMENT: Final = re.compile(r"(?:^|\s)#.*|\s;.*")
 _END_CHARACTERS: Final = 8
 _QNAME: Final = bytes((Trigger.QNAME,))
 
@@ -118,14 +118,14 @@ class _Rules:
             if found.action != BLOCK:
                 self._ruled.add(_text_of(key))
             if before.rrsets and before != found.action:
-                self.rules[key] = _with_data(before, found.action)
+                self.rules[key] = _merge_data(before, found.action)
 
     def remove(self, keys: Collection[RuleKey]) -> None:
         """Remove the rules with these *keys*."""
         for key in keys:
             self.rules.pop(key, None)
         if gone := set(map(_text_of, keys)):
-            self.blocked = [[name for name in some if name not in gone] for some in self.blocked]
+            self.blocked = [[name for name in chunk if name not in gone] for chunk in self.blocked]
 
     def remove_below(self, names: set[WireName]) -> None:
         """Remove the rules for *names* and for all below them."""
@@ -133,16 +133,16 @@ class _Rules:
         # Cheap suffix test first: only names that pass it are parsed and checked.
         ends = {name_text(name)[:-1][-_END_CHARACTERS:] for name in names}
         short = tuple(end for end in ends if len(end) < _END_CHARACTERS)
-        for some in self.blocked:
-            some[:] = [
+        for chunk in self.blocked:
+            chunk[:] = [
                 name
-                for name in some
+                for name in chunk
                 if not (name[-_END_CHARACTERS:] in ends or name.endswith(short))
                 or not _is_covered(_QNAME + parse_name(name), names)
             ]
 
-    def settle(self) -> None:
-        """Remove the entries of `rules` whose name is also in `blocked`."""
+    def drop_duplicates(self) -> None:
+        """Remove the individually parsed rules for names that the fast path has blocked too."""
         keys = {_text_of(key): key for key in self.rules} if self.blocked else {}
         for names in self.blocked if keys else ():
             for name in keys.keys() & names:
@@ -150,13 +150,12 @@ class _Rules:
 
 
 def _text_of(key: RuleKey) -> str:
-    """Return the name of a QNAME rule in the text form of `_Rules.blocked`, or '' for other
-    triggers."""
+    """Return the name of a QNAME rule as text without the final dot, or '' for other triggers."""
     return name_text(key[1:])[:-1] if key[0] == Trigger.QNAME else ""
 
 
 def _read(text: str, left_out: SkippedRules) -> _Rules:
-    rules, lines, others = _Rules(), _Lines(), list[Found]()
+    rules, lines, others = _Rules(), _LineParser(), list[Found]()
     for form, run in find_runs(text.removeprefix("\ufeff")):
         if form is not None and not lines.is_special(form):
             rules.block(lines.read_run(form, run, left_out))
@@ -172,12 +171,12 @@ def _read(text: str, left_out: SkippedRules) -> _Rules:
                     rules.put(each)
                 else:
                     others.append(each)
-    _rank(rules, others)
-    rules.settle()
+    _apply_priorities(rules, others)
+    rules.drop_duplicates()
     return rules
 
 
-class _Lines:
+class _LineParser:
     """Parses lines in any supported format, and keeps the state by which earlier lines affect later
     ones."""
 
@@ -192,8 +191,8 @@ class _Lines:
         return not self._zone.is_plain if form is ZONE else self._has_below and not form.has_below
 
     def read_run(self, form: Form, run: str, left_out: SkippedRules) -> list[str]:
-        """Return the names blocked by *run*, a run of lines in one *form*, in the text form of
-        `_Rules.blocked`."""
+        """Return the names, without the final dot, that are blocked by *run*, consecutive lines in
+        the format *form*."""
         names: list[str] = form.name.findall(run.lower())
         if form is ZONE:
             self._zone.note_owner(names[-1])
@@ -216,7 +215,7 @@ class _Lines:
             return []
         if (found := self._zone.read(raw)) is not None:
             return found
-        plain = _NOTE.sub("", line).strip()
+        plain = _COMMENT.sub("", line).strip()
         if (found := read_server_line(plain)) is not None:
             return found
         if is_filter(line):
@@ -224,7 +223,7 @@ class _Lines:
         return read_plain_line(plain, has_below=self._has_below)
 
 
-def _with_data(before: Action, other: Action) -> Action:
+def _merge_data(before: Action, other: Action) -> Action:
     """Merge the local data of the actions *before* and *other*. A CNAME is never combined with
     other data."""
     rrsets = {rrset.rrtype: rrset for rrset in before.rrsets}
@@ -239,7 +238,7 @@ def _with_data(before: Action, other: Action) -> Action:
     return Action(ActionKind.DATA, TTL_S, tuple(rrsets.values()))
 
 
-def _rank(known: _Rules, others: list[Found]) -> None:
+def _apply_priorities(known: _Rules, others: list[Found]) -> None:
     """Apply the ad blocker rules in *others* to the rules in *known*, in order of priority.
 
     *others* holds exceptions (``@@``), ``$important`` rules, and ``$badfilter`` rules, which cancel

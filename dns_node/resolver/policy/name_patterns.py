@@ -2,8 +2,7 @@ r"""Matches a domain name against many regular expressions at once, in linear ti
 
 The expressions come from third-party lists, and every question is checked against all of them. `re`
 would try them one by one, and a single malicious expression could take minutes. Here they are
-compiled into one NFA, whose states are called *places*, and DFA states are built lazily during
-matching.
+compiled into one NFA, and DFA states are built lazily during matching.
 
 An expression may contain literals, ``.``, ``[a-z]``, ``\d``, groups, ``|``, ``* + ? {2,5}``, and
 the anchors ``^`` and ``$``. Matching is case-insensitive.
@@ -31,55 +30,57 @@ class BadPattern(ValueError):
     """The regular expression is invalid or unsupported. The message gives the reason."""
 
 
-class _Characters(NamedTuple):
-    """A character class: matches one character in *these* or, with *is_other*, one that is not."""
+class _CharacterClass(NamedTuple):
+    """A character class: matches one character in *members* or, with *is_negated*, one that is
+    not."""
 
-    these: frozenset[str]
-    is_other: bool = False
+    members: frozenset[str]
+    is_negated: bool = False
 
     def has(self, character: str) -> bool:
-        if self.is_other:
-            return character not in self.these and character not in (START, END)
-        return character in self.these
+        if self.is_negated:
+            return character not in self.members and character not in (START, END)
+        return character in self.members
 
 
-class _Choice(NamedTuple):
-    """An alternation: matches any one of *ways*, each a sequence of parts."""
+class _Alternation(NamedTuple):
+    """An alternation: matches any one of *branches*, each a sequence of parts."""
 
-    ways: tuple[tuple["_Part", ...], ...]
+    branches: tuple[tuple["_Part", ...], ...]
 
 
 class _Repeat(NamedTuple):
-    """A repetition: matches *part* between *least* and *most* times. None means no upper limit."""
+    """A repetition: matches *part* between *minimum* and *maximum* times. None means no upper
+    limit."""
 
     part: "_Part"
-    least: int
-    most: int | None
+    minimum: int
+    maximum: int | None
 
 
-_Part = _Characters | _Choice | _Repeat
+_Part = _CharacterClass | _Alternation | _Repeat
 _CLASSES: Final = {
-    "d": _Characters(_DIGITS),
-    "D": _Characters(_DIGITS, True),
-    "w": _Characters(_WORD),
-    "W": _Characters(_WORD, True),
-    "s": _Characters(frozenset()),
-    "S": _Characters(frozenset(), True),
+    "d": _CharacterClass(_DIGITS),
+    "D": _CharacterClass(_DIGITS, True),
+    "w": _CharacterClass(_WORD),
+    "W": _CharacterClass(_WORD, True),
+    "s": _CharacterClass(frozenset()),
+    "S": _CharacterClass(frozenset(), True),
 }
 
 
-class _Reader:
+class _Parser:
     """Recursive-descent parser for the expression *text*. Each method advances `at` past the input
     that it consumed."""
 
     def __init__(self, text: str):
         self._text, self.at, self._depth = text.removeprefix("(?i)"), 0, 0
 
-    def read(self) -> _Choice:
+    def read(self) -> _Alternation:
         """Return the whole expression; raises BadPattern."""
         if len(self._text) > OCTETS_MAX:
             raise BadPattern(f"the pattern is longer than {OCTETS_MAX} characters")
-        found = self._choice()
+        found = self._alternation()
         if self.at < len(self._text):
             raise BadPattern("unmatched closing parenthesis")
         return found
@@ -90,22 +91,22 @@ class _Reader:
         self.at += 1
         return self._text[self.at - 1]
 
-    def _has(self, word: str) -> bool:
+    def _accept(self, word: str) -> bool:
         if not self._text.startswith(word, self.at):
             return False
         self.at += len(word)
         return True
 
-    def _choice(self) -> _Choice:
-        ways: list[tuple[_Part, ...]] = []
-        way: list[_Part] = []
+    def _alternation(self) -> _Alternation:
+        branches: list[tuple[_Part, ...]] = []
+        branch: list[_Part] = []
         while self.at < len(self._text) and self._text[self.at] != ")":
-            if self._has("|"):
-                ways.append(tuple(way))
-                way = []
+            if self._accept("|"):
+                branches.append(tuple(branch))
+                branch = []
             else:
-                way.append(self._repeated(self._atom()))
-        return _Choice((*ways, tuple(way)))
+                branch.append(self._repeated(self._atom()))
+        return _Alternation((*branches, tuple(branch)))
 
     def _atom(self) -> _Part:
         match character := self._next():
@@ -116,131 +117,135 @@ class _Reader:
             case "\\":
                 return self._escaped()
             case ".":
-                return _Characters(frozenset(), True)
+                return _CharacterClass(frozenset(), True)
             case "^":
-                return _Characters(frozenset(START))
+                return _CharacterClass(frozenset(START))
             case "$":
-                return _Characters(frozenset(END))
+                return _CharacterClass(frozenset(END))
             case "*" | "+" | "?" | "{":
                 raise BadPattern(f"nothing to repeat before {character}")
-        return _Characters(frozenset(character.lower()))
+        return _CharacterClass(frozenset(character.lower()))
 
-    def _group(self) -> _Choice:
-        self._has("?:")
-        if self._has("?"):
+    def _group(self) -> _Alternation:
+        self._accept("?:")
+        if self._accept("?"):
             raise BadPattern("lookahead, lookbehind and inline flags are not supported")
         self._depth += 1
         if self._depth > DEPTH_MAX:
             raise BadPattern("groups are nested too deeply")
-        found = self._choice()
+        found = self._alternation()
         self._depth -= 1
-        if not self._has(")"):
+        if not self._accept(")"):
             raise BadPattern("missing closing parenthesis")
         return found
 
-    def _escaped(self) -> _Characters:
+    def _escaped(self) -> _CharacterClass:
         character = self._next()
         if character in _CLASSES:
             return _CLASSES[character]
         if character.isalnum():
             raise BadPattern(f"\\{character} is not supported")
-        return _Characters(frozenset(character))
+        return _CharacterClass(frozenset(character))
 
-    def _class(self) -> _Characters:
-        is_other, found = self._has("^"), set[str]()
+    def _class(self) -> _CharacterClass:
+        is_negated, found = self._accept("^"), set[str]()
         while (character := self._next()) != "]":
-            one = self._escaped() if character == "\\" else _Characters(frozenset(character))
-            if one.is_other:
+            one = self._escaped() if character == "\\" else _CharacterClass(frozenset(character))
+            if one.is_negated:
                 raise BadPattern("\\D, \\S and \\W are not supported inside a character class")
-            if len(one.these) == 1 and self._begins_range():
-                [first], last = one.these, self._next()
+            if len(one.members) == 1 and self._begins_range():
+                [first], last = one.members, self._next()
                 if last == "\\":
                     last = self._next()
                 if not first <= last < "\x80":
                     raise BadPattern(f"bad character range {first}-{last}")
                 found |= {chr(number).lower() for number in range(ord(first), ord(last) + 1)}
             else:
-                found |= {each.lower() for each in one.these}
-        return _Characters(frozenset(found), is_other)
+                found |= {each.lower() for each in one.members}
+        return _CharacterClass(frozenset(found), is_negated)
 
     def _begins_range(self) -> bool:
-        return self._text[self.at + 1 : self.at + 2] not in ("", "]") and self._has("-")
+        return self._text[self.at + 1 : self.at + 2] not in ("", "]") and self._accept("-")
 
     def _repeated(self, part: _Part) -> _Part:
         while self.at < len(self._text) and self._text[self.at] in "*+?{":
             sign = self._next()
-            least, most = _REPEATS[sign] if sign != "{" else self._counts()
-            self._has("?")  # Greedy or not, it matches the same names.
-            part = _Repeat(part, least, most)
+            minimum, maximum = _REPEATS[sign] if sign != "{" else self._counts()
+            self._accept("?")  # Greedy or not, it matches the same names.
+            part = _Repeat(part, minimum, maximum)
         return part
 
     def _counts(self) -> tuple[int, int | None]:
         numbers, closing, _ = self._text[self.at :].partition("}")
-        least, comma, most = numbers.partition(",")
-        is_number = (least or "0").isdecimal() and (most or "0").isdecimal()
-        if not closing or not is_number or not least + most or max(len(least), len(most)) > 3:
+        minimum, comma, maximum = numbers.partition(",")
+        is_number = (minimum or "0").isdecimal() and (maximum or "0").isdecimal()
+        if (
+            not closing
+            or not is_number
+            or not minimum + maximum
+            or max(len(minimum), len(maximum)) > 3
+        ):
             raise BadPattern("bad repeat count: expected {n} or {n,m} with up to three digits each")
         self.at += len(numbers) + 1
         if not comma:
-            return int(least), int(least)
-        return int(least or 0), int(most) if most else None
+            return int(minimum), int(minimum)
+        return int(minimum or 0), int(maximum) if maximum else None
 
 
-class _Places:
-    """The NFA. Each state (*place*) either consumes one character or has epsilon transitions to
-    other states."""
+class _Nfa:
+    """The NFA. Each state either consumes one character or has epsilon transitions."""
 
     def __init__(self) -> None:
-        self.characters: list[_Characters | None] = []
-        self.onward: list[tuple[int, ...]] = []
+        self.characters: list[_CharacterClass | None] = []
+        self.successors: list[tuple[int, ...]] = []
 
-    def add(self, characters: _Characters | None, *onward: int) -> int:
+    def add(self, characters: _CharacterClass | None, *successors: int) -> int:
         """Add an NFA state and return its number."""
         self.characters.append(characters)
-        self.onward.append(onward)
-        return len(self.onward) - 1
+        self.successors.append(successors)
+        return len(self.successors) - 1
 
     def put(self, part: _Part, then: int, until: int) -> int:
         """Compile *part* into NFA states that continue at state *then*, and return the entry state.
         Raises BadPattern if the NFA grows beyond *until* states."""
-        if len(self.onward) > until:
+        if len(self.successors) > until:
             raise BadPattern("the pattern is too complex")
         match part:
-            case _Characters():
+            case _CharacterClass():
                 return self.add(part, then)
-            case _Choice(ways):
-                return self.add(None, *[self._put_all(way, then, until) for way in ways])
-            case _Repeat(inner, least, most):
-                if most is None:
+            case _Alternation(branches):
+                return self.add(None, *[self._put_all(branch, then, until) for branch in branches])
+            case _Repeat(inner, minimum, maximum):
+                if maximum is None:
                     first = self.add(None)
-                    self.onward[first] = (self.put(inner, first, until), then)
+                    self.successors[first] = (self.put(inner, first, until), then)
                 else:
                     first = then
-                    for _ in range(most - least):
+                    for _ in range(maximum - minimum):
                         first = self.add(None, self.put(inner, first, until), then)
-                for _ in range(least):
+                for _ in range(minimum):
                     first = self.put(inner, first, until)
                 return first
         raise AssertionError(part)
 
-    def _put_all(self, way: Sequence[_Part], then: int, until: int) -> int:
-        for part in reversed(way):
+    def _put_all(self, branch: Sequence[_Part], then: int, until: int) -> int:
+        for part in reversed(branch):
             then = self.put(part, then, until)
         return then
 
-    def reach(self, places: Iterable[int]) -> frozenset[int]:
-        """Return the epsilon closure of *places*, keeping only the states that consume a character
-        or accept."""
-        found, seen, waiting = set(), set[int](), list(places)
+    def closure(self, nfa_states: Iterable[int]) -> frozenset[int]:
+        """Return the epsilon closure of *nfa_states*, keeping only the states that consume a
+        character or accept."""
+        found, seen, waiting = set(), set[int](), list(nfa_states)
         while waiting:
-            place = waiting.pop()
-            if place in seen:
+            nfa_state = waiting.pop()
+            if nfa_state in seen:
                 continue
-            seen.add(place)
-            if self.characters[place] is None and self.onward[place]:
-                waiting += self.onward[place]
+            seen.add(nfa_state)
+            if self.characters[nfa_state] is None and self.successors[nfa_state]:
+                waiting += self.successors[nfa_state]
             else:
-                found.add(place)
+                found.add(nfa_state)
         return frozenset(found)
 
 
@@ -249,33 +254,33 @@ class NamePatterns:
     unsupported."""
 
     def __init__(self, texts: Sequence[str]):
-        self._places = _Places()
+        self._nfa = _Nfa()
         self._ends: dict[int, int] = {}
         starts = []
         for number, text in enumerate(texts):
-            end = self._places.add(None)
+            end = self._nfa.add(None)
             self._ends[end] = number
-            until = len(self._places.onward) + STATES_MAX
-            starts.append(self._places.put(_Reader(text).read(), end, until))
-        self._starts = self._places.reach(starts)
+            until = len(self._nfa.successors) + STATES_MAX
+            starts.append(self._nfa.put(_Parser(text).read(), end, until))
+        self._starts = self._nfa.closure(starts)
         self._after: dict[int, frozenset[int]] = {}
-        self._forget()
+        self._clear_dfa()
 
-    def _forget(self) -> None:
+    def _clear_dfa(self) -> None:
         self._first: dict[str, frozenset[int]] = {}
         self._numbers: dict[frozenset[int], int] = {}
         self._states: list[frozenset[int]] = []
-        self._steps: list[dict[str, int]] = []
+        self._transitions: list[dict[str, int]] = []
         self._found: list[int | None] = []
         self._kept = 0
-        self._number(frozenset())
+        self._dfa_state(frozenset())
 
     def find(self, name: str) -> int | None:
         """Return the index of an expression that matches anywhere in *name*, or None. *name* must
         be in lower case and without the final dot."""
         if self._kept > KEPT_MAX:
-            self._forget()
-        state, steps, found = 0, self._steps, self._found
+            self._clear_dfa()
+        state, steps, found = 0, self._transitions, self._found
         if found[0] is not None:
             return found[0]
         for character in f"{START}{name}{END}":
@@ -291,32 +296,34 @@ class NamePatterns:
         first = self._first.get(character)
         if first is None:  # An expression may begin anywhere in the name.
             first = self._first[character] = self._follow(self._starts, character)
-        following = self._number(first | self._follow(self._states[state], character))
-        self._steps[state][character] = following
+        following = self._dfa_state(first | self._follow(self._states[state], character))
+        self._transitions[state][character] = following
         return following
 
-    def _follow(self, places: Iterable[int], character: str) -> frozenset[int]:
-        """Return the NFA states reached from *places* by consuming *character*."""
-        each, found = self._places.characters, set[int]()
-        for place in places:
-            characters = each[place]
+    def _follow(self, nfa_states: Iterable[int], character: str) -> frozenset[int]:
+        """Return the NFA states reached from *nfa_states* by consuming *character*."""
+        each, found = self._nfa.characters, set[int]()
+        for nfa_state in nfa_states:
+            characters = each[nfa_state]
             if characters is not None and characters.has(character):
-                after = self._after.get(place)
+                after = self._after.get(nfa_state)
                 if after is None:
-                    after = self._after[place] = self._places.reach(self._places.onward[place])
+                    after = self._after[nfa_state] = self._nfa.closure(
+                        self._nfa.successors[nfa_state]
+                    )
                 found |= after
         return frozenset(found)
 
-    def _number(self, places: frozenset[int]) -> int:
-        """Return the number of the DFA state for the set of NFA states *places*, creating it if
+    def _dfa_state(self, nfa_states: frozenset[int]) -> int:
+        """Return the number of the DFA state for the set of NFA states *nfa_states*, creating it if
         necessary."""
-        number = self._numbers.get(places)
+        number = self._numbers.get(nfa_states)
         if number is None:
-            number = self._numbers[places] = len(self._states)
-            self._kept += len(places) + 1
-            self._states.append(places)
-            self._steps.append({})
-            ends = places if number else places | self._starts
+            number = self._numbers[nfa_states] = len(self._states)
+            self._kept += len(nfa_states) + 1
+            self._states.append(nfa_states)
+            self._transitions.append({})
+            ends = nfa_states if number else nfa_states | self._starts
             reached = [self._ends[end] for end in ends & self._ends.keys()]
             self._found.append(min(reached, default=None))
         return number

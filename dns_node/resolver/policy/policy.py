@@ -121,7 +121,7 @@ class Policy:
         self._rpz = Rpz(zones, find_name_servers, breaks_dnssec=settings.rpz_breaks_dnssec)
 
     def check(self, request: PolicyRequest) -> PolicyCheck:
-        """Return the check of *request*, not yet started."""
+        """Return a new policy check for *request*, not yet started."""
         return PolicyCheck(self._steps(request), self)
 
     def rules_changed(self) -> None:
@@ -173,7 +173,7 @@ class Policy:
         try:
             question = next(parts)
             while True:
-                decision = yield from self._plain(
+                decision = yield from self._resolve_subquery(
                     msgspec.structs.replace(request, question=question)
                 )
                 question = parts.send(decision)
@@ -184,10 +184,9 @@ class Policy:
     def _is_for_dns64(self, request: PolicyRequest) -> bool:
         return self._dns64 is not None and self._dns64.concerns(request)
 
-    def _plain(self, request: PolicyRequest) -> Steps:
-        """Answer the question locally if its name is a special-use name, or else resolve it with
-        `_filtered`. DNS64 and the ANY handling use this for the questions that they ask on behalf
-        of the client."""
+    def _resolve_subquery(self, request: PolicyRequest) -> Steps:
+        """Answer a question that DNS64 or the ANY handling asks on behalf of the client, applying
+        special-use names, policy zones and rebinding protection."""
         if self._special is not None:
             outcome = self._special.answer(request.question)
             if outcome is not None:

@@ -73,7 +73,9 @@ class RebindingProtection:
         for owned in outcome.answer:
             rrset = owned.rrset
             if rrset.rrtype in (A, AAAA, SVCB, HTTPS):
-                kept = tuple(each for each in rrset.rdatas if not self._leads_inside(rrset, each))
+                kept = tuple(
+                    each for each in rrset.rdatas if not self._has_private_address(rrset, each)
+                )
                 if len(kept) != len(rrset.rdatas):
                     is_changed = True
                     if kept:
@@ -100,7 +102,7 @@ class RebindingProtection:
         # Skip a DNAME: the synthesized CNAME after it carries the name to check.
         return owned.rrset.rrtype == DNAME or not self._allowed.isdisjoint(ancestors(owned.owner))
 
-    def _leads_inside(self, rrset: RRset, rdata: bytes) -> bool:
+    def _has_private_address(self, rrset: RRset, rdata: bytes) -> bool:
         addresses = (rdata,) if rrset.rrtype in (A, AAAA) else _hints(rdata)
         return any(self.is_inside(address) for address in addresses)
 

@@ -55,8 +55,8 @@ FindNameServers = Callable[[WireName], tuple[ZoneServers, ...]]
 
 
 class _Chain(msgspec.Struct, frozen=True, gc=False):
-    """The *names* of an alias chain, the index in the answer at which the records of each name
-    begin (*starts*), and the *addresses* in the answer."""
+    """An answer's alias chain, prepared for rule matching. *starts* gives, for each of *names*, the
+    index of its first RRset in the answer. *addresses* are the A and AAAA data."""
 
     names: tuple[WireName, ...]
     starts: tuple[int, ...]
@@ -96,7 +96,7 @@ class Rpz:
     def steps(self, request: PolicyRequest) -> Steps:
         """Resolve the question of *request* and apply the matching rule, if any."""
         keeps_signed = request.is_do and not self._breaks_dnssec
-        hit, is_final = self._before(request)
+        hit, is_final = self._match_question(request)
         if hit is None or not is_final or keeps_signed:
             outcome = yield Resolve(request.question)
             # With CD the client gets bogus data instead of SERVFAIL, so the rules must apply to it.
@@ -104,7 +104,7 @@ class Rpz:
             if fails or (keeps_signed and _is_signed(outcome)):
                 return Answered(outcome)
             chain = _chain_of(request.question, outcome)
-            hit = yield from self._after(request, chain)
+            hit = yield from self._match_answer(request, chain)
             if hit is None or hit.action.kind is ActionKind.PASSTHRU:
                 return self._passed(hit, outcome)
             prefix = outcome.answer[: chain.starts[hit.position]]
@@ -118,9 +118,9 @@ class Rpz:
     def _passed(self, hit: Hit | None, outcome: Outcome) -> Answered:
         if hit is None:
             return Answered(outcome)
-        return Answered(outcome, not _is_about_client(hit), _text(hit))
+        return Answered(outcome, not _is_client_rule(hit), _record_hit(hit))
 
-    def _before(self, request: PolicyRequest) -> tuple[Hit | None, bool]:
+    def _match_question(self, request: PolicyRequest) -> tuple[Hit | None, bool]:
         """Match rules against the question, before resolving it. Return the matching rule, if any,
         and whether it is final: no rule that depends on the answer can override it."""
         is_final = True
@@ -132,7 +132,7 @@ class Rpz:
                 is_final = False
         return None, False
 
-    def _after(
+    def _match_answer(
         self, request: PolicyRequest, chain: _Chain
     ) -> Generator[Resolve, Outcome, Hit | None]:
         """Return the rule that applies to the resolved alias *chain*, or None."""
@@ -152,7 +152,7 @@ class Rpz:
                         servers = yield from self._servers_of(name, budget)
                     hits += matches_of_servers(zone, servers, position)
                     if table.has_server_addresses and not hits:
-                        servers = yield from _complete(servers, budget)
+                        servers = yield from _with_addresses(servers, budget)
                         hits += matches_of_servers(zone, servers, position)
                 for hit in hits:
                     if zone.is_applied:
@@ -192,7 +192,7 @@ def _is_below_tld(name: WireName) -> bool:
     return name != ROOT and parent(name) != ROOT
 
 
-def _complete(
+def _with_addresses(
     servers: tuple[ZoneServers, ...], budget: list[int]
 ) -> Generator[Resolve, Outcome, tuple[ZoneServers, ...]]:
     """Return *servers* with missing addresses looked up, at most `LOOKUPS_MAX` in total."""
@@ -234,7 +234,7 @@ def _is_signed(outcome: Outcome) -> bool:
     )
 
 
-def _is_about_client(hit: Hit) -> bool:
+def _is_client_rule(hit: Hit) -> bool:
     return hit.key[0] == Trigger.CLIENT_IP
 
 
@@ -243,7 +243,7 @@ def _count(hit: Hit) -> None:
     hits[kind] = hits.get(kind, 0) + 1
 
 
-def _text(hit: Hit) -> str:
+def _record_hit(hit: Hit) -> str:
     """Count *hit* in the statistics of its policy zone, and return the name of its rule."""
     _count(hit)
     return rule_text(hit.zone.apex, hit.key)
@@ -255,8 +255,8 @@ def _apply(
     """Carry out the action of the rule *hit*, which matched *name*, and return the decision.
     *prefix* holds the aliases that lead from the query name to *name*."""
     action, question, client = hit.action, request.question, request.client
-    rule = _text(hit)
-    is_shared = not _is_about_client(hit)
+    rule = _record_hit(hit)
+    is_shared = not _is_client_rule(hit)
     match action.kind:
         case ActionKind.DROP:
             return Dropped(rule, hit.zone.apex)

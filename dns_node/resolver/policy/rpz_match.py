@@ -149,8 +149,8 @@ def find_address(
             if action is None:
                 continue
             # Prefixes of IPv4 addresses count as those of the mapped IPv6 addresses.
-            credibility = (bits - 128 - length, address.rjust(16, b"\0"))
-            if best is None or credibility < best[:2]:
-                best = (*credibility, key, action)
+            precedence = (bits - 128 - length, address.rjust(16, b"\0"))
+            if best is None or precedence < best[:2]:
+                best = (*precedence, key, action)
             break
     return None if best is None else best[2:]

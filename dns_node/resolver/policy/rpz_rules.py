@@ -108,7 +108,7 @@ TARGETS: Final = {
     parse_name("rpz-drop."): ActionKind.DROP,
     parse_name("rpz-tcp-only."): ActionKind.TCP_ONLY,
 }
-_WORDS: Final = {kind: name_text(target) for target, kind in TARGETS.items()}
+_TARGET_TEXTS: Final = {kind: name_text(target) for target, kind in TARGETS.items()}
 
 
 class Action(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -160,15 +160,17 @@ def read_rules(
                     f"the name is outside the policy zone {name_text(apex)}; in a zone file, write "
                     f"it without the final dot ({name[:-1]})"
                 )
-            spelled = owner[: -len(apex)] + ROOT
-            if block and node is blocking and b"rpz-" not in spelled:  # fast path for block lists
-                yield _QNAME + spelled, block
+            relative_name = owner[: -len(apex)] + ROOT
+            if (
+                block and node is blocking and b"rpz-" not in relative_name
+            ):  # fast path for block lists
+                yield _QNAME + relative_name, block
                 continue
-            if is_about_pattern(spelled):
+            if is_about_pattern(relative_name):
                 yield read_pattern(node)
                 continue
-            key = read_trigger(spelled)
-            action = read_action(spelled, node, apex)
+            key = read_trigger(relative_name)
+            action = read_action(relative_name, node, apex)
         except BadRule as error:
             left_out.add(name_text(owner), str(error))
             continue
@@ -204,7 +206,7 @@ def is_about_pattern(name: WireName) -> bool:
 
 
 @lru_cache
-def _to_nothing(ttl_s: int) -> Action:
+def _nxdomain_action(ttl_s: int) -> Action:
     return Action(ActionKind.NXDOMAIN, ttl_s)
 
 
@@ -265,15 +267,17 @@ def _network(parts: tuple[bytes, ...]) -> ipaddress.IPv4Network | ipaddress.IPv6
         raise BadRule(f"not an address prefix: {error}") from None
 
 
-def read_action(spelled: WireName, node: Mapping[int, RRset], apex: WireName) -> Action | None:
+def read_action(
+    relative_name: WireName, node: Mapping[int, RRset], apex: WireName
+) -> Action | None:
     """Return the RPZ action that the records in *node* encode, or None if they encode none.
 
-    *spelled* is the owner name of the rule, relative to *apex*. Raises BadRule if the records are
-    not a valid action.
+    *relative_name* is the owner name of the rule, relative to *apex*. Raises BadRule if the records
+    are not a valid action.
     """
     only = node.get(CNAME) if len(node) == 1 else None
     if only is not None and only.rdatas == (ROOT,):  # fast path for block lists
-        return _to_nothing(only.ttl_s)
+        return _nxdomain_action(only.ttl_s)
     rrsets = [
         RRset(rrtype, rrset.ttl_s, rrset.rdatas, spelled_rdatas=rrset.spelled_rdatas)
         for rrtype, rrset in sorted(node.items())
@@ -290,7 +294,7 @@ def read_action(spelled: WireName, node: Mapping[int, RRset], apex: WireName) ->
         raise BadRule("a CNAME must stand alone")
     target = rrsets[0].rdatas[0]
     kind = TARGETS.get(target)
-    if kind is None and target == spelled:
+    if kind is None and target == relative_name:
         kind = ActionKind.PASSTHRU  # legacy form of rpz-passthru
     if kind is not None:
         return Action(kind, ttl_s)
@@ -312,7 +316,7 @@ def compose_rules(apex: WireName, rules: Iterable[tuple[RuleKey, Action]]) -> It
             continue
         if action is not last:  # Block lists mostly repeat one action.
             last, rest = action, ""
-            if action.kind in _WORDS and apex != ROOT:
+            if action.kind in _TARGET_TEXTS and apex != ROOT:
                 rest = _compose_rule(apex, _QNAME + ROOT, action)
         if rest and key[:1] == _QNAME and len(key) > 2:
             yield name_text(key[1:]) + rest
@@ -325,13 +329,13 @@ def _compose_rule(apex: WireName, key: RuleKey, action: Action) -> str:
         owner = name_text(key[1:-1] + apex)
     elif key[0] == Trigger.PATTERN:
         text = key[1:].decode().replace("\\", "\\\\").replace('"', '\\"')
-        target = "" if action.kind is ActionKind.NXDOMAIN else f' "{_WORDS[action.kind]}"'
+        target = "" if action.kind is ActionKind.NXDOMAIN else f' "{_TARGET_TEXTS[action.kind]}"'
         digest = sha256(key).hexdigest()[:32]
         return f'{digest}.rpz-pattern.{name_text(apex)} {action.ttl_s} TXT "{text}"{target}\n'
     else:
         owner = rule_text(apex, key)
-    if action.kind in _WORDS:
-        return f"{owner} {action.ttl_s} CNAME {_WORDS[action.kind]}\n"
+    if action.kind in _TARGET_TEXTS:
+        return f"{owner} {action.ttl_s} CNAME {_TARGET_TEXTS[action.kind]}\n"
     return "".join(
         f"{owner} {action.ttl_s} {type_text(rrset.rrtype)} {rdata_text(rrset.rrtype, rdata)}\n"
         for rrset in action.rrsets

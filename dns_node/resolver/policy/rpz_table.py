@@ -40,8 +40,8 @@ EDITION: Final = 1
 """Version of the way in which block lists are converted to rules. In edition 0, plain lists also
 blocked subdomains, so each name had two rules."""
 
-_ABOUT_NAMES: Final = (Trigger.QNAME, Trigger.NSDNAME, Trigger.PATTERN)
-_RULES_AT_ONCE: Final = 1000
+_NAME_TRIGGERS: Final = (Trigger.QNAME, Trigger.NSDNAME, Trigger.PATTERN)
+_BATCH_SIZE: Final = 1000
 _U32 = struct.Struct("<I")
 _PAIR = struct.Struct("<II")
 
@@ -93,17 +93,17 @@ def make_table(
     """
     left_out = left_out or SkippedRules()
     entries, waiting = _Entries(apex, left_out), iter(rules)
-    while some := list(islice(waiting, _RULES_AT_ONCE)):
-        entries.add(some)
-    places = entries.compose_places()
+    while batch := list(islice(waiting, _BATCH_SIZE)):
+        entries.add(batch)
+    slots = entries.compose_slots()
     lengths = {name: tuple(sorted(found, reverse=True)) for name, found in entries.lengths.items()}
     header = msgspec.msgpack.encode(
         Header(
-            apex, soa, len(places), len(entries.octets), lengths, entries.counts, left_out.count,
+            apex, soa, len(slots), len(entries.octets), lengths, entries.counts, left_out.count,
             left_out.example, tuple(entries.patterns), EDITION,
         )
     )  # fmt: skip
-    body = (_U32.pack(len(header)), header, places.tobytes(), entries.octets, entries.actions)
+    body = (_U32.pack(len(header)), header, slots.tobytes(), entries.octets, entries.actions)
     return b"".join((MAGIC, _U32.pack(sum(map(len, body))), *body))
 
 
@@ -150,7 +150,7 @@ class _Entries:
         self.counts[trigger] = self.counts.get(trigger, 0) + 1
         if trigger == Trigger.PATTERN:
             self.patterns.append(key)
-        elif trigger not in _ABOUT_NAMES:
+        elif trigger not in _NAME_TRIGGERS:
             self.lengths.setdefault(_lengths_key(trigger, len(key) - 2), set()).add(key[1])
         return True
 
@@ -171,17 +171,17 @@ class _Entries:
             self.actions += _U32.pack(len(octets)) + octets
         return at
 
-    def compose_places(self) -> "array[int]":
+    def compose_slots(self) -> "array[int]":
         """Return the hash table, in little-endian order."""
         mask = (1 << max(4, (2 * len(self._offsets)).bit_length())) - 1
-        places = array("I", [0]) * (mask + 1)
+        slots = array("I", [0]) * (mask + 1)
         for slot, at in zip(self._hashes, self._offsets, strict=True):
-            while places[slot := slot & mask]:
+            while slots[slot := slot & mask]:
                 slot += 1
-            places[slot] = at
+            slots[slot] = at
         if sys.byteorder == "big":
-            places.byteswap()
-        return places
+            slots.byteswap()
+        return slots
 
 
 def _lengths_key(trigger: int, octets: int) -> str:
@@ -256,12 +256,12 @@ class Table:
     def patterns(self) -> tuple[tuple[list[RuleKey], NamePatterns], ...]:
         """The compiled regular expression rules as (keys, matcher) pairs: the PASSTHRU rules first,
         then the others. Raises BadPattern."""
-        sorts: tuple[list[RuleKey], list[RuleKey]] = [], []
+        groups: tuple[list[RuleKey], list[RuleKey]] = [], []
         for key in self.header.patterns:
             action = self.find(key)
-            sorts[action is None or action.kind is not ActionKind.PASSTHRU].append(key)
+            groups[action is None or action.kind is not ActionKind.PASSTHRU].append(key)
         return tuple(
-            (keys, NamePatterns([key[1:].decode() for key in keys])) for keys in sorts if keys
+            (keys, NamePatterns([key[1:].decode() for key in keys])) for keys in groups if keys
         )
 
     def _action(self, offset: int) -> Action:

@@ -14,7 +14,7 @@ from dns_node.resolver.policy.list_rules import (
     keys_of,
 )
 
-_OF_HOSTS: Final = frozenset(
+_STANDARD_HOSTS: Final = frozenset(
     {"localhost", "localhost.localdomain", "local", "broadcasthost", "0.0.0.0", "ip6-localhost",
      "ip6-loopback", "ip6-localnet", "ip6-mcastprefix", "ip6-allnodes", "ip6-allrouters",
      "ip6-allhosts"}
@@ -81,7 +81,7 @@ def read_plain_line(line: str, *, has_below: bool) -> list[Found]:
         raise LeftOut(UNKNOWN)
     if not names and (address := key_of_address(first)):
         return [Found((address,))]
-    names = [name for name in names or [first] if name.lower() not in _OF_HOSTS]
+    names = [name for name in names or [first] if name.lower() not in _STANDARD_HOSTS]
     if names and is_blocked is False:
         raise LeftOut(OTHER_ADDRESS)
     found = []

@@ -30,7 +30,7 @@ def read_stored_rules(
     """Yield the rules in *rows*, batches of stored rows of the zone at *apex*. The result is the
     same as from `read_rules`."""
     return chain.from_iterable(
-        _read_fast_path(apex, some) or _read_each(apex, some, left_out) for some in rows if some
+        _read_fast_path(apex, batch) or _read_each(apex, batch, left_out) for batch in rows if batch
     )
 
 
@@ -61,8 +61,8 @@ def _read_fast_path(apex: WireName, rows: list[StoredRow]) -> _Rules | None:
 
 @lru_cache
 def _fast_path_action(row: bytes) -> Action | None:
-    """Return the action of a row that holds only a CNAME to one of `TARGETS`, or None for any other
-    row."""
+    """Return the action of a stored *row* that holds only a CNAME to a special RPZ target, such as
+    ``.`` or ``rpz-drop.``; otherwise return None."""
     node = parse_node(row)
     if node.keys() != {CNAME} or len(node[CNAME].rdatas) != 1:
         return None

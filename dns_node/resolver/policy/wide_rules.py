@@ -19,16 +19,16 @@ from dns_node.wire.rrset import WireName
 TOO_WIDE: Final = (
     "the rule matches everything, or a public suffix; only a rule of your own may do that"
 )
-_ABOUT_NAMES: Final = (Trigger.QNAME, Trigger.NSDNAME)
+_NAME_TRIGGERS: Final = (Trigger.QNAME, Trigger.NSDNAME)
 _WILDCARD: Final = b"\1*"
-_EVERYBODY_USES: Final = frozenset(
+_PROTECTED_TLDS: Final = frozenset(
     {"aero", "app", "arpa", "asia", "biz", "cat", "cloud", "com", "coop", "dev", "edu", "gov",
      "info", "int", "jobs", "mil", "mobi", "museum", "name", "net", "onion", "org", "post", "pro",
      "tel", "travel"}
 )  # fmt: skip
 """Top-level domains that no list may block, in addition to the country codes. Other TLDs, such as
 ``bid``, may be blocked entirely, because published lists do so."""
-_UNLISTED: Final = tuple(
+_CANARY_NAMES: Final = tuple(
     f"{name}.{suffix}"
     for name in ("www.q7x-unlisted-9a", "q7xunlisted")
     for suffix in (
@@ -68,8 +68,8 @@ def is_too_wide(name: WireName) -> bool:
     known, above = _registries(), plain[plain[0] + 1 :]
     if above == ROOT:
         text = plain[1:-1].decode("latin-1")
-        is_for_all = len(text) == 2 or text.startswith("xn--") or text in _EVERYBODY_USES
-        return is_for_all or plain not in known.top
+        is_protected = len(text) == 2 or text.startswith("xn--") or text in _PROTECTED_TLDS
+        return is_protected or plain not in known.top
     if above not in known.above:
         return False  # Fast path that avoids the slower library call.
     # The library would mistake a dot inside a label for a separator.
@@ -78,8 +78,9 @@ def is_too_wide(name: WireName) -> bool:
 
 
 def find_too_wide(names: Iterable[str]) -> set[str]:
-    """Return the *names* for which `is_too_wide` is true. The names must be in lower case, without
-    escapes or a final dot, and have at least two labels, not counting a wildcard label."""
+    """Return the *names* that a block list may not block because they are public suffixes. The
+    names must be in lower case, without escapes or a final dot, and have at least two labels, not
+    counting a wildcard label."""
     above = _registries().above_texts
     return {
         name
@@ -89,10 +90,10 @@ def find_too_wide(names: Iterable[str]) -> set[str]:
 
 
 def is_pattern_too_wide(pattern: str) -> bool:
-    """Return whether the regular expression *pattern* is so broad that it matches a canary name.
-    Raises BadPattern."""
+    """Return whether the regular expression *pattern* is so broad that it matches made-up names
+    which no list would block. Raises BadPattern."""
     found = NamePatterns((pattern,))
-    return any(found.find(name) is not None for name in _UNLISTED)
+    return any(found.find(name) is not None for name in _CANARY_NAMES)
 
 
 def is_top_level_domain(label: str) -> bool:
@@ -109,7 +110,7 @@ def without_wide(
     """Yield the *rules* of the policy zone *apex*, except overly broad ones, which are recorded in
     *left_out*."""
     for key, action in rules:
-        if (key[0] in _ABOUT_NAMES and is_too_wide(key[1:])) or (
+        if (key[0] in _NAME_TRIGGERS and is_too_wide(key[1:])) or (
             key[0] == Trigger.PATTERN and is_pattern_too_wide(key[1:].decode())
         ):
             left_out.add(rule_text(apex, key), TOO_WIDE)

@@ -29,7 +29,7 @@ _RECORD: Final = re.compile(
     re.IGNORECASE,
 )
 _COMMENT: Final = re.compile(r'("(?:[^"\\]|\\.)*")|;.*')
-_NOWHERE: Final = frozenset({bytes(4), bytes(16), b"\x7f\0\0\1", bytes(15) + b"\1"})
+_SINK_ADDRESSES: Final = frozenset({bytes(4), bytes(16), b"\x7f\0\0\1", bytes(15) + b"\1"})
 
 
 class ZoneLines:
@@ -59,7 +59,7 @@ class ZoneLines:
             self._depth = max(0, self._depth + line.count("(") - line.count(")"))
             return []
         if line[:1] == "$":
-            return self._direct(*line.split())
+            return self._directive(*line.split())
         match = _RECORD.fullmatch(line)
         if match is None:
             return None
@@ -68,7 +68,7 @@ class ZoneLines:
         except (BadText, BadRule) as error:
             raise LeftOut(str(error)) from None
 
-    def _direct(self, what: str, *values: str) -> list[Found]:
+    def _directive(self, what: str, *values: str) -> list[Found]:
         if what.upper() == "$ORIGIN" and values:
             try:
                 self.origin = parse_name(values[0], self.origin)
@@ -103,7 +103,7 @@ class ZoneLines:
             return []
         key = read_trigger(name)
         _check_trigger(key)
-        if rrtype != CNAME and rrset.rdatas[0] in _NOWHERE:
+        if rrtype != CNAME and rrset.rdatas[0] in _SINK_ADDRESSES:
             return [Found((key,), BLOCK)]
         found = read_action(name, {rrtype: rrset}, self._apex)
         return [] if found is None else [Found((key,), found)]

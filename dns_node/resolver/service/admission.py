@@ -91,21 +91,24 @@ class Admission:
         """Admit and count a question from the client at *address*, or return the limit that it
         exceeds. *is_known* means that the address is verified not to be spoofed.
 
-        *apex* is the zone cut whose limit on fruitless questions applies, or None. *now_us* is the
-        time on the clock that all workers share.
+        *apex* is the zone in which the client's negative answers and failures are rate-limited, or
+        None. *now_us* is the time on the clock that all workers share.
         """
         limits, questions = self.limits, self._questions[0]
         questions_max = limits.questions if is_known else limits.questions * 3 // 4 or 1
         if questions >= questions_max:
             return Excess.WORKER
         client = client_of(address)
-        places = self._block.question_slots(client, question.qname, question.qtype)
-        admitted = Admitted(*places)
+        slots = self._block.question_slots(client, question.qname, question.qtype)
+        admitted = Admitted(*slots)
         per_client = limits.questions_per_client
         if is_known:
             per_client = limits.questions_per_known_client
-        in_all = sum(table[admitted.client] for table in self._all_clients)
-        if in_all >= per_client or self._clients[admitted.client] + questions >= questions_max:
+        client_total = sum(table[admitted.client] for table in self._all_clients)
+        if (
+            client_total >= per_client
+            or self._clients[admitted.client] + questions >= questions_max
+        ):
             return Excess.CLIENT
         by_name = sum(table[admitted.name] for table in self._all_names)
         if by_name >= limits.questions_per_name and any(

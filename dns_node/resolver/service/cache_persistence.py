@@ -41,9 +41,11 @@ class ResolverFiles:
         self, cache: RRsetCache, settings: ResolverSettings, now_s: float, partition: bytes = b"",
         number: int = 0,
     ) -> int:  # fmt: skip
-        """Write the unexpired entries of *cache* to the cache file *number*, tagged with the
-        *settings* and cache *partition* under which they were resolved. Return the size in octets,
-        or 0 on failure."""
+        """Save the unexpired entries of *cache* to disk. Return the file's size, or 0 on failure.
+
+        *number* distinguishes the files of a worker's resolvers. The file is tagged with a digest
+        of *settings* and *partition*, so that only an equivalent resolver loads it.
+        """
         blocks = compose_blocks(cache.dump(now_s))
         name = f"{self._cache_name}-{number}" if number else self._cache_name
         return self._write(self._folder / name, chain((_digest_of(settings, partition),), blocks))
@@ -51,7 +53,7 @@ class ResolverFiles:
     def remove_further(self) -> None:
         """Remove this worker's cache files for the resolvers of views. File number 0, for the
         clients in no view, is kept."""
-        for path in self._further():
+        for path in self._view_files():
             with contextlib.suppress(OSError):  # `dump` reports a folder that can't be written.
                 path.unlink()
 
@@ -62,16 +64,16 @@ class ResolverFiles:
         from servers that are no longer used, or are used only for another view.
         """
         digest = _digest_of(settings, partition)
-        for path in (self._folder / self._cache_name, *self._further()):
+        for path in (self._folder / self._cache_name, *self._view_files()):
             # The file may be missing or unreadable.
             with contextlib.suppress(OSError), path.open("rb") as file:
                 if file.read(len(digest)) == digest:
-                    self._load_on(cache, parse_blocks(memoryview(file.read())))
+                    self._load_batch(cache, parse_blocks(memoryview(file.read())))
 
-    def _further(self) -> list[Path]:
+    def _view_files(self) -> list[Path]:
         return list(self._folder.glob(f"{self._cache_name}-*"))
 
-    def _load_on(self, cache: RRsetCache, entries: Iterator[RRsetEntry]) -> None:
+    def _load_batch(self, cache: RRsetCache, entries: Iterator[RRsetEntry]) -> None:
         try:
             part = list(islice(entries, SLICE_ENTRIES))
             cache.load(part, self._clock.seconds())
@@ -79,7 +81,7 @@ class ResolverFiles:
             self._report("the saved cache can't be loaded", error)
             return
         if part:
-            self._clock.callLater(0, self._load_on, cache, entries)
+            self._clock.callLater(0, self._load_batch, cache, entries)
 
     def dump_anchors(self, rows: Iterable[Row]) -> None:
         """Write the state of the trust anchors (RFC 5011)."""

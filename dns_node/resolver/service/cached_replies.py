@@ -12,7 +12,7 @@ from dns_node.wire.rrset import WireName
 
 
 class Messages(Protocol):
-    """A message cache, native or not."""
+    """The interface of the cache of complete replies, implemented in Python and in Rust."""
 
     def __len__(self) -> int:
         """Return the number of cached replies."""

@@ -25,8 +25,8 @@ SERVFAIL."""
 
 
 class DeferredResolving:
-    """A lazy proxy for `Resolving`, with the same arguments. Queues the questions that arrive
-    before `load`."""
+    """Stands in for a worker's resolver until `load` creates it, and queues the questions that
+    arrive meanwhile."""
 
     def __init__(
         self,
@@ -76,10 +76,10 @@ class DeferredResolving:
             finally:
                 if self._answering.recursion is self:  # The settings can't be applied.
                     self._answering.recursion = None
-                self._hand_over()
+                self._drain_queue()
         return self.loaded
 
-    def _hand_over(self) -> None:
+    def _drain_queue(self) -> None:
         questions, self._questions = self._questions, []
         for recurse, octets, local, send in questions:
             if self._answering.recursion is None:  # switched off meanwhile

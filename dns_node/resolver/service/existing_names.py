@@ -34,17 +34,17 @@ def check_existence(
     """
     question = Question(parse_name(request.name), SOA)
     policy_check = pipeline.policy.check(PolicyRequest(question, _CLIENT))
-    is_told = False
+    is_reported = False
 
-    def tell(found: str | None) -> None:
-        nonlocal is_told
-        if not is_told:
-            is_told = True
+    def report(found: str | None) -> None:
+        nonlocal is_reported
+        if not is_reported:
+            is_reported = True
             answer({"found": found})
 
     def follow(step: Resolve | Decision) -> None:
         if not isinstance(step, Resolve):
-            tell(_describe(step, question))
+            report(_describe(step, question))
             return
         shared = pipeline.questions.open(step.question, False, take)
         pipeline.questions.begin(shared, pipeline.resolution(shared, step.question))
@@ -54,10 +54,10 @@ def check_existence(
 
     first = policy_check.begin()
     if isinstance(first, Resolve):
-        resolving.call_later(request.timeout_s, lambda: tell(None))
+        resolving.call_later(request.timeout_s, lambda: report(None))
         follow(first)
     else:
-        tell("")
+        report("")
 
 
 def _describe(decision: Decision, question: Question) -> str:

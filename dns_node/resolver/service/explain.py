@@ -85,16 +85,16 @@ def explain(
     finally:
         reader.reset()
 
-    def tell(blocked_by: str | None, failure: _Failure | None) -> None:
-        shown = list(map(_short, lines[:LINES_MAX]))
+    def on_done(blocked_by: str | None, failure: _Failure | None) -> None:
+        shown = list(map(_truncate, lines[:LINES_MAX]))
         answer({"lines": shown, "blocked_by": blocked_by, "failure": failure, **about})
 
     if not isinstance(ours, Recurse):
-        tell(None, _failure(ours.octets[3] & 15, []))
+        on_done(None, _failure(ours.octets[3] & 15, []))
         return
     assert resolving.pipelines is not None, "the client may have names resolved"
     pipeline, question = resolving.pipelines.by_view[client.view_name], Question(ours.name, qtype)
-    _Telling(pipeline, question, asking, lines, request.is_fresh, tell).begin()
+    _Explanation(pipeline, question, asking, lines, request.is_fresh, on_done).begin()
 
 
 def _failure(rcode: int, errors: list[tuple[int, str]]) -> _Failure | None:
@@ -150,8 +150,8 @@ def _own_lines(ours: Reply) -> Iterator[str]:
         yield from (f"  {line}" for line in rrset.to_text().splitlines())
 
 
-class _Telling:
-    """An explanation in progress: resolves the policy's questions and notes each step."""
+class _Explanation:
+    """Runs a question through policy and resolution for WHY, and records each step as text."""
 
     def __init__(
         self,
@@ -160,7 +160,7 @@ class _Telling:
         asking: Asking,
         lines: list[str],
         is_fresh: bool,
-        tell: Callable[[str | None, _Failure | None], None],
+        on_done: Callable[[str | None, _Failure | None], None],
     ):
         self._pipeline = pipeline
         self._question = question
@@ -168,10 +168,10 @@ class _Telling:
         self._policy_check = pipeline.policy.check(PolicyRequest(question, asking.client))
         self._lines = lines
         self._is_fresh = is_fresh
-        self._tell = tell
+        self._on_done = on_done
 
     def begin(self) -> None:
-        """Start the policy check and the resolution. When they end, the callback *tell* gets the
+        """Start the policy check and the resolution. When they end, the callback *on_done* gets the
         name of the matching block list and the failure; either may be None."""
         step = self._policy_check.begin()
         apex = self._pipeline.policy.find_special(self._question)
@@ -200,16 +200,16 @@ class _Telling:
                 self._lines += self._cause_lines()
             failure = None
             if isinstance(step, Answered) and blocked_by is None:
-                errors = [(int(each.code), _short(each.text)) for each in step.outcome.errors]
+                errors = [(int(each.code), _truncate(each.text)) for each in step.outcome.errors]
                 failure = _failure(step.outcome.rcode, errors)
-            self._tell(blocked_by, failure)
+            self._on_done(blocked_by, failure)
             return
         resolution: Resolution | None = None
 
         def take(outcome: Outcome, _shared: SharedQuestion) -> None:
             assert resolution is not None
             self._lines += [f"{one.at_s * 1000:8.1f} ms  {one.text}" for one in resolution.steps]
-            self._lines += _spent_lines(resolution)
+            self._lines += _cost_lines(resolution)
             self.follow(self._policy_check.take(outcome))
 
         questions = self._pipeline.questions
@@ -254,7 +254,7 @@ def _find_list(verdict: Decision, config: WorkerSettings) -> str | None:
     return next((entry for entry in lists if list_name(entry) == name), name)
 
 
-def _spent_lines(resolution: Resolution) -> Iterator[str]:
+def _cost_lines(resolution: Resolution) -> Iterator[str]:
     spent, limits = resolution.budget.spent, resolution.budget.limits
     yield (
         f"cost: {spent.queries} of {limits.queries_max} queries, {spent.octets} of "
@@ -292,5 +292,5 @@ def _record_lines(held: OwnedRRset) -> Iterator[str]:
         yield f"{head}{text}{signed}"
 
 
-def _short(line: str) -> str:
+def _truncate(line: str) -> str:
     return line if len(line) <= LINE_OCTETS_MAX else line[: LINE_OCTETS_MAX - 1] + "…"

@@ -39,8 +39,8 @@ _GAUGES: Final = tuple(
 class Housekeeper:
     """Runs a worker's periodic cache maintenance between `start` and `stop`.
 
-    The callback *often* runs on every tick, and *also* on every sweep. *has_work()* returns whether
-    these callbacks need to run even when there are no queries.
+    The callback *on_tick* runs on every tick, and *on_sweep* on every sweep. *has_work()* returns
+    whether these callbacks need to run even when there are no queries.
     """
 
     def __init__(
@@ -50,8 +50,8 @@ class Housekeeper:
         counters: Counters,
         clock: Any,
         report: Callable[[str, BaseException], None],
-        often: Callable[[float], None],
-        also: Callable[[float], None],
+        on_tick: Callable[[float], None],
+        on_sweep: Callable[[float], None],
         has_work: Callable[[], object],
     ):
         self._pipelines = pipelines
@@ -59,15 +59,15 @@ class Housekeeper:
         self._counters = counters
         self._clock = clock
         self._report = report
-        self._often = often
-        self._also = also
+        self._on_tick = on_tick
+        self._on_sweep = on_sweep
         self._has_work = has_work
         self._stage = Stage(counters, "janitor")
         self._metrics = Stage(counters, "metrics")
         self._ticks = 0
         self._queries: int | None = None
         self._seen: tuple[int, ...] = ()
-        self._rest_until_s = 0.0
+        self._idle_until_s = 0.0
         self._timer: Any = None
 
     def start(self) -> None:
@@ -79,16 +79,16 @@ class Housekeeper:
         if self._timer is not None and self._timer.active():
             self._timer.cancel()
 
-    def _rest(self) -> None:
+    def _poll_idle(self) -> None:
         """Stay idle until a query arrives. Polls once a second, aligned with the worker's own timer
         to save wake-ups."""
         now_s = time.monotonic()
-        if now_s < self._rest_until_s and self._seen == self._look() and not self._has_work():
-            self._timer = self._clock.callLater(until_next(now_s, 1.0), self._rest)
+        if now_s < self._idle_until_s and self._seen == self._activity() and not self._has_work():
+            self._timer = self._clock.callLater(until_next(now_s, 1.0), self._poll_idle)
         else:
             self._tick()
 
-    def _look(self) -> tuple[int, ...]:
+    def _activity(self) -> tuple[int, ...]:
         numbers = self._counters.numbers
         return numbers[_UDP], numbers[_TCP], len(self._asks)
 
@@ -100,7 +100,7 @@ class Housekeeper:
         began_s = time.perf_counter()
         try:
             self.refresh_due()
-            self._often(self._clock.seconds())
+            self._on_tick(self._clock.seconds())
             self._ticks += ticks  # After a rest, the next tick is a sweep again.
             if is_sweep:
                 self.sweep()
@@ -109,17 +109,17 @@ class Housekeeper:
                 self.show()
                 self._metrics.done(time.perf_counter() - swept_s)
                 if ticks > 1:
-                    self._rest_if_empty()
+                    self._idle_if_empty()
         except Exception as error:
             self._stage.fail()
             self._report("the caches could not be swept", error)
 
-    def _rest_if_empty(self) -> None:
-        now_s, before, self._seen = time.monotonic(), self._seen, self._look()
+    def _idle_if_empty(self) -> None:
+        now_s, before, self._seen = time.monotonic(), self._seen, self._activity()
         if before == self._seen and not any(self._counters.numbers[at] for at in _GAUGES):
-            self._rest_until_s = now_s + EMPTY_SWEEP_S
+            self._idle_until_s = now_s + EMPTY_SWEEP_S
             self.stop()
-            self._timer = self._clock.callLater(until_next(now_s, 1.0), self._rest)
+            self._timer = self._clock.callLater(until_next(now_s, 1.0), self._poll_idle)
 
     def _has_been_idle(self) -> bool:
         """Return whether no query has arrived since the last call and no upstream query is
@@ -139,13 +139,13 @@ class Housekeeper:
     def sweep(self) -> None:
         """Remove some expired entries."""
         now_s = self._clock.seconds()
-        gone = self._pipelines.first.messages.sweep(now_s, SLOTS_MAX)
-        gone += sum(resolver.sweep(now_s, SLOTS_MAX) for resolver in self._pipelines.resolvers)
-        self._counters.add(_REMOVED, gone)
-        self._also(now_s)
+        removed = self._pipelines.first.messages.sweep(now_s, SLOTS_MAX)
+        removed += sum(resolver.sweep(now_s, SLOTS_MAX) for resolver in self._pipelines.resolvers)
+        self._counters.add(_REMOVED, removed)
+        self._on_sweep(now_s)
 
     def show(self) -> None:
-        """Set the gauges."""
+        """Update the metrics for cache sizes and upstream queries."""
         messages = self._pipelines.first.messages
         caches = [resolver.cache for resolver in self._pipelines.resolvers]
         octets = sum(cache.size_octets for cache in caches)

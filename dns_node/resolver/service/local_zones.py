@@ -57,8 +57,8 @@ class ZoneWatch:
 
 
 class LocalZones:
-    """Looks up questions in our own zones (`resolver.resolver.LocalData`), with the routes of the
-    view *view_name* and the *partition* of its resolver."""
+    """Answers a resolver's questions from our own zones, as seen by the view *view_name*.
+    *partition* selects the view-specific records and the zones to hide."""
 
     def __init__(
         self,

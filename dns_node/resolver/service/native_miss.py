@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from dns_node._native import Core, FallbackQuery, Recursion, Row
     from dns_node.resolver.service.pipeline import Pipeline
 
-NOTES_S: Final = 1.0
+STATISTICS_INTERVAL_S: Final = 1.0
 """Minimum interval between routine reports of the native core's server statistics to the
 resolver."""
 
@@ -47,7 +47,8 @@ FEED_S_MAX: Final = 1.0
 """Time limit for copying all of the native core's replies to the resolver's cache."""
 
 DEPTH_MAX: Final = 127
-"""Number of labels below a zone cut that may be sent without QNAME minimisation: all of them."""
+"""The native core's limit on labels below a zone cut when QNAME minimisation is off: in effect, no
+limit."""
 
 
 @implementer(IReadDescriptor)
@@ -61,13 +62,13 @@ class NativeMiss:
     def __init__(
         self,
         core: "Core",
-        made_of: "type[Recursion]",
+        recursion_class: "type[Recursion]",
         pipeline: "Pipeline",
         answering: Answering,
     ):
         self.messages: NativeMessageCache | None = None
         self._cache = core.cache()
-        self._recursion = made_of(core)
+        self._recursion = recursion_class(core)
         self._pipeline = pipeline
         self._answering = answering
         self._resolver: Resolver | None = None
@@ -81,7 +82,7 @@ class NativeMiss:
     def start(self, reactor: Any) -> None:
         """Register with *reactor* to process the replies to the native core's queries."""
         self._clock = reactor
-        self._follow()
+        self._sync_settings()
         reactor.addReader(self)
 
     def stop(self, reactor: Any) -> None:
@@ -89,7 +90,7 @@ class NativeMiss:
         reactor.removeReader(self)
         self._descriptor = -1
         self._taken = []
-        self._hand_on(self._recursion.stop(time.time()) or [])
+        self._fall_back(self._recursion.stop(time.time()) or [])
 
     def fileno(self) -> int:
         """Return the file descriptor that the reactor watches for the native core's upstream
@@ -108,17 +109,17 @@ class NativeMiss:
         answering = self._answering
         now_s = time.time()
         try:
-            late, answers = self._recursion.resume(
+            fallbacks, answers = self._recursion.resume(
                 now_s, time.monotonic_ns() // 1000, bool(answering.sinks)
             )
             if answers:
                 answering.tell_pending(answers)
-            if late or now_s >= self._noted_s + NOTES_S:
+            if fallbacks or now_s >= self._noted_s + STATISTICS_INTERVAL_S:
                 # Update the statistics first, so that Python does not retry a silent server at
                 # once.
-                self._note(now_s)
-            if late:
-                self._hand_on(late)
+                self._update_statistics(now_s)
+            if fallbacks:
+                self._fall_back(fallbacks)
         except Exception as error:
             answering.report("the native core's upstream replies could not be processed", error)
 
@@ -133,34 +134,34 @@ class NativeMiss:
     def prepare(self, question: Question) -> bool:
         """Copy the replies to *question* that only the native message cache has into the resolver's
         cache; return whether anything was new."""
-        resolver, now_s, has_news = self._pipeline.resolver, time.time(), False
+        resolver, now_s, has_changed = self._pipeline.resolver, time.time(), False
         for is_do in (False, True):
             key = question.qname, question.qtype, question.qclass, is_do, False, 0
             if (row := self._cache.learnt(key)) is not None:
                 _, message, stored_s, _ = row
-                has_news |= give_back(resolver, question, message, stored_s, now_s, is_do=is_do)
-        return has_news
+                has_changed |= give_back(resolver, question, message, stored_s, now_s, is_do=is_do)
+        return has_changed
 
     def feed(self) -> None:
         """Start copying the native core's recent replies to the resolver's cache, in small batches.
         Under heavy load only some are copied."""
         if not self._taken:
             self._taken, self._taken_at = self._cache.take_learnt(), self._last_flush()
-            self._feed_some()
+            self._feed_batch()
 
     def _last_flush(self) -> "tuple[NativeMessageCache | None, int]":
         return self.messages, 0 if self.messages is None else self.messages.flushes
 
-    def _feed_some(self) -> None:
+    def _feed_batch(self) -> None:
         """Copy the next batch, unless the cache was flushed in the meantime."""
         rows, self._taken = self._taken[:STEP_ROWS], self._taken[STEP_ROWS:]
         if self._taken_at != self._last_flush():
             self._taken = []
             return
         if self._taken:
-            self._clock.callLater(STEP_S, self._feed_some)
+            self._clock.callLater(STEP_S, self._feed_batch)
         try:
-            self._give_back_all(rows)
+            self._import_replies(rows)
             self._note_answers(rows)
         except Exception as error:
             self._answering.report("native replies could not be copied to the RRset cache", error)
@@ -182,11 +183,11 @@ class NativeMiss:
         deadline_s, first = time.monotonic() + FEED_S_MAX, 0
         while True:
             rows, first = self._cache.rows(first, ROWS_MAX)
-            self._give_back_all(rows)
+            self._import_replies(rows)
             if not first or time.monotonic() > deadline_s:
                 return
 
-    def _give_back_all(self, rows: "list[Row]") -> None:
+    def _import_replies(self, rows: "list[Row]") -> None:
         resolver, now_s = self._pipeline.resolver, time.time()
         for (qname, qtype, qclass, is_do, is_cd, _), message, stored_s, _ in rows:
             if not is_cd:
@@ -197,7 +198,7 @@ class NativeMiss:
         """Clear the native core's zone cuts, so that it sends no queries until `learn` adds new
         ones."""
         self._resolver = None
-        self._follow()
+        self._sync_settings()
 
     def learn(self, question: Question, outcome: Outcome) -> None:
         """Pass the servers of the zone of *question* to the native core, so that it resolves
@@ -206,7 +207,7 @@ class NativeMiss:
         Nothing happens if *outcome* is a failure or the zone needs the full resolver. Call this
         only for outcomes that do not depend on our own zones.
         """
-        self._follow()
+        self._sync_settings()
         assert self._resolver is not None and self._policy is not None
         if outcome.rcode not in (NOERROR, NXDOMAIN) or not self._policy.allows_shortcut:
             return
@@ -218,7 +219,7 @@ class NativeMiss:
             return
         now_s = time.time()
         cut = self._resolver.shortcut_zone(question.qname, now_s)
-        if cut is None or any("%" in askable.server.address for askable in cut.servers):
+        if cut is None or any("%" in upstream.server.address for upstream in cut.servers):
             return  # The core can't name the interface of a link-local address.
         if cut.keys is not None and outcome.rcode == NXDOMAIN:
             # In a signed zone, cached proofs answer for names that don't exist (RFC 8198).
@@ -226,14 +227,14 @@ class NativeMiss:
         settings = self._resolver.settings
         servers = [
             (
-                askable.server.address,
-                askable.server.port,
-                askable.rtt_s,
-                askable.has_edns,
-                askable.has_cookie,
-                askable.mixes_case,
+                upstream.server.address,
+                upstream.server.port,
+                upstream.rtt_s,
+                upstream.has_edns,
+                upstream.has_cookie,
+                upstream.mixes_case,
             )
-            for askable in cut.servers
+            for upstream in cut.servers
         ]
         is_minimised = settings.minimises_qname and not cut.is_forward
         depth_max = 1 if is_minimised else DEPTH_MAX
@@ -244,7 +245,7 @@ class NativeMiss:
             cut.apex, servers, depth_max, cut.is_forward, cut.expires_s, now_s, keys
         )
 
-    def _follow(self) -> None:
+    def _sync_settings(self) -> None:
         """Reconfigure the native core if the pipeline has a new resolver or policy."""
         pipeline = self._pipeline
         resolver, policy = pipeline.resolver, pipeline.policy
@@ -260,9 +261,9 @@ class NativeMiss:
 
     # ---- results from the native core
 
-    def _note(self, now_s: float) -> None:
+    def _update_statistics(self, now_s: float) -> None:
         self._noted_s = now_s
-        self._follow()
+        self._sync_settings()
         assert self._resolver is not None
         for address, port, answered, failed, near_misses, rtt_s in self._recursion.take_seen():
             self._resolver.note_shortcut(
@@ -274,9 +275,9 @@ class NativeMiss:
                 now_s=now_s,
             )
 
-    def _hand_on(self, late: "list[tuple[int, float, FallbackQuery]]") -> None:
+    def _fall_back(self, fallbacks: "list[tuple[int, float, FallbackQuery]]") -> None:
         batches: dict[int, list[tuple[float, FallbackQuery]]] = {}
-        for socket, waited_s, fallback in late:
+        for socket, waited_s, fallback in fallbacks:
             batches.setdefault(socket, []).append((waited_s, fallback))
         for socket, batch in batches.items():
             reader = self._answering.readers.get(socket)
@@ -314,19 +315,21 @@ def give_back(
         if not is_do:
             return False  # the signatures are with the other reply, to clients that set DO
         known = Security.SECURE
-    scrubbed = classify_response(parsed, question, ROOT, is_forwarder=True)
-    if not isinstance(scrubbed, PositiveAnswer | NoDataResponse | NxDomainResponse):
+    classified = classify_response(parsed, question, ROOT, is_forwarder=True)
+    if not isinstance(classified, PositiveAnswer | NoDataResponse | NxDomainResponse):
         return False
-    rrsets, keys = scrubbed.aliases, []
-    if isinstance(scrubbed, PositiveAnswer):
-        rrsets += scrubbed.answer
+    rrsets, keys = classified.aliases, []
+    if isinstance(classified, PositiveAnswer):
+        rrsets += classified.answer
     else:
-        authority = tuple(OwnedRRset(held.owner, held.rrset, known) for held in scrubbed.authority)
-        rrtype = WHOLE_NAME if isinstance(scrubbed, NxDomainResponse) else question.qtype
-        denied = NegativeAnswer(scrubbed.target, rrtype, authority, known)
-        if not cache.knows_since(key := key_of(scrubbed.target, rrtype), stored_s):
+        authority = tuple(
+            OwnedRRset(held.owner, held.rrset, known) for held in classified.authority
+        )
+        rrtype = WHOLE_NAME if isinstance(classified, NxDomainResponse) else question.qtype
+        denied = NegativeAnswer(classified.target, rrtype, authority, known)
+        if not cache.knows_since(key := key_of(classified.target, rrtype), stored_s):
             keys.append(key)
-            if not cache.put_negative(denied, scrubbed.ttl_s, Credibility.ANSWER, stored_s):
+            if not cache.put_negative(denied, classified.ttl_s, Credibility.ANSWER, stored_s):
                 cache.put_tombstone(key, Credibility.ANSWER, known, stored_s)
     may_store = known is not Security.SECURE or all(map(_stands_alone, rrsets))
     for held in rrsets:

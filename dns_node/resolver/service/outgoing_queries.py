@@ -27,7 +27,7 @@ FLIGHTS_MAX: Final = 4096
 """Maximum number of outstanding queries per worker; each needs a socket."""
 
 FLIGHT_JOINERS_MAX: Final = 1000
-"""Maximum number of asks that share one outstanding query."""
+"""Maximum number of resolutions that may wait for the same outstanding query."""
 
 SERVER_DATAGRAMS_MAX: Final = 512
 """Maximum number of unanswered datagrams per server, including those that have timed out."""
@@ -37,7 +37,7 @@ RESEND_S: Final = 0.9
 slow server is far more likely than a lost datagram (RFC 1035 section 4.2.1 suggests seconds)."""
 
 LINGER_S: Final = 3.0
-"""Time for which a UDP reply is still accepted after the last ask has timed out."""
+"""Time for which a late UDP reply is still accepted after its query has timed out."""
 
 Take = Callable[[Event], None]
 Key = TypeVar("Key")
@@ -46,7 +46,7 @@ _HEADER_OCTETS: Final = 12
 
 
 class Ticket:
-    """Handle for one ask, valid from `Asks.put` until its result is delivered or it is
+    """A caller's handle on an outgoing query, valid until the result is delivered or the query is
     cancelled."""
 
     __slots__ = ("ask", "flight", "take")
@@ -57,9 +57,8 @@ class Ticket:
         self.take = take
 
 
-class _Sent:
-    """One transmission of a flight's query: its octets, the time it was sent, and the transport's
-    handle."""
+class _Transmission:
+    """One transmission of a query: its octets, the send time and the transport's handle."""
 
     __slots__ = ("inquiry", "query", "sent_s")
 
@@ -70,12 +69,12 @@ class _Sent:
 
 
 class _Flight:
-    """An outstanding question to one server, and the asks that wait for the reply.
+    """An outstanding query to one server, shared by all callers that wait for its reply.
 
-    *client* is the netblock of the first client that asked. *sent* holds the unanswered
-    transmissions. *is_overdue* is set when an ask times out, and makes the next ask schedule a
-    retransmission, whose timer is *resend*. *replied* holds a reply that arrived while no ask was
-    waiting. *linger* is the timer that ends a flight without waiting asks.
+    *client* is the netblock of the first client. *sent* holds the unanswered transmissions.
+    *is_overdue* is set when a caller times out, and makes the next caller schedule a retransmission
+    (the timer *resend*). *replied* holds a reply that arrived while no caller was waiting. The
+    timer *linger* ends the query once all callers have timed out.
     """
 
     __slots__ = (
@@ -86,10 +85,10 @@ class _Flight:
         self.key = key
         self.server = server
         self.client = client
-        self.sent: list[_Sent] = []
+        self.sent: list[_Transmission] = []
         self.tickets: list[Ticket] = []
         self.is_overdue = False
-        self.replied: tuple[_Sent, bytes, float] | None = None
+        self.replied: tuple[_Transmission, bytes, float] | None = None
         self.linger: Any = None
         self.resend: Any = None
 
@@ -114,12 +113,12 @@ class Asks:
         self.joined = 0
 
     def __len__(self) -> int:
-        """Return the number of questions for which an ask is waiting."""
+        """Return the number of outstanding queries that a caller is still waiting for."""
         return len(self._flights) - self._lingering
 
     def put(self, ask: Ask, take: Take, client: bytes = b"") -> Ticket:
-        """Send *ask* on behalf of *client*. *take* is called later with the reply or failure, never
-        from within this call."""
+        """Send the query in *ask* on behalf of *client*, or join an identical outstanding query.
+        *take* is called later with the reply or failure, never from within this call."""
         key = (ask.server, ask.transport, ask.is_lower_case, _question_key(ask.query))
         flight = self._flights.get(key)
         if flight is None or len(flight.tickets) >= FLIGHT_JOINERS_MAX:
@@ -127,7 +126,7 @@ class Asks:
             if len(self._flights) >= FLIGHTS_MAX:
                 return self._refused(ask, flight, take, "too many queries are in flight")
             is_first = not self._unanswered_of[ask.server, client]
-            if not (self._has_room(ask.server) or is_first):
+            if not (self._has_capacity(ask.server) or is_first):
                 return self._refused(ask, flight, take, "too many queries wait for this server")
             try:
                 self._send(ask, flight)
@@ -138,7 +137,7 @@ class Asks:
             self._join(ask, flight)
         ticket = Ticket(ask, flight, take)
         flight.tickets.append(ticket)
-        self._expect(self._clock.seconds() + ask.timeout_s, ticket)
+        self._add_deadline(self._clock.seconds() + ask.timeout_s, ticket)
         return ticket
 
     def _join(self, ask: Ask, flight: _Flight) -> None:
@@ -147,40 +146,40 @@ class Asks:
             flight.linger = None
             self._lingering -= 1
         if flight.replied is not None:
-            self._clock.callLater(0, self._hand_over, flight)
+            self._clock.callLater(0, self._deliver, flight)
         elif flight.is_overdue:
             flight.is_overdue = False
             if flight.resend is None:
                 last_s = max((sent.sent_s for sent in flight.sent), default=0.0)
                 wait_s = max(0.0, last_s + RESEND_S - self._clock.seconds())
-                flight.resend = self._clock.callLater(wait_s, self._send_again, flight, ask)
+                flight.resend = self._clock.callLater(wait_s, self._retransmit, flight, ask)
         else:
             self.joined += 1
 
-    def _send_again(self, flight: _Flight, ask: Ask) -> None:
+    def _retransmit(self, flight: _Flight, ask: Ask) -> None:
         """Retransmit the query of *flight* if it is still awaited, because the first datagram may
         have been lost."""
         flight.resend = None
-        if flight.tickets and flight.replied is None and self._has_room(ask.server):
+        if flight.tickets and flight.replied is None and self._has_capacity(ask.server):
             with contextlib.suppress(OSError):
                 self._send(ask, flight)
 
     def forget(self, ticket: Ticket) -> None:
-        """Cancel the ask of *ticket*; its callback is not called."""
+        """Stop waiting for the query of *ticket*; its callback is not called."""
         flight, ticket.flight = ticket.flight, None
         if flight is None:
             return
         flight.tickets.remove(ticket)
         if not flight.tickets:
-            self._land(flight)
+            self._end_flight(flight)
 
     # ---- flights
 
-    def _has_room(self, server: Server) -> bool:
+    def _has_capacity(self, server: Server) -> bool:
         return self._unanswered[server] < SERVER_DATAGRAMS_MAX
 
     def _send(self, ask: Ask, flight: _Flight) -> None:
-        sent = _Sent(ask.query, self._clock.seconds())
+        sent = _Transmission(ask.query, self._clock.seconds())
         on_reply = partial(self._on_reply, flight, sent)
         on_failure = partial(self._on_failure, flight, sent)
         if ask.transport is UDP:
@@ -200,8 +199,7 @@ class Asks:
         self._clock.callLater(0, self._on_failure, flight, None, reason)
         return ticket
 
-    def _land(self, flight: _Flight) -> None:
-        """End *flight*: cancel its timers and its outstanding queries."""
+    def _end_flight(self, flight: _Flight) -> None:
         if self._flights.get(flight.key) is flight:
             del self._flights[flight.key]
         if flight.linger is not None:
@@ -212,56 +210,55 @@ class Asks:
             flight.resend.cancel()
             flight.resend = None
         for sent in list(flight.sent):
-            self._take_off(flight, sent)
+            self._cancel_sent(flight, sent)
 
-    def _take_off(self, flight: _Flight, sent: _Sent) -> None:
-        """Stop waiting for the reply to one transmission."""
+    def _cancel_sent(self, flight: _Flight, sent: _Transmission) -> None:
         flight.sent.remove(sent)
-        _take_one(self._unanswered, flight.server)
-        _take_one(self._unanswered_of, (flight.server, flight.client))
+        _decrement(self._unanswered, flight.server)
+        _decrement(self._unanswered_of, (flight.server, flight.client))
         inquiry = sent.inquiry
         if isinstance(inquiry, Inquiry):
             self._datagrams.forget(inquiry)
         elif inquiry is not None:
             self._streams.forget(inquiry)
 
-    def _on_reply(self, flight: _Flight, sent: _Sent, octets: bytes) -> None:
+    def _on_reply(self, flight: _Flight, sent: _Transmission, octets: bytes) -> None:
         flight.replied = (sent, octets, max(0.0, self._clock.seconds() - sent.sent_s))
         near_misses = _near_misses(flight)
         for each in list(flight.sent):
-            self._take_off(flight, each)
+            self._cancel_sent(flight, each)
         if flight.linger is None:
-            self._hand_over(flight, near_misses)
+            self._deliver(flight, near_misses)
         elif near_misses:
             # Possible spoofing, and no ask is waiting: discard the reply rather than keep it.
-            self._land(flight)
+            self._end_flight(flight)
 
-    def _hand_over(self, flight: _Flight, near_misses: int = 0) -> None:
-        """Deliver the flight's reply to all waiting asks."""
+    def _deliver(self, flight: _Flight, near_misses: int = 0) -> None:
+        """Pass the server's reply to all callers that wait for it."""
         if flight.replied is None or not flight.tickets:
             return
         sent, octets, rtt_s = flight.replied
-        self._land(flight)
-        for ticket in _tickets_of(flight):
+        self._end_flight(flight)
+        for ticket in _detach_tickets(flight):
             own = octets
             if ticket.ask.query is not sent.query:
                 own = _as_reply_to(ticket.ask.query, octets)
             ticket.take(Replied(ticket.ask.number, own, rtt_s, near_misses))
 
-    def _on_failure(self, flight: _Flight, sent: _Sent | None, reason: str) -> None:
+    def _on_failure(self, flight: _Flight, sent: _Transmission | None, reason: str) -> None:
         near_misses = _near_misses(flight)
         if sent is not None:
-            self._take_off(flight, sent)
+            self._cancel_sent(flight, sent)
             if flight.sent:
                 return  # Another transmission may still be answered.
-        self._land(flight)
-        for ticket in _tickets_of(flight):
+        self._end_flight(flight)
+        for ticket in _detach_tickets(flight):
             ticket.take(Failed(ticket.ask.number, False, reason, near_misses))
 
     # ---- deadlines
 
     def _let_linger(self, ticket: Ticket, flight: _Flight) -> None:
-        """Detach the timed-out *ticket*, but keep the flight open so that the next ask can use a
+        """Detach the caller that has timed out, but keep the query open so that a retry can use a
         late reply."""
         ticket.flight = None
         flight.tickets.remove(ticket)
@@ -272,9 +269,9 @@ class Asks:
     def _end_linger(self, flight: _Flight) -> None:
         flight.linger = None
         self._lingering -= 1
-        self._land(flight)
+        self._end_flight(flight)
 
-    def _expect(self, deadline_s: float, ticket: Ticket) -> None:
+    def _add_deadline(self, deadline_s: float, ticket: Ticket) -> None:
         self._number += 1
         heapq.heappush(self._deadlines, (deadline_s, self._number, ticket))
         if self._timer is None:
@@ -286,9 +283,9 @@ class Asks:
     def _set_timer(self, deadline_s: float) -> None:
         self._timer_s = deadline_s
         delay_s = max(0.0, deadline_s - self._clock.seconds())
-        self._timer = self._clock.callLater(delay_s, self._on_time)
+        self._timer = self._clock.callLater(delay_s, self._on_timer)
 
-    def _on_time(self) -> None:
+    def _on_timer(self) -> None:
         self._timer = None
         now_s = self._clock.seconds()
         deadlines = self._deadlines
@@ -308,7 +305,7 @@ class Asks:
             self._set_timer(deadlines[0][0])
 
 
-def _take_one(counter: Counter[Key], key: Key) -> None:
+def _decrement(counter: Counter[Key], key: Key) -> None:
     """Decrement the count of *key*, and delete the entry when it reaches 0."""
     counter[key] -= 1
     if not counter[key]:
@@ -319,8 +316,7 @@ def _near_misses(flight: _Flight) -> int:
     return sum(sent.inquiry.near_misses for sent in flight.sent if sent.inquiry is not None)
 
 
-def _tickets_of(flight: _Flight) -> list[Ticket]:
-    """Detach and return all tickets that wait for *flight*."""
+def _detach_tickets(flight: _Flight) -> list[Ticket]:
     tickets, flight.tickets = flight.tickets, []
     for ticket in tickets:
         ticket.flight = None

@@ -19,21 +19,21 @@ class OwnAddresses:
     every address that the machine currently has."""
 
     def __init__(self, listening: Iterable[tuple[str, int]]):
-        places = [(address_octets(host), port, host in WILDCARDS) for host, port in listening]
-        self._places = {(octets, port) for octets, port, is_any in places if not is_any}
-        self._wildcards = {(len(octets), port) for octets, port, is_any in places if is_any}
+        endpoints = [(address_octets(host), port, host in WILDCARDS) for host, port in listening]
+        self._endpoints = {(octets, port) for octets, port, is_any in endpoints if not is_any}
+        self._wildcards = {(len(octets), port) for octets, port, is_any in endpoints if is_any}
         self._known: dict[str, bool] = {}
         self._until_s = 0.0
 
-    def __contains__(self, place: tuple[str, int]) -> bool:
+    def __contains__(self, endpoint: tuple[str, int]) -> bool:
         """Say whether the node answers at this address and port."""
-        address, port = place
+        address, port = endpoint
         octets = address_octets(address)
-        if (octets, port) in self._places:
+        if (octets, port) in self._endpoints:
             return True
-        return (len(octets), port) in self._wildcards and self._is_here(address)
+        return (len(octets), port) in self._wildcards and self._is_local(address)
 
-    def _is_here(self, address: str) -> bool:
+    def _is_local(self, address: str) -> bool:
         now_s = time.monotonic()
         if now_s >= self._until_s or len(self._known) >= KNOWN_MAX:
             self._known.clear()

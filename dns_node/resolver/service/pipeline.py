@@ -52,7 +52,7 @@ _HITS: Final = INDEX["message_cache_hits"]
 _MISSES: Final = INDEX["message_cache_misses"]
 _RRSET_HITS: Final = INDEX["rrset_cache_hits"]
 _CACHED_FAILURES: Final = INDEX["message_cache_failures"]
-_OVER: Final = {
+_LIMIT_COUNTERS: Final = {
     Excess.WORKER: INDEX["recursion_over_worker"],
     Excess.CLIENT: INDEX["recursion_over_client"],
     Excess.NAME: INDEX["recursion_over_name"],
@@ -63,8 +63,8 @@ STALE_REPLY_S: Final = 1
 """How long the message cache keeps a stale reply: it hides any newer answer for that long."""
 
 STALE_GRACE_MS: Final = 500
-"""Extra time beyond `discard_ms` in which a stale answer is still sent. Stale answers are due just
-before `discard_ms`, so a busy worker would otherwise discard them."""
+"""Grace period for sending a stale answer after the deadline for replies (`discard_ms`). Stale
+answers become due just before that deadline, so a busy worker would otherwise drop them."""
 
 FAULT: Final = Outcome(SERVFAIL, errors=(ExtendedError(OTHER_ERROR, "internal fault"),))
 
@@ -116,7 +116,8 @@ class Pipeline:
         self.policy = policy
         self.scope = 0
         self._look_at_zones = look_at_zones
-        """Callback that gives a separate resolver to each view that has gained overlay records."""
+        """Callback that checks our zones for changes. A view that now has records of its own gets a
+        separate resolver."""
         self.is_asked = self.is_stopping = False
         self.shortcut: Shortcut | None = None
         self._clock = clock
@@ -129,8 +130,8 @@ class Pipeline:
         self._sender = Stage(self._counters, "sender")
 
     def for_view(self, view_name: str) -> "Pipeline":
-        """Return a pipeline for the clients of *view_name*, with the limits and the message cache
-        of this one.  It needs a resolver, a policy and a scope before its first question."""
+        """Return a pipeline for the view *view_name* that shares this one's limits and message
+        cache. The caller must set its `resolver`, `policy` and `scope` before use."""
         made = Pipeline(
             self._answering, self.admission, self.questions, self.messages, self.resolver,
             self.policy, self._clock, self._look_at_zones,
@@ -161,7 +162,7 @@ class Pipeline:
             if self._admit(pending):
                 self._dispatch(pending)
         except Exception as error:
-            self._fault(pending, error)
+            self._on_internal_error(pending, error)
 
     def take_unfiltered(self, recurse: Recurse, octets: bytes, local: Local, send: Send) -> None:
         """Resolve a query like `take`, but skip the policy zones. The message cache is bypassed
@@ -171,7 +172,7 @@ class Pipeline:
             if self._admit(pending):
                 self._dispatch(pending, is_exempt=True)
         except Exception as error:
-            self._fault(pending, error)
+            self._on_internal_error(pending, error)
 
     # ---- cache lookup (the native core, if present, has already done this)
 
@@ -205,7 +206,7 @@ class Pipeline:
         now_us = time.monotonic_ns() // 1000
         admitted = self.admission.admit(client.address, pending.is_known, question, apex, now_us)
         if isinstance(admitted, Excess):
-            self._counters.add(_OVER[admitted])
+            self._counters.add(_LIMIT_COUNTERS[admitted])
             self._dispatcher.fail()
             reply = self._reject(pending, admitted)
             pending.send(self._finish_reply(pending, reply))
@@ -254,10 +255,10 @@ class Pipeline:
                 pending.budget = shared.resolution.budget
             assert pending.policy_check is not None
             try:
-                is_void = shared.is_outdated or (shared.is_personal and has_joined)
-                self._follow(pending, step if is_void else pending.policy_check.take(outcome))
+                must_repeat = shared.is_outdated or (shared.is_personal and has_joined)
+                self._follow(pending, step if must_repeat else pending.policy_check.take(outcome))
             except Exception as error:
-                self._fault(pending, error)
+                self._on_internal_error(pending, error)
 
         shared = self.questions.find(step.question, is_cd, self.resolver)
         has_joined = shared is not None
@@ -281,7 +282,8 @@ class Pipeline:
         is_at_once = False
 
     def asker(self, client: Client, message_id: int) -> Asker:
-        """Return the attributes of a query from *client* that pools use to select members."""
+        """Return the query attributes by which health-checked pools select addresses for *client*:
+        view, message ID, port and location."""
         locate = partial(self._answering.settings.views.location_of, client.address)
         return Asker(client.view_name, message_id, client.port, locate)
 
@@ -415,11 +417,11 @@ class Pipeline:
             self._counters.add(_IN_FLIGHT, -1)
             self._resolving.enter(-1)
 
-    def _fault(self, pending: PendingQuestion, error: Exception) -> None:
+    def _on_internal_error(self, pending: PendingQuestion, error: Exception) -> None:
         self._counters.add(_FAULTS)
         self._answering.report("a question could not be resolved", error)
         self._release(pending)
-        send, pending.send = pending.send, _nothing
+        send, pending.send = pending.send, _discard_reply
         client = pending.recurse.client
         settings = self._answering.settings
         reply = respond_servfail(pending.octets, client, time.time(), settings)
@@ -437,10 +439,10 @@ class Pipeline:
             return False  # clients first
         recurse = Recurse(query_of(key), key.qname, Sections(), Client("127.0.0.1", 53))
         policy_check = self.policy.check(PolicyRequest(question, None, key.is_do, key.is_cd))
-        self._refresh_on(recurse, policy_check, policy_check.begin(), False)
+        self._continue_refresh(recurse, policy_check, policy_check.begin(), False)
         return True
 
-    def _refresh_on(
+    def _continue_refresh(
         self, recurse: Recurse, policy_check: PolicyCheck, step: Resolve | Decision, has_local: bool
     ) -> None:
         if isinstance(step, Resolve):
@@ -449,7 +451,9 @@ class Pipeline:
             def take(outcome: Outcome, shared: SharedQuestion) -> None:
                 try:
                     is_local = has_local or shared.has_local
-                    self._refresh_on(recurse, policy_check, policy_check.take(outcome), is_local)
+                    self._continue_refresh(
+                        recurse, policy_check, policy_check.take(outcome), is_local
+                    )
                 except Exception as error:
                     self._answering.report("a reply could not be refreshed", error)
 
@@ -475,5 +479,5 @@ def _truncated(reply: Reply) -> Reply:
     return Reply(bytes(octets), has_cookie=reply.has_cookie, has_good_cookie=reply.has_good_cookie)
 
 
-def _nothing(_: bytes | None) -> None:
+def _discard_reply(_: bytes | None) -> None:
     """No-op that replaces a *send* callback after it has been called."""

@@ -85,7 +85,7 @@ _log = logging.getLogger("dns_node.policy")
 ReadRules = Callable[[SkippedRules], Iterable[tuple[RuleKey, Action]]]
 """A function that yields the rules of a policy zone, and records the invalid ones in the
 `SkippedRules` that it is given."""
-Look = Callable[[], AbstractContextManager[LmdbReader]]
+OpenSnapshot = Callable[[], AbstractContextManager[LmdbReader]]
 """Returns a store snapshot as a context manager; raises StoreError while there is no store."""
 
 
@@ -133,7 +133,8 @@ def _warn(left_out: SkippedRules, subject: str) -> None:
 
 
 def write_table(directory: Path, apex: WireName, octets: bytes) -> int:
-    """Put a table where the workers find it; return the number of its rules.  Raises OSError."""
+    """Atomically write the compiled rules *octets* of the policy zone *apex* for the workers to
+    load. Return the number of rules. Raises OSError."""
     directory.mkdir(mode=0o700, exist_ok=True)
     with tempfile.NamedTemporaryFile(dir=directory, suffix=".new", delete=False) as file:
         try:
@@ -153,7 +154,7 @@ class Feed(ABC):
     def __init__(self, directory: Path, name: str):
         self.directory, self.name = directory, name
         self.apex = parse_name(name)
-        self._said = ""
+        self._reported = ""
 
     @abstractmethod
     def turn(self) -> float:
@@ -166,7 +167,7 @@ class Feed(ABC):
                 wait_s = self.turn()
             except Exception as error:
                 _log.exception("internal error while updating the policy zone %s", self.name)
-                self._complain(f"internal error ({error!r}); see the log")
+                self._report_problem(f"internal error ({error!r}); see the log")
                 wait_s = FAULT_RETRY_S
             time.sleep(wait_s)
 
@@ -179,22 +180,22 @@ class Feed(ABC):
             self.name, count, serial, time.monotonic() - started_s,
         )  # fmt: skip
 
-    def _complain(self, text: str) -> None:
-        """Write *text*, the reason why the zone is not updated, to the zone's problem file. The
-        node raises and logs an alarm until `_recover` removes the file."""
-        if text != self._said:
+    def _report_problem(self, text: str) -> None:
+        """Report why the zone is not being updated, by writing *text* to a file. The node raises an
+        alarm for as long as that file exists."""
+        if text != self._reported:
             problem = f"the policy zone {self.name} is not updated: {text}"
             try:
                 self.directory.mkdir(mode=0o700, exist_ok=True)
                 problem_path(self.directory, self.apex).write_text(problem)
-                self._said = text
+                self._reported = text
             except OSError as error:  # Retried on the next refresh.
                 _log.warning("%s (%s)", problem, error)
 
-    def _recover(self) -> None:
-        """Remove the zone's problem file, if `_complain` wrote one. This ends the alarm."""
-        if self._said:
-            self._said = ""
+    def _clear_problem(self) -> None:
+        """End the alarm about this zone, if there is one, by removing the file that reports it."""
+        if self._reported:
+            self._reported = ""
             problem_path(self.directory, self.apex).unlink(missing_ok=True)
 
 
@@ -217,22 +218,22 @@ class FileFeed(Feed):
             self._seen = seen
             text = read_text(self.path)
             if _HAS_SOA.search(text):
-                self._take_zone(text)
+                self._load_zone(text)
             else:
                 octets = text.encode(errors="surrogateescape")
                 table = make_list_table(self.apex, decode_list(octets), f"the list {self.path}")
                 write_table(self.directory, self.apex, table)
-            self._recover()
+            self._clear_problem()
         except OSError as error:
             self._seen = None
-            self._complain(f"{self.path}: {error.strerror}")
+            self._report_problem(f"{self.path}: {error.strerror}")
         except BadList as error:
-            self._complain(f"{self.path}: {error}")
+            self._report_problem(f"{self.path}: {error}")
         except DnsNodeError as error:
-            self._complain(str(error).partition("\n")[0])
+            self._report_problem(str(error).partition("\n")[0])
         return FILE_CHECK_S
 
-    def _take_zone(self, text: str) -> None:
+    def _load_zone(self, text: str) -> None:
         contents = read_master_file(
             self.path,
             text,
@@ -249,22 +250,23 @@ class StoreFeed(Feed):
     """A policy zone that is one of our own zones, and so can be edited on any node, with history
     and UNDO.
 
-    *look()* returns a store snapshot. Wide rules in a secondary zone are skipped unless *has_wide*
-    is set. *listed_in* names the settings that refer to the zone, for error messages.
+    *open_snapshot()* returns a store snapshot. In a secondary zone, rules that cover a whole public
+    suffix are skipped unless *has_wide* is set. *listed_in* names the settings that refer to the
+    zone, for error messages.
     """
 
     def __init__(
         self,
         directory: Path,
         name: str,
-        look: Look,
+        open_snapshot: OpenSnapshot,
         *,
         has_wide: bool = False,
         listed_in: str = _POLICY,
     ):
         super().__init__(directory, name)
         self._listed_in = listed_in
-        self._look, self._has_wide = look, has_wide
+        self._open_snapshot, self._has_wide = open_snapshot, has_wide
         self._seen: tuple[int, int, bytes] | None = None
         self._soa: RRset | None = None
 
@@ -273,14 +275,14 @@ class StoreFeed(Feed):
         call."""
         try:
             with gc_pauses.without_collection():
-                is_there = self._read()
+                exists = self._read()
         except (DnsNodeError, OSError) as error:
-            self._complain(str(error))
+            self._report_problem(str(error))
             return STORE_CHECK_S
-        if is_there:
-            self._recover()
+        if exists:
+            self._clear_problem()
         else:
-            self._complain(
+            self._report_problem(
                 "the cluster has no such zone, and it has neither file nor primaries. Create it, "
                 f"or take it out of {self._listed_in}"
             )
@@ -288,7 +290,7 @@ class StoreFeed(Feed):
 
     def _read(self) -> bool:
         """Publish the zone if it has changed; return whether the zone exists."""
-        with self._look() as snapshot:
+        with self._open_snapshot() as snapshot:
             header = snapshot.zone(self.apex)
             seen = None if header is None else (header.zone_id, header.serial, header.digest)
             if seen == self._seen:
@@ -309,7 +311,7 @@ class StoreFeed(Feed):
 
 class TransferFeed(Feed):
     """A policy zone transferred from its primaries, refreshed by its SOA timers (RFC 1034 section
-    4.3.5). Wide rules are skipped unless *has_wide* is set."""
+    4.3.5). Rules that cover a whole public suffix are skipped unless *has_wide* is set."""
 
     def __init__(
         self,
@@ -339,17 +341,17 @@ class TransferFeed(Feed):
                 key = read_key(self.key_path) if self.key_path else None
                 serial = soa_serial(fetch_soa(self.apex, primary, key).rdata)
                 if self._serial is None or is_later(serial, self._serial):
-                    self._take(self._transfer(primary, key))
+                    self._install(self._transfer(primary, key))
             except (BadKey, TransferError, InputError, OSError) as error:
                 why.append(f"{primary}: {error}")
                 continue
             self._refreshed_s = time.monotonic()
-            self._recover()
+            self._clear_problem()
             return self._wait_s(3600 if self._timers is None else self._timers.refresh_s)
         age_s = time.monotonic() - self._refreshed_s
         if self._timers is not None and age_s > self._timers.expire_s:
             why.append("it has not been refreshed for longer than its SOA allows")
-        self._complain("; ".join(why))
+        self._report_problem("; ".join(why))
         return self._wait_s(60 if self._timers is None else self._timers.retry_s)
 
     def _transfer(self, primary: Primary, key: TsigKey | None) -> Nodes:
@@ -370,7 +372,7 @@ class TransferFeed(Feed):
     def _wait_s(self, wait_s: int) -> float:
         return max(REFRESH_MIN_S, min(float(wait_s), self.refresh_max_s))
 
-    def _take(self, nodes: Nodes) -> None:
+    def _install(self, nodes: Nodes) -> None:
         soa = nodes[self.apex][SOA]
         read = partial(read_rules, self.apex, nodes.items())
         self._publish(soa, read, may_be_wide=self._has_wide)
@@ -395,13 +397,13 @@ class ListFeed(Feed):
         try:
             found = fetch_list(self.url, self._version)
             if found is not None:
-                self._take(*found)
+                self._install(*found)
         except (OSError, ValueError, zlib.error) as error:
             return self._fail(str(getattr(error, "reason", "") or error))
-        self._recover()
+        self._clear_problem()
         return self.refresh_s
 
-    def _take(self, text: str, version: str) -> None:
+    def _install(self, text: str, version: str) -> None:
         table = make_list_table(self.apex, text, f"the list {self.url}")
         self._check_size(len(Table(table)))
         count = write_table(self.directory, self.apex, table)
@@ -421,39 +423,41 @@ class ListFeed(Feed):
             )
 
     def _fail(self, why: str) -> float:
-        self._complain(f"{self.url}: {why}")
+        self._report_problem(f"{self.url}: {why}")
         return min(self.refresh_s, LIST_RETRY_S)
 
 
 def _last_table(path: Path) -> Table | None:
-    """Return the table that is in force, None when there is none."""
+    """Return the rule table stored at *path*, or None if it is missing or invalid."""
     try:
         return Table(path.read_bytes())
     except (OSError, BadTable):
         return None
 
 
-def make_feed(directory: Path, plain: dict[str, Any], look: Look) -> Feed:
-    """Return the `Feed` for *plain*, an entry of ``zones`` in the JSON that this process was
-    started with. *look* opens a store snapshot, for zones in the store."""
-    if "url" in plain:
+def make_feed(directory: Path, entry: dict[str, Any], open_snapshot: OpenSnapshot) -> Feed:
+    """Return the `Feed` for *entry*, an entry of ``zones`` in the JSON that this process was
+    started with. *open_snapshot* opens a store snapshot, for zones in the store."""
+    if "url" in entry:
         return ListFeed(
             directory,
-            plain["name"],
-            plain["url"],
-            plain["refresh_max_s"],
-            plain.get("loss_percent", 100),
+            entry["name"],
+            entry["url"],
+            entry["refresh_max_s"],
+            entry.get("loss_percent", 100),
         )
-    if plain.get("file"):
-        return FileFeed(directory, plain["name"], plain["file"])
-    if not plain["primaries"]:
-        has_wide, listed_in = plain.get("wide_rules", False), plain.get("listed_in", _POLICY)
-        return StoreFeed(directory, plain["name"], look, has_wide=has_wide, listed_in=listed_in)
-    sources = Sources(*plain.get("sources", ()))
-    primaries = tuple(Primary(host, port, None, sources) for host, port in plain["primaries"])
+    if entry.get("file"):
+        return FileFeed(directory, entry["name"], entry["file"])
+    if not entry["primaries"]:
+        has_wide, listed_in = entry.get("wide_rules", False), entry.get("listed_in", _POLICY)
+        return StoreFeed(
+            directory, entry["name"], open_snapshot, has_wide=has_wide, listed_in=listed_in
+        )
+    sources = Sources(*entry.get("sources", ()))
+    primaries = tuple(Primary(host, port, None, sources) for host, port in entry["primaries"])
     return TransferFeed(
-        directory, plain["name"], primaries, plain.get("tsig_key"), plain["refresh_max_s"],
-        has_wide=plain.get("wide_rules", False),
+        directory, entry["name"], primaries, entry.get("tsig_key"), entry["refresh_max_s"],
+        has_wide=entry.get("wide_rules", False),
     )  # fmt: skip
 
 
@@ -464,7 +468,7 @@ def main() -> int:
     directory = Path(start["directory"])
     store = SharedStore(Path(start["store"]))
     common = {"sources": start.get("sources", ())}
-    feeds = [make_feed(directory, plain | common, store.snapshot) for plain in start["zones"]]
+    feeds = [make_feed(directory, entry | common, store.snapshot) for entry in start["zones"]]
     forget_others(directory, {table_path(directory, feed.apex) for feed in feeds})
     threads = [threading.Thread(target=feed.run, name=feed.name) for feed in feeds]
     for thread in threads:

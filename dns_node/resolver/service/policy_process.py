@@ -112,15 +112,15 @@ class PolicyProcess:
             self._fail(f"can't be started: {error}")
             return
         self._started_s = self._clock.seconds()
-        self._timer = self._clock.callLater(LOOK_S, self._look)
+        self._timer = self._clock.callLater(LOOK_S, self._poll)
 
-    def _look(self) -> None:
+    def _poll(self) -> None:
         assert self._process is not None
         returncode = self._process.poll()
         if returncode is None:
             if self._clock.seconds() - self._started_s >= STEADY_S:
                 self._failure = ""
-            self._timer = self._clock.callLater(LOOK_S, self._look)
+            self._timer = self._clock.callLater(LOOK_S, self._poll)
             return
         self._process = None
         self._fail(f"ended: {end_text(returncode)}")

@@ -141,8 +141,8 @@ def feed_zones(
 def _listed_in(
     name: str, section: RecursionSection, views: Iterable[ViewSection]
 ) -> dict[str, str]:
-    """Return ``{"listed_in": ...}`` with the settings that refer to the list *name*, or {} if no
-    view refers to it."""
+    """Return the names of the settings that use the block list *name*, for error messages, under
+    the key ``listed_in``. Return {} if no view uses the list."""
     found = [f"views.{v.name}.block_lists" for v in views if name in _names(v.block_lists or ())]
     if found and name in _names(section.policy.block_lists):
         found.append("recursion.policy.block_lists")

@@ -64,8 +64,8 @@ def forget_others(directory: Path, kept: Collection[Path] = ()) -> None:
 
 
 class PolicyTables:
-    """The tables of *zones*; *on_change* is called after one was replaced, as cached answers may be
-    wrong then."""
+    """Keeps the rule tables of the policy *zones* loaded from *directory*. *on_change* is called
+    after a table was replaced, because cached answers may then be wrong."""
 
     def __init__(
         self, directory: Path, zones: tuple[PolicyZone, ...], on_change: Callable[[], object]

@@ -44,7 +44,7 @@ class SharedCacheLink:
 
     def __init__(self, reactor: Any, data_directory: Path, count: Callable[[bool | None], None]):
         self._reactor, self._directory, self._count = reactor, str(data_directory), count
-        self._end: socket.socket | None = None
+        self._socket: socket.socket | None = None
         self._waiting: dict[int, TakeEntries] = {}
         self._deadlines: deque[tuple[float, int]] = deque()
         self._timer: Any = None
@@ -56,7 +56,7 @@ class SharedCacheLink:
     @property
     def is_connected(self) -> bool:
         """Whether the shared cache process is connected."""
-        return self._end is not None
+        return self._socket is not None
 
     @property
     def is_on(self) -> bool:
@@ -65,20 +65,20 @@ class SharedCacheLink:
 
     def look(self, is_wanted: bool) -> None:
         """Connect or disconnect as needed to match *is_wanted*."""
-        if is_wanted == (self._end is not None):
+        if is_wanted == (self._socket is not None):
             return
         if not is_wanted:
             self._close()
             return
-        end = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-        end.setblocking(False)
+        link = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        link.setblocking(False)
         try:
             with path_to_connect(self._directory, SOCKET) as path:
-                end.connect(path)
+                link.connect(path)
         except OSError:  # The process is not up yet, or is being restarted by the node.
-            end.close()
+            link.close()
             return
-        self._end = end
+        self._socket = link
         self._reactor.addReader(self)
 
     def look_up(self, group: bytes, keys: tuple[RRsetKey, ...], take: TakeEntries) -> None:
@@ -91,9 +91,9 @@ class SharedCacheLink:
         self._waiting[number] = take
         self._deadlines.append((self._reactor.seconds() + self.wait_s, number))
         if self._timer is None:
-            self._timer = self._reactor.callLater(self.wait_s, self._on_time)
+            self._timer = self._reactor.callLater(self.wait_s, self._on_timer)
 
-    def _on_time(self) -> None:
+    def _on_timer(self) -> None:
         self._timer = None
         now_s, deadlines = self._reactor.seconds(), self._deadlines
         while deadlines and (deadlines[0][0] <= now_s or deadlines[0][1] not in self._waiting):
@@ -104,20 +104,20 @@ class SharedCacheLink:
                 take(())
         if deadlines and self._timer is None:
             delay_s = max(0.0, deadlines[0][0] - now_s)
-            self._timer = self._reactor.callLater(delay_s, self._on_time)
+            self._timer = self._reactor.callLater(delay_s, self._on_timer)
 
     def tell(self, group: bytes, entries: Iterable[RRsetEntry]) -> None:
-        """Publish *entries* to the resolvers of *group*; those that the process can't accept now
-        are dropped."""
+        """Publish *entries* in the shared cache for the resolvers with the same settings (*group*).
+        Entries that can't be sent without blocking are dropped."""
         for rows in _packets(entries):
             if not self._send(Learnt(group, rows)):
                 return
 
     def _send(self, message: Lookup | Learnt) -> bool:
-        if self._end is None:
+        if self._socket is None:
             return False
         try:
-            return self._end.send(compose_message(message)) > 0
+            return self._socket.send(compose_message(message)) > 0
         except OSError:  # The process is busy or gone; `doRead` detects the latter.
             return False
 
@@ -125,7 +125,7 @@ class SharedCacheLink:
 
     def fileno(self) -> int:
         """Return the descriptor, -1 without a connection."""
-        return -1 if self._end is None else self._end.fileno()
+        return -1 if self._socket is None else self._socket.fileno()
 
     def logPrefix(self) -> str:  # noqa: N802
         """Return the prefix for Twisted's log messages."""
@@ -137,17 +137,17 @@ class SharedCacheLink:
     def doRead(self) -> None:  # noqa: N802
         """Read the messages that have arrived; called by the reactor."""
         with contextlib.suppress(BlockingIOError):
-            while self._end is not None:
+            while self._socket is not None:
                 try:
-                    octets = self._end.recv(PACKET_OCTETS_MAX)
+                    octets = self._socket.recv(PACKET_OCTETS_MAX)
                 except ConnectionError:
                     octets = b""
                 if octets:
-                    self._take(octets)
+                    self._handle_message(octets)
                 else:
                     self._close()
 
-    def _take(self, octets: bytes) -> None:
+    def _handle_message(self, octets: bytes) -> None:
         self._unanswered = 0
         message = parse_to_worker(octets)
         if isinstance(message, Availability):
@@ -159,11 +159,11 @@ class SharedCacheLink:
             take([RRsetEntry(*row) for row in message.rows])
 
     def _close(self) -> None:
-        end, self._end = self._end, None
+        link, self._socket = self._socket, None
         self._is_available = False
-        if end is not None:
+        if link is not None:
             self._reactor.removeReader(self)
-            end.close()
+            link.close()
 
 
 def _packets(entries: Iterable[RRsetEntry]) -> Iterator[tuple[Row, ...]]:

@@ -15,7 +15,7 @@ SOCKET: Final = "shared-cache.sock"
 
 PACKET_OCTETS_MAX: Final = 64 * 1024
 ENTRY_OCTETS_MAX: Final = 16 * 1024
-"""Larger entries are not shared: the answer to a lookup has to fit into one packet."""
+"""Maximum size of a shared cache entry, so that the response to a lookup fits into one packet."""
 
 Row = tuple[RRsetKey, bytes, float, int]
 """An entry of the RRset cache: key, data, expiry (Unix time of this machine, s) and state."""
@@ -43,7 +43,7 @@ class Hits(msgspec.Struct, frozen=True, array_like=True, tag="hits"):
 
 
 class Learnt(msgspec.Struct, frozen=True, array_like=True, tag="learnt"):
-    """Entries that a worker has resolved, for the other workers of its *group*."""
+    """Publishes a worker's new cache entries to the workers with the same settings (*group*)."""
 
     group: bytes
     rows: tuple[Row, ...]

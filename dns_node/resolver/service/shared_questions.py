@@ -109,9 +109,9 @@ class Questions:
         try:
             actions = resolution.begin(self._clock.seconds())
         except Exception as error:
-            self._fault(shared, error)
+            self._on_internal_error(shared, error)
             return
-        self._do(shared, actions)
+        self._execute(shared, actions)
 
     def stop(self) -> None:
         """Abort all resolutions; waiting clients get SERVFAIL."""
@@ -119,13 +119,13 @@ class Questions:
             resolution = shared.resolution
             assert resolution is not None
             try:
-                self._do(shared, resolution.stop(self._clock.seconds()))
+                self._execute(shared, resolution.stop(self._clock.seconds()))
             except Exception as error:
-                self._fault(shared, error)
+                self._on_internal_error(shared, error)
 
     # ---- carrying out the actions of a resolution
 
-    def _do(self, shared: SharedQuestion, actions: list[Action]) -> None:
+    def _execute(self, shared: SharedQuestion, actions: list[Action]) -> None:
         resolution = shared.resolution
         assert resolution is not None
         for action in actions:
@@ -136,14 +136,14 @@ class Questions:
                 if ticket is not None:
                     self._asks.forget(ticket)
             elif isinstance(action, Recall):
-                self._look_up(action.group, action.keys, partial(self._take_recalled, shared))
+                self._look_up(action.group, action.keys, partial(self._on_shared_entries, shared))
             else:
-                self._tell(shared, action)
+                self._deliver(shared, action)
         if resolution.is_over:
             self._end(shared)
         elif (wake_s := resolution.next_wake_s) is not None and wake_s != shared.wake_s:
             shared.wake_s = wake_s
-            self._expect(wake_s, shared)
+            self._add_timer(wake_s, shared)
 
     def _put(self, shared: SharedQuestion, ask: Ask) -> None:
         counters = self._counters
@@ -153,7 +153,7 @@ class Questions:
         shared.tickets[ask.number] = self._asks.put(ask, _Feed(self, shared), shared.client)
 
     def feed(self, shared: SharedQuestion, event: Event) -> None:
-        """Hand an event to the resolution of *shared*."""
+        """Pass an upstream reply or failure to the resolution of *shared*."""
         shared.tickets.pop(event.number, None)
         counters = self._counters
         if event.near_misses:
@@ -166,21 +166,21 @@ class Questions:
         try:
             actions = resolution.feed(event, self._clock.seconds())
         except Exception as error:
-            self._fault(shared, error)
+            self._on_internal_error(shared, error)
             return
-        self._do(shared, actions)
+        self._execute(shared, actions)
 
-    def _take_recalled(self, shared: SharedQuestion, entries: Iterable[RRsetEntry]) -> None:
+    def _on_shared_entries(self, shared: SharedQuestion, entries: Iterable[RRsetEntry]) -> None:
         if shared.resolution is None:
             return
         try:
             actions = shared.resolution.recalled(entries, self._clock.seconds())
         except Exception as error:
-            self._fault(shared, error)
+            self._on_internal_error(shared, error)
             return
-        self._do(shared, actions)
+        self._execute(shared, actions)
 
-    def _tell(self, shared: SharedQuestion, outcome: Outcome) -> None:
+    def _deliver(self, shared: SharedQuestion, outcome: Outcome) -> None:
         if self._shared.get(shared.key) is shared:
             del self._shared[shared.key]
         takers, shared.takers = shared.takers, []
@@ -194,14 +194,14 @@ class Questions:
         shared.tickets.clear()
         shared.resolution = None
 
-    def _fault(self, shared: SharedQuestion, error: Exception) -> None:
+    def _on_internal_error(self, shared: SharedQuestion, error: Exception) -> None:
         self._report("a question could not be resolved", error)
         self._end(shared)
-        self._tell(shared, self._on_fault)
+        self._deliver(shared, self._on_fault)
 
     # ---- timers
 
-    def _expect(self, wake_s: float, shared: SharedQuestion) -> None:
+    def _add_timer(self, wake_s: float, shared: SharedQuestion) -> None:
         self._number += 1
         heapq.heappush(self._wakes, (wake_s, self._number, shared))
         if self._timer is None:
@@ -212,9 +212,11 @@ class Questions:
 
     def _set_timer(self, wake_s: float) -> None:
         self._timer_s = wake_s
-        self._timer = self._clock.callLater(max(0.0, wake_s - self._clock.seconds()), self._on_time)
+        self._timer = self._clock.callLater(
+            max(0.0, wake_s - self._clock.seconds()), self._on_timer
+        )
 
-    def _on_time(self) -> None:
+    def _on_timer(self) -> None:
         self._timer = None
         now_s = self._clock.seconds()
         wakes = self._wakes
@@ -226,9 +228,9 @@ class Questions:
             try:
                 actions = resolution.wake(now_s)
             except Exception as error:
-                self._fault(shared, error)
+                self._on_internal_error(shared, error)
                 continue
-            self._do(shared, actions)
+            self._execute(shared, actions)
         if wakes and self._timer is None:
             self._set_timer(wakes[0][0])
 

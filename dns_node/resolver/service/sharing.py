@@ -41,7 +41,8 @@ class Sharing:
         self._counters = counters
         self.is_wanted = False
         self._counted = 0, 0.0
-        """The worker's question count at the last `look`, and the time of that call."""
+        """The worker's question count at the last check and the time of that check, from which the
+        query rate is computed."""
         self.link = link
 
     def apply(self, section: SharedCacheSection) -> None:

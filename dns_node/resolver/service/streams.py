@@ -47,11 +47,11 @@ TLS_IDLE_S: Final = 60.0
 
 SILENT_MIN_S: Final = 1.0
 SILENT_MAX_S: Final = 3.0
-"""A connection is marked silent when a reply takes twice as long as the previous one, clamped
-between `SILENT_MIN_S` and this value."""
+"""A connection is suspected to be dead when a reply takes twice as long as the previous one. That
+timeout is clamped between `SILENT_MIN_S` and this value."""
 
 FIRST_SILENT_S: Final = 2.0
-"""Time allowed for a connection's first reply, including handshakes, before it is marked silent."""
+"""Time allowed for the handshakes and the first reply before a connection is suspected dead."""
 
 CONNECT_S: Final = 5.0
 """Connect timeout when queries are retried over a new connection."""
@@ -67,16 +67,16 @@ _Key = tuple[Server, Transport]
 
 
 class StreamInquiry:
-    """An outstanding query over TCP or TLS. *is_second* is set once it has been retried."""
+    """An outstanding query over TCP or TLS. *is_retried* is set once it has been retried."""
 
-    __slots__ = ("connections", "is_second", "near_misses", "on_failure", "on_reply", "query")
+    __slots__ = ("connections", "is_retried", "near_misses", "on_failure", "on_reply", "query")
 
     def __init__(self, query: bytes, on_reply: OnReply, on_failure: OnFailure):
         self.query = query
         self.on_reply = on_reply
         self.on_failure = on_failure
         self.near_misses = 0
-        self.is_second = False
+        self.is_retried = False
         self.connections: list[_Connection] = []
 
 
@@ -100,15 +100,15 @@ class _Connection(Protocol):
         self._idle_timer: Any = None
         self._silence_timer: Any = None
         self._silent_after_s = FIRST_SILENT_S
-        self._owes_since_s = 0.0
+        self._waiting_since_s = 0.0
 
     @property
-    def takes_more(self) -> bool:
+    def has_capacity(self) -> bool:
         """Whether the connection accepts another query."""
-        return not self._is_spent and len(self.waiting) < INQUIRIES_MAX
+        return not self._is_retired and len(self.waiting) < INQUIRIES_MAX
 
     @property
-    def _is_spent(self) -> bool:
+    def _is_retired(self) -> bool:
         return self.is_over or self.is_silent or self.replies + len(self._abandoned) >= REPLIES_MAX
 
     def put(self, inquiry: StreamInquiry) -> None:
@@ -122,12 +122,12 @@ class _Connection(Protocol):
             self.transport.write(frame(inquiry.query))
 
     def abandon(self, inquiry: StreamInquiry) -> None:
-        """Cancel a query. The silence timer keeps running, since the server should still reply."""
+        """Cancel a query. The dead-connection timer keeps running, since a reply is still due."""
         inquiry.connections.remove(self)
         del self.waiting[inquiry.query[:2]]
         if self.is_open:
             self._abandoned.add(inquiry.query[:2])
-        self._rest_if_idle()
+        self._check_idle()
 
     def connectionMade(self) -> None:  # noqa: N802
         """Called when TCP is connected; the TLS handshake may still be in progress."""
@@ -159,7 +159,7 @@ class _Connection(Protocol):
         self.is_over = True
         self._idle_timer = _cancel(self._idle_timer)
         self._silence_timer = _cancel(self._silence_timer)
-        self.streams.gone(self)
+        self.streams.discard(self)
         if self.is_open and self.is_silent:
             # An orderly close would wait until the server has taken what was written.
             self.transport.abortConnection()
@@ -173,9 +173,9 @@ class _Connection(Protocol):
                 inquiry.on_failure(reason)
 
     def _send_again(self, inquiry: StreamInquiry) -> None:
-        if self.replies and not inquiry.is_second:
-            inquiry.is_second = True
-            self.streams.again(self.key, inquiry)
+        if self.replies and not inquiry.is_retried:
+            inquiry.is_retried = True
+            self.streams.retry(self.key, inquiry)
 
     def _take(self, octets: bytes) -> None:
         message_id = octets[:2]
@@ -198,18 +198,18 @@ class _Connection(Protocol):
                 self.fail("too many messages that match no query")
 
     def _note_reply(self) -> None:
-        took_s = self.streams.clock.seconds() - self._owes_since_s
+        took_s = self.streams.clock.seconds() - self._waiting_since_s
         self._silent_after_s = min(max(2 * took_s, SILENT_MIN_S), SILENT_MAX_S)
         self.replies += 1
         self.is_silent = False
         self._silence_timer = _cancel(self._silence_timer)
         if self.waiting:
             self._expect_reply()
-        self._rest_if_idle()
+        self._check_idle()
 
     def _expect_reply(self) -> None:
         clock = self.streams.clock
-        self._owes_since_s = clock.seconds()
+        self._waiting_since_s = clock.seconds()
         self._silence_timer = clock.callLater(self._silent_after_s, self._on_silence)
 
     def _on_silence(self) -> None:
@@ -217,14 +217,14 @@ class _Connection(Protocol):
         for inquiry in list(self.waiting.values()):
             if self in inquiry.connections:
                 self._send_again(inquiry)
-        self._rest_if_idle()
+        self._check_idle()
 
-    def _rest_if_idle(self) -> None:
+    def _check_idle(self) -> None:
         """If no query is outstanding, start the idle timer, or close the connection if it can't be
         reused."""
         if self.waiting or self.is_over:
             return
-        if self._is_spent or not self.is_open:
+        if self._is_retired or not self.is_open:
             self.fail("not needed any more")
         elif self._idle_timer is None:
             _, transport = self.key
@@ -302,13 +302,13 @@ class Streams:
         for connection in list(inquiry.connections):
             connection.abandon(inquiry)
 
-    def again(self, key: _Key, inquiry: StreamInquiry) -> None:
+    def retry(self, key: _Key, inquiry: StreamInquiry) -> None:
         """Retry a query over a new connection, if the limits allow one. Existing connections to the
         server are avoided because they may be dead too."""
         with contextlib.suppress(OSError):
             self._find(key, inquiry.query[:2], CONNECT_S, needs_new=True).put(inquiry)
 
-    def gone(self, connection: _Connection) -> None:
+    def discard(self, connection: _Connection) -> None:
         """Remove a closed *connection* from the pool."""
         connections = self._by_server.get(connection.key, [])
         if connection in connections:
@@ -329,7 +329,7 @@ class Streams:
     ) -> _Connection:
         # The newest connection is the least likely to be dead.
         for connection in reversed(self._by_server.get(key, ())):
-            is_fit = connection.takes_more and not (needs_new and connection.replies)
+            is_fit = connection.has_capacity and not (needs_new and connection.replies)
             if is_fit and message_id not in connection.waiting:
                 return connection
         return self._open(key, timeout_s)

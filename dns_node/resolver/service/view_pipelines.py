@@ -39,7 +39,7 @@ class Pipelines:
 
     @property
     def partitions(self) -> dict[Resolver, CachePartition]:
-        """The cache partition of each resolver."""
+        """For each resolver, the view-specific part of our zone data that it sees."""
         return {pipeline.resolver: pipeline.zones.partition for pipeline in self}
 
     def take(self, recurse: Recurse, octets: bytes, local: Local, send: Send) -> None:
@@ -51,7 +51,7 @@ class Pipelines:
             pipeline.take(recurse, octets, local, send)
 
     def of_scope(self, scope: int) -> Pipeline | None:
-        """Return a pipeline that caches its replies under *scope*; None if none does any more."""
+        """Return a pipeline that uses the message cache partition *scope*, or None."""
         return next((pipeline for pipeline in self if pipeline.scope == scope), None)
 
     def of_any_client(self, settings: AnswerSettings) -> Pipeline:
@@ -61,8 +61,8 @@ class Pipelines:
         return self.first if settings.recursion.texts else self.by_view[next(views, "")]
 
     def report_sets(self, now_s: float) -> Iterator[SetReport]:
-        """Yield a status report for each server set. Sets that a view configures itself are
-        labelled with the view's name."""
+        """Yield a health report for each set of upstream servers: the root servers, the forwarders,
+        and those of each route. Sets that a view configures are labelled with its name."""
         default, seen = self.first.resolver.settings, set()
         for name, pipeline in self.by_view.items():
             if pipeline.resolver in seen:
@@ -89,8 +89,11 @@ class Pipelines:
         bases: Mapping[str, Basis],
         make: Callable[[ResolverSettings, CachePartition], Resolver],
     ) -> bool:
-        """Ensure that each view in *bases* has a pipeline with a matching resolver; return whether
-        anything changed. Resolvers that still match keep their caches; *make* creates new ones."""
+        """Create or update the pipeline of each view; return whether anything changed.
+
+        *bases* gives each view's resolver settings and cache partition. Existing resolvers that
+        match are kept with their caches, and *make* creates the others.
+        """
         known = {(each.resolver.settings, each.zones.partition): each.resolver for each in self}
         before, self.by_view = self.by_view, {}
         is_changed = list(before) != list(bases)  # The order determines the scope numbers.

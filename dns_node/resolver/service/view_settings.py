@@ -34,7 +34,8 @@ DEFAULT_PARTITION: Final = CachePartition()
 
 
 def partition_of(views: Views, view_name: str, with_records: Collection[str]) -> CachePartition:
-    """Return the cache partition of *view_name*. *with_records* names the views that have overlay
+    """Return the key that identifies which of our zone data the view *view_name* sees; only views
+    with equal keys may share a cache. *with_records* names the views that have their own
     records."""
     records_of = view_name if view_name in with_records else ""
     return CachePartition(records_of, tuple(sorted(views.hidden_from(view_name))))

@@ -10,7 +10,7 @@ from dns_node.transports.http.client import fetch
 TIMEOUT_S: Final = 30.0
 SECONDS_MAX: Final = 300.0
 OCTETS_MAX: Final = 256 << 20
-CUT_OFF: Final = "the connection ended before the list did"
+CUT_OFF: Final = "the connection ended before the download was complete"
 
 
 def fetch_list(url: str, version: str) -> tuple[str, str] | None:

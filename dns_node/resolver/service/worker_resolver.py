@@ -97,15 +97,15 @@ class Resolving:
         self._with_records: set[str] = set()
         self._tables: PolicyTables | None = None
         self._policy_until: tuple[float, Section | None] = float("inf"), None
-        """The time at which the next temporary exception expires, and the section from which the
-        policy was built."""
+        """When the policy must be rebuilt because a temporarily allowed name expires, and the
+        settings to rebuild it from."""
         self._clock = clock
         self._clients = Networks(())
         self._settings: dict[str, ResolverSettings] = {}
         """The resolver settings by view name, starting with '' (no view)."""
         self._rng = RandomBits()
-        self._looked_s = 0.0
-        """The time of the housekeeper's last tick."""
+        self._last_tick_s = 0.0
+        """The time of the last periodic check, used to detect that the clock was set back."""
         self.datagrams: Datagrams | None = None
         self.streams: Streams | None = None
         self.pipelines: Pipelines | None = None
@@ -138,7 +138,7 @@ class Resolving:
                 self._use_policy(self.pipelines, section)
                 self._rules = rules
         finally:  # Even after a failure, no view may get the replies of another.
-            self._number_scopes()
+            self._assign_scopes()
         if self.sharing is not None:
             self.sharing.apply(section.shared_cache)
 
@@ -157,16 +157,16 @@ class Resolving:
         views = self.answering.settings.views
         is_on, is_first = is_resolving(clients.texts, views.sections), self.pipelines is None
         if is_on and is_first:
-            self._make(settings[""])
+            self._build_pipelines(settings[""])
         if self.pipelines is not None:
             self.pipelines.first.admission.limits = limits
-            self._arrange(self.pipelines)
+            self._assign_resolvers(self.pipelines)
         self._use_messages(settings[""], is_new)
         if is_first and self.is_persistent:
             self.load()
         self.answering.recursion = (self.pipelines if views else self.pipeline) if is_on else None
 
-    def _arrange(self, pipelines: Pipelines) -> None:
+    def _assign_resolvers(self, pipelines: Pipelines) -> None:
         """Give each view a resolver that matches its settings and its cache partition."""
         views = self.answering.settings.views
         self._with_records = self._watch.with_records()
@@ -175,13 +175,13 @@ class Resolving:
             for name, settings in self._settings.items()
         }
         if pipelines.arrange(bases, self._resolver):
-            self._forget_messages()
+            self._flush_messages()
         for resolver in pipelines.resolvers:
             resolver.outstanding_max = max(1, pipelines.first.admission.limits.questions // 2)
 
-    def _number_scopes(self) -> None:
-        """Assign the scopes by which views share cached replies, and attach the native fast path to
-        the views that use the default resolver."""
+    def _assign_scopes(self) -> None:
+        """Decide which views share a partition of the message cache, and enable the native fast
+        path for the views that use the default resolver."""
         pipelines, core = self.pipelines, self.answering.native
         if pipelines is None:
             return
@@ -198,7 +198,7 @@ class Resolving:
         after the core has failed."""
         if self._settings:
             self._use_messages(self._settings[""], True)
-            self._number_scopes()
+            self._assign_scopes()
 
     def look_at_zones(self) -> None:
         """React to changes in our own zones. Flush cached replies if a zone was added or removed,
@@ -207,10 +207,10 @@ class Resolving:
         if self.pipelines is None:
             return
         if self._watch.have_changed():
-            self._forget_messages()
+            self._flush_messages()
         if self._watch.with_records() != self._with_records:
-            self._arrange(self.pipelines)
-            self._number_scopes()
+            self._assign_resolvers(self.pipelines)
+            self._assign_scopes()
 
     @property
     def now_s(self) -> float:
@@ -262,7 +262,7 @@ class Resolving:
             for resolver, partition in self.pipelines.partitions.items():
                 self._files.load(resolver.cache, resolver.settings, partition.octets)
 
-    def _make(self, settings: ResolverSettings) -> None:
+    def _build_pipelines(self, settings: ResolverSettings) -> None:
         answering, clock = self.answering, self._clock
         self.datagrams, self.streams = Datagrams(self._rng), Streams(clock)
         self.datagrams.start(clock)
@@ -288,8 +288,8 @@ class Resolving:
             counters,
             clock,
             report,
-            self._look_around,
-            self._also,
+            self._on_tick,
+            self._on_sweep,
             self._has_work,
         )
         self._housekeeper.start()
@@ -339,13 +339,13 @@ class Resolving:
         self.policy_zones, self._tables = zones, None
         if zones and self._directory is not None:
             directory = policy_directory(self._directory)
-            self._tables = PolicyTables(directory, tuple(zones.values()), self._forget_messages)
+            self._tables = PolicyTables(directory, tuple(zones.values()), self._flush_messages)
             self._tables.check()
-        self._forget_messages()
+        self._flush_messages()
         for pipeline, policy in policies.items():
             pipeline.policy = policy
 
-    def _forget_messages(self) -> None:
+    def _flush_messages(self) -> None:
         """Flush the message cache after a change of rules or zones; the RRset caches are kept."""
         if self.pipelines is not None:
             for pipeline in self.pipelines:
@@ -387,8 +387,8 @@ class Resolving:
             pipeline.shortcut = self._native_miss = None
         elif core is not None and isinstance(messages, NativeMessageCache):
             if self._native_miss is None:
-                made_of = load_recursion()
-                self._native_miss = NativeMiss(core, made_of, pipeline, self.answering)
+                recursion_class = load_recursion()
+                self._native_miss = NativeMiss(core, recursion_class, pipeline, self.answering)
                 self._native_miss.start(self._clock)
             self._native_miss.messages = messages
             pipeline.shortcut = self._native_miss
@@ -406,8 +406,7 @@ class Resolving:
             or any(each.unanswered or each.is_lost for each in sets)
         )
 
-    def _also(self, now_s: float) -> None:
-        """Do the periodic work that runs on every cache sweep."""
+    def _on_sweep(self, now_s: float) -> None:
         end_s, section = self._policy_until
         if self.pipelines is not None and section is not None and time.time() >= end_s:
             self._use_policy(self.pipelines, section)
@@ -421,35 +420,34 @@ class Resolving:
             for number, pipeline in enumerate(asked.values()):
                 self._refresh_anchors(pipeline, now_s, saves=not number)
 
-    def _look_around(self, now_s: float) -> None:
-        """Do the periodic work that runs on every housekeeper tick: check the clock, outages,
-        policy tables and the shared cache."""
-        assert self.pipelines is not None, "the janitor is made with them"
-        if now_s < self._looked_s - CLOCK_STEP_S:
-            self._start_over(self.pipelines)
-        self._looked_s = now_s
+    def _on_tick(self, now_s: float) -> None:
+        """Check for clock steps, outages and new policy tables, and update the shared cache."""
+        assert self.pipelines is not None, "the housekeeper is created with the pipelines"
+        if now_s < self._last_tick_s - CLOCK_STEP_S:
+            self._reset(self.pipelines)
+        self._last_tick_s = now_s
         resolvers = self.pipelines.resolvers
         for resolver in resolvers:
-            self._look_for_outage(self.pipelines.first, resolver, now_s)
+            self._check_outage(self.pipelines.first, resolver, now_s)
         if self._tables is not None:
             self._tables.check()
         if self.sharing is not None:
             self.sharing.look(now_s, self._native_miss, resolvers[1:])
 
-    def _start_over(self, pipelines: Pipelines) -> None:
+    def _reset(self, pipelines: Pipelines) -> None:
         """Forget everything after the clock was set back.  Cached failures, pauses and deadlines
         would otherwise last until the clock has reached its old time again."""
         _log.info("the clock was set back; the resolver starts over with empty caches")
         pipelines.first.questions.stop()
         self.answering.block.outage[0] = 0
         pipelines.renew(self._resolver)
-        self._arrange(pipelines)
-        self._number_scopes()
-        self._forget_messages()
+        self._assign_resolvers(pipelines)
+        self._assign_scopes()
+        self._flush_messages()
         if self._native_miss is not None:
             self._native_miss.forget_cuts()
 
-    def _look_for_outage(self, pipeline: Pipeline, resolver: Resolver, now_s: float) -> None:
+    def _check_outage(self, pipeline: Pipeline, resolver: Resolver, now_s: float) -> None:
         """Probe the root servers, and any failing forwarders or routes, when a probe is due. Handle
         the start or end of a network outage."""
         probes = filter(None, [probe_root_servers(resolver, now_s)])
@@ -465,7 +463,7 @@ class Resolving:
             resolver.forget_failures()
         found, resolver.outage.found = resolver.outage.found, None
         if found:
-            _log.warning("%s; other names than our own get SERVFAIL until one replies", EXPLANATION)
+            _log.warning("%s; names outside our zones get SERVFAIL until one replies", EXPLANATION)
         elif found is False:
             _log.warning("the root servers can be reached again; names are resolved as usual")
 

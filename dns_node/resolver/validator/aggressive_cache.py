@@ -39,12 +39,12 @@ more than a query."""
 
 ITERATIONS_MAX: Final = 10
 
-_OF_THE_NAME_ITSELF: Final = (25, DS)
+_NEVER_ALIASED: Final = (25, DS)
 """Types (KEY and DS) for which no alias is synthesized."""
 
 
-class _Kept(msgspec.Struct, frozen=True, gc=False):
-    """A record, its RRset, and when it expires."""
+class _CachedProof(msgspec.Struct, frozen=True, gc=False):
+    """A cached NSEC or NSEC3 record, with its signed RRset and its expiry time."""
 
     record: Nsec | Nsec3
     owned: OwnedRRset
@@ -62,7 +62,7 @@ class _Zone:
     def __init__(self, soa: OwnedRRset, soa_expires_s: float):
         self.soa, self.soa_expires_s = soa, soa_expires_s
         self.keys: list[tuple[bytes, ...]] = []
-        self.kept: dict[tuple[bytes, ...], _Kept] = {}
+        self.kept: dict[tuple[bytes, ...], _CachedProof] = {}
         self.salt, self.iterations = b"", -1
         self.wildcards: dict[tuple[WireName, int], tuple[OwnedRRset, float]] = {}
 
@@ -71,7 +71,7 @@ class _Zone:
         """The size of this zone's entry, as counted against RECORDS_MAX."""
         return 1 + len(self.keys) + len(self.wildcards)
 
-    def put(self, key: tuple[bytes, ...], kept: _Kept) -> None:
+    def put(self, key: tuple[bytes, ...], kept: _CachedProof) -> None:
         if key not in self.kept:
             insort(self.keys, key)
         self.kept[key] = kept
@@ -81,11 +81,11 @@ class _Zone:
         self.kept.clear()
         self.wildcards.clear()
 
-    def nearest(self, key: tuple[bytes, ...], *, goes_round: bool) -> _Kept | None:
+    def nearest(self, key: tuple[bytes, ...], *, wraps: bool) -> _CachedProof | None:
         """Return the record at *key* or the closest one before it, possibly expired.  With
-        *goes_round*, the last record (NSEC3) covers the hashes before the first."""
+        *wraps*, the last record (NSEC3) covers the hashes before the first."""
         at = bisect_right(self.keys, key) - 1
-        if at < 0 and not (goes_round and self.keys):
+        if at < 0 and not (wraps and self.keys):
             return None
         return self.kept[self.keys[at]]
 
@@ -126,7 +126,7 @@ class AggressiveCache:
         if zone is None:
             # Without the SOA the TTL of negative answers is unknown.
             return
-        self._take(zone, collect(apex, authority), now_s)
+        self._add_proofs(zone, collect(apex, authority), now_s)
         if soa is None:
             for wildcard, owned in wildcards:
                 zone.wildcards[wildcard, owned.rrset.rrtype] = owned, now_s + owned.rrset.ttl_s
@@ -143,13 +143,13 @@ class AggressiveCache:
             self._records -= zone.size
         return zone
 
-    def _take(self, zone: _Zone, proofs: Proofs, now_s: float) -> None:
-        most_s = max(0.0, zone.soa_expires_s - now_s)
+    def _add_proofs(self, zone: _Zone, proofs: Proofs, now_s: float) -> None:
+        ttl_max_s = max(0.0, zone.soa_expires_s - now_s)
         records: tuple[Nsec | Nsec3, ...] = proofs.nsecs or proofs.nsec3s
         if proofs.nsecs and proofs.nsec3s:
             return
         for record, owned in zip(records, proofs.owned, strict=True):
-            kept = _Kept(record, owned, now_s + min(owned.rrset.ttl_s, most_s))
+            kept = _CachedProof(record, owned, now_s + min(owned.rrset.ttl_s, ttl_max_s))
             if isinstance(record, Nsec):
                 if zone.iterations >= 0:
                     zone.clear()
@@ -164,8 +164,8 @@ class AggressiveCache:
     def synthesize(
         self, question: Question, now_s: float, route: WireName = ROOT
     ) -> SynthesizedAnswer | None:
-        """Return the answer to *question* from the cached proofs of zones at and below *route*,
-        None when they prove nothing."""
+        """Synthesize the answer to *question* from cached NSEC or NSEC3 records, or return None if
+        they don't cover it. Only zones at or below the suffix *route* are used."""
         qname, qtype = question.qname, question.qtype
         if not self._zones or qtype in (ANY, RRSIG):
             return None
@@ -188,7 +188,7 @@ class AggressiveCache:
     def _by_nsec(
         self, apex: WireName, zone: _Zone, qname: WireName, qtype: int, now_s: float
     ) -> SynthesizedAnswer | None:
-        nearest = zone.nearest(canonical_key(qname), goes_round=False)
+        nearest = zone.nearest(canonical_key(qname), wraps=False)
         if nearest is None or not isinstance(nearest.record, Nsec):
             return None
         record, used = nearest.record, [nearest]
@@ -196,15 +196,15 @@ class AggressiveCache:
             if not denial.covers(record, qname, apex):
                 return None
             wildcard = b"\1*" + denial.closest_encloser(record, qname)
-            across = zone.nearest(canonical_key(wildcard), goes_round=False)
-            if across is None or not isinstance(across.record, Nsec):
+            wildcard_proof = zone.nearest(canonical_key(wildcard), wraps=False)
+            if wildcard_proof is None or not isinstance(wildcard_proof.record, Nsec):
                 return None
-            if across is not nearest:
-                used.append(across)
-            if across.record.owner == wildcard:
-                if across.record.has(qtype):
+            if wildcard_proof is not nearest:
+                used.append(wildcard_proof)
+            if wildcard_proof.record.owner == wildcard:
+                if wildcard_proof.record.has(qtype):
                     return _expanded(zone, wildcard, qname, qtype, [nearest], now_s)
-                if across.record.has(CNAME) and qtype not in _OF_THE_NAME_ITSELF:
+                if wildcard_proof.record.has(CNAME) and qtype not in _NEVER_ALIASED:
                     return _expanded(zone, wildcard, qname, CNAME, [nearest], now_s, is_alias=True)
         records = [kept.record for kept in used if isinstance(kept.record, Nsec)]
         proof = denial.prove_absence(qname, qtype, apex, records)
@@ -213,12 +213,12 @@ class AggressiveCache:
     def _by_nsec3(
         self, apex: WireName, zone: _Zone, qname: WireName, qtype: int, now_s: float
     ) -> SynthesizedAnswer | None:
-        def find(name: WireName, *, is_match: bool) -> _Kept | None:
+        def find(name: WireName, *, is_match: bool) -> _CachedProof | None:
             key = (hash_name(name, zone.salt, zone.iterations),)
-            kept = zone.nearest(key, goes_round=not is_match)
+            kept = zone.nearest(key, wraps=not is_match)
             return kept if kept is None or not is_match or zone.kept.get(key) is kept else None
 
-        used: list[_Kept] = []
+        used: list[_CachedProof] = []
         next_closer: WireName | None = None
         for number, name in enumerate(_up_to(qname, apex)):
             if number > LABELS_HASHED_MAX:
@@ -256,12 +256,12 @@ class AggressiveCache:
     def sweep(self, now_s: float, zones_max: int) -> int:
         """Check the *zones_max* least recently used zones and remove the expired ones; return the
         number removed."""
-        gone = 0
+        removed = 0
         for name in list(self._zones)[:zones_max]:
             if now_s >= self._zones[name].soa_expires_s:
                 self._pop(name)
-                gone += 1
-        return gone
+                removed += 1
+        return removed
 
 
 def _up_to(qname: WireName, apex: WireName) -> Iterator[WireName]:
@@ -272,7 +272,7 @@ def _up_to(qname: WireName, apex: WireName) -> Iterator[WireName]:
 
 
 def _negative(
-    zone: _Zone, proof: Proof | None, used: list[_Kept], now_s: float
+    zone: _Zone, proof: Proof | None, used: list[_CachedProof], now_s: float
 ) -> SynthesizedAnswer | None:
     if proof is None or proof.is_opt_out:
         return None
@@ -282,7 +282,7 @@ def _negative(
     if ttl_s <= 0:
         return None
     owned = (zone.soa, *(kept.owned for kept in used))
-    return SynthesizedAnswer(rcode, (), tuple(_for(each, ttl_s) for each in owned), ttl_s)
+    return SynthesizedAnswer(rcode, (), tuple(_cap_ttl(each, ttl_s) for each in owned), ttl_s)
 
 
 def _expanded(
@@ -290,7 +290,7 @@ def _expanded(
     wildcard: WireName,
     qname: WireName,
     rrtype: int,
-    used: list[_Kept],
+    used: list[_CachedProof],
     now_s: float,
     *,
     is_alias: bool = False,
@@ -302,12 +302,12 @@ def _expanded(
     ttl_s = int(min(expires_s, *(kept.expires_s for kept in used)) - now_s)
     if ttl_s <= 0:
         return None
-    answer = _for(msgspec.structs.replace(owned, owner=qname), ttl_s)
+    answer = _cap_ttl(msgspec.structs.replace(owned, owner=qname), ttl_s)
     target = owned.rrset.rdatas[0] if is_alias else None
-    proofs = tuple(_for(each.owned, ttl_s) for each in used)
+    proofs = tuple(_cap_ttl(each.owned, ttl_s) for each in used)
     return SynthesizedAnswer(NOERROR, (answer,), proofs, ttl_s, target)
 
 
-def _for(owned: OwnedRRset, ttl_s: int) -> OwnedRRset:
+def _cap_ttl(owned: OwnedRRset, ttl_s: int) -> OwnedRRset:
     rrset = msgspec.structs.replace(owned.rrset, ttl_s=min(owned.rrset.ttl_s, ttl_s))
     return msgspec.structs.replace(owned, rrset=rrset)

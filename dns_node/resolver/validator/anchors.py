@@ -54,7 +54,7 @@ class KeyState(Enum):
 
 
 class Row(msgspec.Struct, frozen=True, gc=False):
-    """One key of a zone with a trust anchor.
+    """The persistent RFC 5011 state of one key of a zone that has a trust anchor.
 
     *dnskey* is its rdata without the revoked flag; *since_s* is when it entered *state*.
     """
@@ -71,7 +71,7 @@ class _Zone:
     def __init__(self) -> None:
         self.configured: list[DsRecord] = []
         self.rows: dict[bytes, Row] = {}
-        self.next_look_s = 0.0
+        self.next_refresh_s = 0.0
 
 
 class Anchors:
@@ -106,7 +106,7 @@ class Anchors:
         configured = [
             anchor
             for anchor in anchored.configured
-            if anchor not in trusted and not any(_is_of(anchor, zone, each) for each in gone)
+            if anchor not in trusted and not any(_is_digest_of(anchor, zone, each) for each in gone)
         ]
         return tuple(trusted + configured)
 
@@ -117,7 +117,7 @@ class Anchors:
     def is_anchor(self, zone: WireName, key: ZoneKey) -> bool:
         """Return whether *key*, disregarding its revoked flag, is a trust anchor of *zone*."""
         rdata = _without_revoked(key.rdata)
-        return any(_is_of(anchor, zone, rdata) for anchor in self.ds_records(zone))
+        return any(_is_digest_of(anchor, zone, rdata) for anchor in self.ds_records(zone))
 
     def rows(self) -> tuple[Row, ...]:
         """Return the state of all tracked keys, to be persisted across restarts."""
@@ -132,12 +132,12 @@ class Anchors:
 
     def due(self, now_s: float) -> tuple[WireName, ...]:
         """Return the zones whose DNSKEY RRset has to be refreshed (section 2.3)."""
-        return tuple(name for name, zone in self._zones.items() if now_s >= zone.next_look_s)
+        return tuple(name for name, zone in self._zones.items() if now_s >= zone.next_refresh_s)
 
     def failed(self, zone: WireName, now_s: float) -> None:
         """Record that the keys of *zone* could not be fetched or validated: try again in an
         hour."""
-        self._zones[zone].next_look_s = now_s + 3600
+        self._zones[zone].next_refresh_s = now_s + 3600
 
     def observe(
         self,
@@ -156,28 +156,28 @@ class Anchors:
         """
         anchored = self._zones[zone]
         half = min(15 * DAY_S, original_ttl_s / 2, signature_left_s / 2)
-        anchored.next_look_s = now_s + max(3600, half)
+        anchored.next_refresh_s = now_s + max(3600, half)
         before = dict(anchored.rows)
         hold_down_s = max(ADD_HOLD_DOWN_S, original_ttl_s)
         seen = {_without_revoked(key.rdata) for key in keys if not key.is_revoked}
         for rdata in sorted(seen):
             if rdata[1] & _SEP and rdata[0] & 1:
-                self._see(zone, anchored, rdata, hold_down_s, now_s)
+                self._on_key_present(zone, anchored, rdata, hold_down_s, now_s)
         for key in revoked:
             self._revoke(zone, anchored, _without_revoked(key.rdata), now_s)
         for rdata, row in list(anchored.rows.items()):
             if rdata not in seen:
-                self._miss(anchored, row, now_s)
+                self._on_key_missing(anchored, row, now_s)
         return anchored.rows != before
 
-    def _see(
+    def _on_key_present(
         self, zone: WireName, anchored: _Zone, rdata: bytes, hold_down_s: float, now_s: float
     ) -> None:
         row = anchored.rows.get(rdata)
         if row is None:
             if len(anchored.rows) >= KEYS_MAX:
                 return
-            is_anchor = any(_is_of(anchor, zone, rdata) for anchor in anchored.configured)
+            is_anchor = any(_is_digest_of(anchor, zone, rdata) for anchor in anchored.configured)
             state = KeyState.VALID if is_anchor else KeyState.ADD_PENDING
             anchored.rows[rdata] = Row(zone, rdata, state, now_s)
             return
@@ -190,7 +190,7 @@ class Anchors:
         revoked, a key that was waiting to become one is forgotten, and an unknown key is
         ignored."""
         row = anchored.rows.get(rdata)
-        is_anchor = any(_is_of(anchor, zone, rdata) for anchor in anchored.configured)
+        is_anchor = any(_is_digest_of(anchor, zone, rdata) for anchor in anchored.configured)
         if row is None and not is_anchor:
             return
         if row is None or row.state in (KeyState.VALID, KeyState.MISSING):
@@ -198,7 +198,7 @@ class Anchors:
         elif row.state is KeyState.ADD_PENDING:
             del anchored.rows[rdata]
 
-    def _miss(self, anchored: _Zone, row: Row, now_s: float) -> None:
+    def _on_key_missing(self, anchored: _Zone, row: Row, now_s: float) -> None:
         match row.state:
             case KeyState.ADD_PENDING:
                 del anchored.rows[row.dnskey]
@@ -265,6 +265,5 @@ def _without_revoked(rdata: bytes) -> bytes:
     return bytes((rdata[0], rdata[1] & ~REVOKED & 0xFF)) + rdata[2:]
 
 
-def _is_of(anchor: DsRecord, zone: WireName, rdata: bytes) -> bool:
-    """Return whether *anchor* is the digest of the DNSKEY *rdata*."""
+def _is_digest_of(anchor: DsRecord, zone: WireName, rdata: bytes) -> bool:
     return anchor.tag == key_tag(rdata) and ZoneKey(rdata).matches(zone, anchor)

@@ -46,7 +46,8 @@ ATTEMPTS_MAX = 3
 NSECS_MAX = 8
 
 NAMES_NOTED_MAX = 4
-"""Maximum number of names below a zone that `note_delegation` checks against unsolicited proofs."""
+"""Maximum number of names that are checked for an insecure delegation when a response contains NSEC
+or NSEC3 records that were not asked for."""
 
 _NO_DS = "the proof that it has no DS"
 
@@ -59,7 +60,7 @@ class _SignedDsRecords(msgspec.Struct, frozen=True, gc=False):
 
 
 class ChainOfTrust:
-    """The chains of trust for one validation."""
+    """Establishes the keys and security status of the zones that one validation needs."""
 
     def __init__(self, state: ValidatorState, budget: Budget, now_s: float):
         self.state, self.budget, self.now_s = state, budget, now_s
@@ -67,7 +68,7 @@ class ChainOfTrust:
         # Within one validation, results with a TTL of 0 are used too.
         self._found: dict[WireName, ZoneStatus] = {}
         # The zone whose last responses were bad; other servers may have better ones.
-        self._doubted: WireName | None = None
+        self._suspect_zone: WireName | None = None
 
     # The status of a zone.
 
@@ -122,7 +123,7 @@ class ChainOfTrust:
             proof = proofs.absence(below, DS, self.budget)
             if proof is not None and proof.is_insecure_cut:
                 ttl_s = min(owned.rrset.ttl_s for owned in proofs.owned)
-                self._keep(self._insecure(below, ttl_s))
+                self._store_status(self._insecure(below, ttl_s))
                 return True
         return False
 
@@ -204,25 +205,25 @@ class ChainOfTrust:
         found: ZoneStatus | _SignedDsRecords | None = None
         # First cached records, then keys from a server, then DS and keys from other servers.
         for attempt in range(ATTEMPTS_MAX):
-            self._doubted = None
+            self._suspect_zone = None
             asks = is_fresh or attempt > 0
             if not isinstance(found, _SignedDsRecords) or attempt == ATTEMPTS_MAX - 1:
-                found = yield from self._vouching(zone, anchor, above, asks)
+                found = yield from self._trusted_ds(zone, anchor, above, asks)
             if isinstance(found, ZoneStatus):
                 made = found
             else:
                 made = yield from self._keys(zone, found, zone == anchor, asks)
-            is_bad = self._doubted == zone
+            is_bad = self._suspect_zone == zone
             if is_bad or status is None or made.security is not Security.BOGUS:
                 status = made
             if not is_bad:
                 break
         assert status is not None
-        self._doubted = None
-        self._keep(status)
+        self._suspect_zone = None
+        self._store_status(status)
         return status
 
-    def _keep(self, status: ZoneStatus) -> None:
+    def _store_status(self, status: ZoneStatus) -> None:
         error = status.error
         if error is None or error.code != NEGATIVE_TRUST_ANCHOR:
             self._found[status.zone] = status
@@ -231,7 +232,7 @@ class ChainOfTrust:
         how = status.security.name.lower() if status.is_cut else "no zone"
         self.steps.append(f"{name_text(status.zone)} is {how}{text}")
 
-    def _vouching(
+    def _trusted_ds(
         self, zone: WireName, anchor: WireName, above: ZoneStatus | None, is_fresh: bool
     ) -> Validating[ZoneStatus | _SignedDsRecords]:
         """Return the trust anchors or validated DS records that authenticate the keys of *zone*. If
@@ -256,19 +257,19 @@ class ChainOfTrust:
         for owned in claim.answer:
             if owned.owner == zone and owned.rrset.rrtype in (DS, CNAME):
                 signer = signer_of(owned, is_of_parent=owned.rrset.rrtype == DS)
-                status = yield from self._signing(zone, signer, claim.zone, above)
+                status = yield from self._parent_status(zone, signer, claim.zone, above)
                 if status.security is not Security.SECURE:
                     return self._inherited(zone, status)
                 return (yield from self._verify_ds(zone, owned, signer, status))
         signer = signer_of_proofs(claim.authority, zone, is_of_parent=True)
-        status = yield from self._signing(zone, signer, claim.zone, above)
+        status = yield from self._parent_status(zone, signer, claim.zone, above)
         if status.security is not Security.SECURE:
             return self._inherited(zone, status)
         if signer is None:
             return self._bogus(zone, RRSIGS_MISSING, describe_error(RRSIGS_MISSING, _NO_DS))
         return (yield from self._no_ds(zone, claim, status))
 
-    def _signing(
+    def _parent_status(
         self,
         zone: WireName,
         signer: WireName | None,
@@ -393,7 +394,7 @@ class ChainOfTrust:
     def _bogus(
         self, zone: WireName, code: int, text: str, *, is_unanswered: bool = False
     ) -> ZoneStatus:
-        self._doubted = None if is_unanswered else zone
+        self._suspect_zone = None if is_unanswered else zone
         expires_s = self.now_s + self._failure_ttl_s()
         error = ExtendedError(code, f"{name_text(zone)}: {text}")
         return ZoneStatus(zone, Security.BOGUS, expires_s, self.now_s, error=error)

@@ -55,7 +55,8 @@ class Claim(msgspec.Struct, frozen=True, gc=False):
     said_s: float | None = None
 
     def at(self, now_s: float) -> "Claim | None":
-        """Return the claim with the TTLs remaining at *now_s*, None when one has expired."""
+        """Return this response with its TTLs reduced to what remains at *now_s*, or None if one has
+        expired."""
         if self.said_s is None or not self.answer + self.authority:
             return self
         age_s = max(0, int(now_s - self.said_s))

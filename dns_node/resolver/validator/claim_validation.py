@@ -25,7 +25,7 @@ from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import ANY, CNAME, DNAME, DS, NSEC, NSEC3, RRSIG, SOA
 
 
-class _Refused(Exception):
+class _BogusError(Exception):
     """The response is BOGUS; *error* says why."""
 
     def __init__(self, code: int, text: str):
@@ -41,7 +41,7 @@ class ClaimValidation:
         self._chain, self._claim = chain, claim
         self._errors: list[ExtendedError] = []
         self._proofs: dict[WireName, Proofs] = {}
-        self._beside: list[OwnedRRset] = []
+        self._extra_proofs: list[OwnedRRset] = []
         self._is_wildcard = False
         self.wildcards: list[tuple[WireName, WireName, OwnedRRset]] = []
 
@@ -49,11 +49,11 @@ class ClaimValidation:
         """Run the validation and return its result."""
         try:
             return (yield from self._evaluate())
-        except _Refused as refused:
-            self._chain.steps.append(f"bogus: {refused.error.text}")
+        except _BogusError as bogus:
+            self._chain.steps.append(f"bogus: {bogus.error.text}")
             return ValidationResult(
                 Security.BOGUS,
-                errors=(refused.error,),
+                errors=(bogus.error,),
                 rcode=self._claim.rcode,
                 steps=tuple(self._chain.steps),
             )
@@ -66,8 +66,8 @@ class ClaimValidation:
             answer.append((yield from self._positive(owned, before)))
         security = min((owned.security for owned in answer), default=Security.SECURE)
         if claim.is_open and claim.authority:
-            yield from self._delegation_beside(_end_of_aliases(claim))
-        authority = tuple(self._beside)
+            yield from self._note_insecure_target(_end_of_aliases(claim))
+        authority = tuple(self._extra_proofs)
         rcode, denial_zone = claim.rcode, None
         target = _denied_name(claim)
         if target is not None:
@@ -79,7 +79,7 @@ class ClaimValidation:
                     if proof.is_opt_out and not proof.is_too_costly:
                         # The absence of a wildcard must be proven too (RFC 5155 section 8.4).
                         text = f"nothing proves that {name_text(target)} does not exist"
-                        raise _Refused(NSEC_MISSING, text)
+                        raise _BogusError(NSEC_MISSING, text)
                     rcode = NOERROR
                 if not proof.is_opt_out:
                     denial_zone = status.zone
@@ -104,21 +104,21 @@ class ClaimValidation:
             return owned
         rrtype = owned.rrset.rrtype
         if rrtype == RRSIG:
-            return _with(owned, Security.INSECURE)  # signatures are not signed
+            return _with_security(owned, Security.INSECURE)  # signatures are not signed
         if _follows_from_dname(owned, before):
             assert before is not None
-            return _with(owned, before.security)
+            return _with_security(owned, before.security)
         is_of_parent = rrtype == DS and owned.owner != ROOT
         signer = signer_of(owned, is_of_parent=is_of_parent, preferred=self._claim.zone)
         status = yield from self._status(signer, owned.owner, is_of_parent)
         if status.security is Security.INSECURE:
-            return _with(owned, Security.INSECURE)
+            return _with_security(owned, Security.INSECURE)
         what = f"{name_text(owned.owner)} {type_text(rrtype)}"
         if signer is None:
-            raise _Refused(RRSIGS_MISSING, describe_error(RRSIGS_MISSING, what))
+            raise _BogusError(RRSIGS_MISSING, describe_error(RRSIGS_MISSING, what))
         checked = yield from self._chain.check(owned, status)
         if checked.owned is None:
-            raise _Refused(checked.error, checked.describe(what))
+            raise _BogusError(checked.error, checked.describe(what))
         if checked.wildcard is None:
             return checked.owned
         return (yield from self._expanded(checked.owned, checked.wildcard, status))
@@ -127,7 +127,7 @@ class ClaimValidation:
         self, owned: OwnedRRset, wildcard: WireName, status: ZoneStatus
     ) -> Generator[Wanted, Claim | None, OwnedRRset]:
         """Return the wildcard expansion *owned* with its security status, after checking the proof
-        that no closer name exists. Raises _Refused if that is not proven."""
+        that no closer name exists. Raises _BogusError if that is not proven."""
         proofs = yield from self._proofs_of(status)
         proof = proofs.wildcard(owned.owner, wildcard, self._chain.budget)
         if proof is None:
@@ -135,16 +135,16 @@ class ClaimValidation:
         if owned.rrset.rrtype == DNAME:
             # A DNAME cannot be expanded from a wildcard (RFC 4592 section 4.4).
             text = f"the DNAME at {name_text(owned.owner)} comes from a wildcard"
-            raise _Refused(DNSSEC_BOGUS, text)
+            raise _BogusError(DNSSEC_BOGUS, text)
         self._is_wildcard = True
-        self._beside.extend(proofs.owned)
+        self._extra_proofs.extend(proofs.owned)
         self._note(proof, status)
         if proof.is_opt_out:
-            return _with(owned, Security.INSECURE)
+            return _with_security(owned, Security.INSECURE)
         self.wildcards.append((status.zone, wildcard, owned))
         return owned
 
-    def _delegation_beside(self, target: WireName) -> Generator[Wanted, Claim | None, None]:
+    def _note_insecure_target(self, target: WireName) -> Generator[Wanted, Claim | None, None]:
         """Check whether a response with an alias also proves that its *target* is below an insecure
         delegation, and cache that. A server that hosts both zones may never send this proof
         again."""
@@ -154,7 +154,7 @@ class ClaimValidation:
             return
         proofs = yield from self._proofs_of(status)
         if self._chain.note_delegation(target, proofs):
-            self._beside.extend(proofs.owned)
+            self._extra_proofs.extend(proofs.owned)
 
     # Negative answers.
 
@@ -169,16 +169,24 @@ class ClaimValidation:
         signer = signer_of_proofs(claim.authority, target, is_of_parent=is_of_parent)
         status = yield from self._status(signer, target, is_of_parent)
         if status.security is Security.INSECURE:
-            return status, None, tuple(_with(owned, Security.INSECURE) for owned in claim.authority)
+            return (
+                status,
+                None,
+                tuple(_with_security(owned, Security.INSECURE) for owned in claim.authority),
+            )
         what = f"{name_text(target)} {type_text(qtype)}"
         if signer is None:
-            raise _Refused(RRSIGS_MISSING, describe_error(RRSIGS_MISSING, f"the denial of {what}"))
+            raise _BogusError(
+                RRSIGS_MISSING, describe_error(RRSIGS_MISSING, f"the denial of {what}")
+            )
         soa = [owned for owned in claim.authority if owned.rrset.rrtype == SOA]
         kept: list[OwnedRRset] = []
         for owned in soa[:1]:
             checked = yield from chain.check(owned, status)
             if checked.owned is None or owned.owner != status.zone:
-                raise _Refused(checked.error, checked.describe(f"the SOA in the denial of {what}"))
+                raise _BogusError(
+                    checked.error, checked.describe(f"the SOA in the denial of {what}")
+                )
             kept.append(checked.owned)
         proofs = yield from self._proofs_of(status)
         proof = proofs.absence(target, qtype, chain.budget)
@@ -187,7 +195,7 @@ class ClaimValidation:
         is_of_name = proof.absence is Absence.NAME or proof.is_too_costly
         if claim.rcode == NXDOMAIN and not is_of_name and proof.is_opt_out:
             # There may be a wildcard whose record was left out.
-            raise _Refused(DNSSEC_BOGUS, f"nothing proves that {name_text(target)} is not there")
+            raise _BogusError(DNSSEC_BOGUS, f"nothing proves that {name_text(target)} is not there")
         self._note(proof, status)
         return status, proof, (*kept, *proofs.owned)
 
@@ -197,7 +205,7 @@ class ClaimValidation:
         self, signer: WireName | None, name: WireName, is_of_parent: bool
     ) -> Generator[Wanted, Claim | None, ZoneStatus]:
         """Return the status, SECURE or INSECURE, of the zone *signer*, or of the zone that contains
-        *name* if there is no signer. Raises _Refused if that zone is BOGUS."""
+        *name* if there is no signer. Raises _BogusError if that zone is BOGUS."""
         if signer is not None:
             status = yield from self._chain.status_of(signer, is_claimed=True)
         else:
@@ -206,7 +214,7 @@ class ClaimValidation:
         if status.security is Security.BOGUS:
             error = status.error
             assert error is not None
-            raise _Refused(error.code, error.text)
+            raise _BogusError(error.code, error.text)
         if status.security is Security.INSECURE and status.error is not None:
             self._errors.append(status.error)
         return status
@@ -218,13 +226,13 @@ class ClaimValidation:
             self._proofs[status.zone] = found
         return found
 
-    def _unproved(self, proofs: Proofs, what: str) -> _Refused:
+    def _unproved(self, proofs: Proofs, what: str) -> _BogusError:
         """Return the error for *proofs* that do not show the absence of *what*."""
         if proofs.error is not None:
-            return _Refused(proofs.error, describe_error(proofs.error, f"the denial of {what}"))
+            return _BogusError(proofs.error, describe_error(proofs.error, f"the denial of {what}"))
         has_proofs = any(owned.rrset.rrtype in (NSEC, NSEC3) for owned in self._claim.authority)
         code = DNSSEC_BOGUS if has_proofs else NSEC_MISSING
-        return _Refused(code, f"nothing proves the absence of {what}")
+        return _BogusError(code, f"nothing proves the absence of {what}")
 
     def _note(self, proof: Proof, status: ZoneStatus) -> None:
         if proof.is_too_costly:
@@ -273,5 +281,5 @@ def _security_of(status: ZoneStatus, proof: Proof | None) -> Security:
     return status.security
 
 
-def _with(owned: OwnedRRset, security: Security) -> OwnedRRset:
+def _with_security(owned: OwnedRRset, security: Security) -> OwnedRRset:
     return msgspec.structs.replace(owned, security=security)

@@ -90,7 +90,7 @@ class Proofs(msgspec.Struct, frozen=True, gc=False):
 
 
 def collect(zone: WireName, checked: Iterable[OwnedRRset], error: int | None = None) -> Proofs:
-    """Return the proofs in RRsets of *zone* with good signatures.
+    """Parse *checked*, the verified NSEC and NSEC3 RRsets of *zone*, into `Proofs`.
 
     An NSEC whose owner or next name is outside the zone, an NSEC3 that is not directly below the
     apex, and RRsets with several records are ignored.

@@ -35,8 +35,8 @@ _MASK: Final = (1 << 32) - 1
 
 
 class Checked(msgspec.Struct, frozen=True, gc=False):
-    """The result of a check.  *owned* is the verified RRset, None when no signature is good;
-    *error* then says why.
+    """The result of verifying an RRset's signatures. *owned* is the verified RRset, None when no
+    signature is good; *error* then says why.
 
     *wildcard*: the RRset was expanded from this wildcard (RFC 4035 section 5.3.4).  *lacks_key*:
     the zone has no key for one of the signatures.  *limit_s*: when the signature expired, or when
@@ -98,7 +98,9 @@ def check_rrset(
     limits = budget.limits
     owner_labels = _label_count(owned.owner)
     signatures = parse_signatures(owned)
-    possible, error, lacks_key = _possible(signatures, owned, zone, keys, owner_labels, now_s)
+    possible, error, lacks_key = _select_signatures(
+        signatures, owned, zone, keys, owner_labels, now_s
+    )
     checks = failures = 0
     for signature, candidates in possible[: limits.signatures_per_rrset_max]:
         data = signed_data(signature, owned, owner_labels)
@@ -116,7 +118,7 @@ def check_rrset(
                     wildcard = wildcard_owner(owned.owner, signature.labels)
                 kept = [
                     signature,
-                    *_of_another_key(signature, possible, owned, owner_labels, budget),
+                    *_second_signature(signature, possible, owned, owner_labels, budget),
                 ]
                 return Checked(_secured(owned, kept, now_s), wildcard)
             failures += 1
@@ -125,11 +127,11 @@ def check_rrset(
 
 
 def _limit_s(signatures: Iterable[Signature], error: int, now_s: float) -> int | None:
-    """Return the expiration or inception (Unix time) that *error* is about, None for other
-    errors."""
+    """Return the Unix time at which a signature expired or becomes valid, if the extended error
+    code *error* reports one of these cases; otherwise None."""
     now = int(now_s)
     for signature in signatures:
-        if _wrong_time(signature, now_s) != error:
+        if _validity_error(signature, now_s) != error:
             continue
         if error == SIGNATURE_EXPIRED:
             return now - ((now - signature.expiration) & _MASK)
@@ -138,7 +140,7 @@ def _limit_s(signatures: Iterable[Signature], error: int, now_s: float) -> int |
     return None
 
 
-def _of_another_key(
+def _second_signature(
     good: Signature,
     possible: list[tuple[Signature, list[ZoneKey]]],
     owned: OwnedRRset,
@@ -163,7 +165,7 @@ def _of_another_key(
     return []
 
 
-def _possible(
+def _select_signatures(
     signatures: Iterable[Signature],
     owned: OwnedRRset,
     zone: WireName,
@@ -185,7 +187,7 @@ def _possible(
             if error is RRSIGS_MISSING:
                 error = DNSSEC_BOGUS
             continue
-        wrong_time = _wrong_time(signature, now_s)
+        wrong_time = _validity_error(signature, now_s)
         if wrong_time is not None:
             error = wrong_time
             continue
@@ -204,7 +206,7 @@ def _possible(
     return possible, error, lacks_key
 
 
-def _wrong_time(signature: Signature, now_s: float) -> int | None:
+def _validity_error(signature: Signature, now_s: float) -> int | None:
     """Return the extended error code if *signature* is not valid at *now_s*, otherwise None. Times
     are compared with serial number arithmetic (RFC 4034 section 3.1.5)."""
     now = int(now_s) & _MASK

@@ -34,22 +34,23 @@ class Validator:
         self.settings = settings
         self.negative_anchors = NegativeAnchors(settings.negative_anchors)
         self.anchors = Anchors(settings.trust_anchors or ROOT_ANCHORS)
-        self._knowledge = ValidatorState(
+        self._state = ValidatorState(
             Algorithms.chosen(settings.accepts_sha1),
             self.anchors,
             self.negative_anchors,
             ZoneStatusCache(),
             settings.cache.failure_ttl_s,
         )
-        self._absences = AggressiveCache(settings.limits)
+        self._aggressive_cache = AggressiveCache(settings.limits)
 
     def validate(self, claim: Claim, budget: Budget, now_s: float) -> Validation:
-        """Return the validation of *claim*."""
+        """Validate the response *claim*. This generator yields a request for each DS or DNSKEY
+        RRset that it needs, and returns the result."""
         if not self.settings.validates:
             return ValidationResult(
                 Security.INDETERMINATE, claim.answer, claim.authority, rcode=claim.rcode
             )
-        chain = ChainOfTrust(self._knowledge, budget, now_s)
+        chain = ChainOfTrust(self._state, budget, now_s)
         validation = ClaimValidation(chain, claim)
         validated = yield from validation.result()
         if self.settings.synthesizes and validated.security is Security.SECURE:
@@ -60,9 +61,9 @@ class Validator:
         self, validation: ClaimValidation, validated: ValidationResult, now_s: float
     ) -> None:
         for zone, wildcard, owned in validation.wildcards:
-            self._absences.learn(zone, validated.authority, [(wildcard, owned)], now_s)
+            self._aggressive_cache.learn(zone, validated.authority, [(wildcard, owned)], now_s)
         if validated.denial_zone is not None:
-            self._absences.learn(validated.denial_zone, validated.authority, (), now_s)
+            self._aggressive_cache.learn(validated.denial_zone, validated.authority, (), now_s)
 
     def synthesize(
         self, question: Question, now_s: float, route: WireName = ROOT
@@ -70,11 +71,11 @@ class Validator:
         """Return the answer to *question* from cached proofs (RFC 8198), None when they prove
         nothing.
 
-        Proofs of zones above *route* do not count (`Delegations.route`).
+        Proofs from above *route*, the forwarded or stub zone that contains the name, are ignored.
         """
         if self.negative_anchors.closest(question.qname, now_s) is not None:
             return None
-        return self._absences.synthesize(question, now_s, route)
+        return self._aggressive_cache.synthesize(question, now_s, route)
 
     def security_of(self, zone: WireName, now_s: float) -> Security | None:
         """Return the security status of *zone* if it is known without a query, else None.
@@ -89,7 +90,7 @@ class Validator:
         negative = self.negative_anchors.closest(zone, now_s)
         if negative is not None and len(negative) >= len(anchor):
             return Security.INSECURE
-        status = self._knowledge.zone_statuses.find(zone, now_s)
+        status = self._state.zone_statuses.find(zone, now_s)
         return None if status is None else status.security
 
     def settled_status(self, zone: WireName, now_s: float) -> ZoneStatus | None:
@@ -103,7 +104,7 @@ class Validator:
         ends_s = self.negative_anchors.ends_s(zone, now_s)
         if ends_s is not None and security is Security.INSECURE:
             return ZoneStatus(zone, Security.INSECURE, ends_s, now_s)
-        return self._knowledge.zone_statuses.find(zone, now_s)
+        return self._state.zone_statuses.find(zone, now_s)
 
     def explain(self, name: WireName, now_s: float) -> tuple[str, ...]:
         """Return the known status of the zones at and above *name*, from the top down, as lines for
@@ -118,7 +119,7 @@ class Validator:
         for zone in reversed(tuple(ancestors(name))):
             if zone == negative:
                 lines.append(f"negative trust anchor {name_text(zone)}")
-            status = self._knowledge.zone_statuses.find(zone, now_s)
+            status = self._state.zone_statuses.find(zone, now_s)
             if status is None or len(zone) < len(anchor):
                 continue
             left_s = int(status.expires_s - now_s)
@@ -141,19 +142,19 @@ class Validator:
         for zone in self.anchors.due(now_s):
             # Schedule a retry first. A successful refresh replaces it with the regular interval.
             self.anchors.failed(zone, now_s)
-            chain = ChainOfTrust(self._knowledge, budget, now_s)
+            chain = ChainOfTrust(self._state, budget, now_s)
             yield from chain.refresh_anchor(zone)
 
     def anchor_rows(self) -> tuple[Row, ...]:
         """Return the state of the trust anchors that has to survive a restart."""
-        self._knowledge.anchors_changed = False
+        self._state.anchors_changed = False
         return self.anchors.rows()
 
     @property
     def has_changed_anchors(self) -> bool:
         """Whether the persistent trust anchor state has changed since the last call of
         `anchor_rows`."""
-        return self._knowledge.anchors_changed
+        return self._state.anchors_changed
 
     def load_anchor_rows(self, rows: Iterable[Row]) -> None:
         """Restore the state of the trust anchors from an earlier run."""
@@ -162,21 +163,21 @@ class Validator:
     def forget_bogus(self, zone: WireName, now_s: float) -> None:
         """Remove the cached status of *zone* if it is BOGUS, so that the zone is validated again.
         Called when a new referral arrives or the servers have recovered."""
-        status = self._knowledge.zone_statuses.find(zone, now_s)
+        status = self._state.zone_statuses.find(zone, now_s)
         if status is not None and status.security is Security.BOGUS:
-            self._knowledge.zone_statuses.forget(zone)
+            self._state.zone_statuses.forget(zone)
 
     def flush(self, apex: WireName | None = None) -> None:
         """Remove the cached status and proofs of the zones at and below *apex*, or of all zones if
         *apex* is None."""
-        self._knowledge.zone_statuses.flush(apex)
-        self._absences.flush(apex)
+        self._state.zone_statuses.flush(apex)
+        self._aggressive_cache.flush(apex)
 
     def sweep(self, now_s: float, entries_max: int) -> int:
         """Check up to *entries_max* entries of each cache and remove the expired ones; return the
         number removed."""
-        gone = self._absences.sweep(now_s, entries_max)
-        return gone + self._knowledge.zone_statuses.sweep(now_s, entries_max)
+        gone = self._aggressive_cache.sweep(now_s, entries_max)
+        return gone + self._state.zone_statuses.sweep(now_s, entries_max)
 
 
 def _tags(keys: Iterable[ZoneKey | DsRecord]) -> str:

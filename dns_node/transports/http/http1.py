@@ -62,7 +62,7 @@ class Http1(Generic[R]):
     def _begin_exchange(self) -> None:
         self._h11 = h11.Connection(h11.SERVER, max_incomplete_event_size=HEAD_OCTETS_MAX - 1)
         self._head_octets = 0
-        """How much of the buffer h11 has seen while the head is incomplete."""
+        """The number of buffered octets already passed to h11 while the headers are incomplete."""
         self._request: R | None = None
         self._is_waiting = self._is_head = self._is_last = False
 
@@ -73,7 +73,7 @@ class Http1(Generic[R]):
 
     @property
     def is_in_head(self) -> bool:
-        """Whether a request has begun, and its fields are not complete."""
+        """Whether part of a request has arrived, but not yet all of its headers."""
         return bool(self._buffer) and self._request is None
 
     def receive(self, octets: bytes) -> None:

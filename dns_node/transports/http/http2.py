@@ -61,7 +61,7 @@ _PING, _GOAWAY, _WINDOW_UPDATE, _CONTINUATION = 6, 7, 8, 9
 _END_STREAM, _ACK, _END_HEADERS, _PADDED, _HAS_PRIORITY = 0x01, 0x01, 0x04, 0x08, 0x20
 
 _NO_ERROR, _PROTOCOL, _INTERNAL, _FLOW_CONTROL, _FRAME_SIZE = 0x00, 0x01, 0x02, 0x03, 0x06
-_STREAM_CLOSED, _REFUSED_STREAM, _COMPRESSION, _CALM = 0x05, 0x07, 0x09, 0x0B
+_STREAM_CLOSED, _REFUSED_STREAM, _COMPRESSION, _ENHANCE_YOUR_CALM = 0x05, 0x07, 0x09, 0x0B
 _HEADER_TABLE_SIZE, _ENABLE_PUSH, _INITIAL_WINDOW_SIZE, _MAX_FRAME_SIZE = 1, 2, 4, 5
 
 _SETTING_RANGES: Final = {
@@ -75,7 +75,7 @@ _FIXED_SIZES: Final = {_PRIORITY: 5, _RST_STREAM: 4, _PING: 8, _WINDOW_UPDATE: 4
 _EMPTY_TABLE: Final = b"\x20"
 """Sets the size of the client's dynamic table to 0 (RFC 7541 section 6.3)."""
 
-_NAMES: Final = {name: place for place, (name, _) in reversed([*enumerate(STATIC_FIELDS, 1)])}
+_NAMES: Final = {name: index for index, (name, _) in reversed([*enumerate(STATIC_FIELDS, 1)])}
 """The index of each header name in the static table (RFC 7541 appendix A)."""
 
 
@@ -143,8 +143,8 @@ class Http2(Generic[R]):
         """Process data received from the client."""
         self._buffer += octets
         try:
-            if self._has_preface or self._take_preface():
-                self._take_frames()
+            if self._has_preface or self._read_preface():
+                self._parse_frames()
         except _ConnectionError as error:
             self.end(error.code)
         except HeaderError:
@@ -171,22 +171,22 @@ class Http2(Generic[R]):
             self._output.append(_frame(_GOAWAY, 0, 0, last + code.to_bytes(4, "big")))
 
     def is_blocked(self, stream: int) -> bool:
-        """Return whether a part of a response waits for the client's window."""
+        """Return whether response data on *stream* is blocked by flow control."""
         return stream in self._sending and bool(self._sending[stream][0])
 
     # Responses
 
     def respond(self, stream: int, response: HttpResponse) -> None:
         """Send *response* on *stream*, unless the client has reset the stream."""
-        if (grown := self._waiting.pop(stream, None)) is None:
+        if (increment := self._waiting.pop(stream, None)) is None:
             return
         self._resets = max(0, self._resets - 1)
         body = b"" if self._heads and self._take_is_head(stream) else response.body
         if self.blocked_octets + len(body) > self._blocked_octets_max:
-            self._reset(stream, _CALM)
+            self._reset(stream, _ENHANCE_YOUR_CALM)
             return
         head = self._compose_head(stream, response, len(response.body), is_end=not body)
-        window = self._first_window + grown
+        window = self._first_window + increment
         if 0 < len(body) <= min(_FRAME_OCTETS_MAX, window, self._window):
             self._window -= len(body)
             self._output.append(head + _frame(_DATA, _END_STREAM, stream, body))
@@ -207,13 +207,13 @@ class Http2(Generic[R]):
     def start(self, stream: int, response: HttpResponse, size_octets: int | None) -> None:
         """Send the head of a response whose body of *size_octets* (None if unknown) follows through
         `send`. For a HEAD request, this completes the response."""
-        if (grown := self._waiting.pop(stream, None)) is None:
+        if (increment := self._waiting.pop(stream, None)) is None:
             return
         self._resets = max(0, self._resets - 1)
         is_head = self._take_is_head(stream)
         self._output.append(self._compose_head(stream, response, size_octets, is_end=is_head))
         if not is_head:
-            self._sending[stream] = b"", self._first_window + grown, False
+            self._sending[stream] = b"", self._first_window + increment, False
 
     def send(self, stream: int, octets: bytes, *, is_last: bool = False) -> None:
         """Send part of a response body, unless the client has reset the stream."""
@@ -250,7 +250,7 @@ class Http2(Generic[R]):
 
     # Frames of the client
 
-    def _take_preface(self) -> bool:
+    def _read_preface(self) -> bool:
         start = bytes(self._buffer[: len(PREFACE)])
         if not PREFACE.startswith(start):
             raise _ConnectionError(_PROTOCOL)
@@ -260,7 +260,7 @@ class Http2(Generic[R]):
         self._has_preface = True
         return True
 
-    def _take_frames(self) -> None:
+    def _parse_frames(self) -> None:
         octets, at = bytes(self._buffer), 0
         try:
             while len(octets) - at >= _HEAD_OCTETS and not self.is_over:
@@ -273,14 +273,14 @@ class Http2(Generic[R]):
                 kind, flags = octets[at + 3], octets[at + 4]
                 stream = int.from_bytes(octets[at + 5 : begin], "big") & _WINDOW_OCTETS_MAX
                 at = end
-                self._take_frame(kind, flags, stream, octets[begin:end])
+                self._on_frame(kind, flags, stream, octets[begin:end])
         finally:
             del self._buffer[:at]
 
-    def _take_frame(self, kind: int, flags: int, stream: int, payload: bytes) -> None:
+    def _on_frame(self, kind: int, flags: int, stream: int, payload: bytes) -> None:
         self._unproductive += 1
         if self._unproductive > UNPRODUCTIVE_MAX:
-            raise _ConnectionError(_CALM)
+            raise _ConnectionError(_ENHANCE_YOUR_CALM)
         if (self._block is not None) != (kind == _CONTINUATION):
             raise _ConnectionError(_PROTOCOL)  # a block of headers is not interrupted
         if not self._has_settings and kind != _SETTINGS:
@@ -288,18 +288,18 @@ class Http2(Generic[R]):
         if kind == _HEADERS:
             if flags & (_PADDED | _HAS_PRIORITY):
                 payload = _without_priority(flags, _without_padding(flags, payload))
-            self._take_block(flags, stream, flags & _END_STREAM, payload)
+            self._on_header_block(flags, stream, flags & _END_STREAM, payload)
         elif kind == _DATA:
-            self._take_data(flags, stream, payload)
+            self._on_data(flags, stream, payload)
         elif self._block is not None:  # a CONTINUATION
             begun, is_end, block = self._block
             if begun != stream:
                 raise _ConnectionError(_PROTOCOL)
-            self._take_block(flags, stream, is_end, block + payload)
+            self._on_header_block(flags, stream, is_end, block + payload)
         else:
-            self._take_control_frame(kind, flags, stream, payload)
+            self._on_control_frame(kind, flags, stream, payload)
 
-    def _take_control_frame(self, kind: int, flags: int, stream: int, payload: bytes) -> None:
+    def _on_control_frame(self, kind: int, flags: int, stream: int, payload: bytes) -> None:
         """Handle a frame that is not part of a request. Unknown types are ignored (section 5.5)."""
         is_misplaced = kind in ((_SETTINGS, _PING, _GOAWAY) if stream else (_PRIORITY, _RST_STREAM))
         is_idle = stream > self._last or (stream > 0 and not stream & 1)
@@ -310,18 +310,18 @@ class Http2(Generic[R]):
         if is_idle and kind in (_WINDOW_UPDATE, _RST_STREAM):
             raise _ConnectionError(_PROTOCOL)  # section 5.1
         if kind == _WINDOW_UPDATE:
-            self._take_window(stream, payload)
+            self._on_window_update(stream, payload)
         elif kind == _RST_STREAM:
-            self._take_reset(stream)
+            self._on_reset(stream)
         elif kind == _SETTINGS:
-            self._take_settings(flags, payload)
+            self._on_settings(flags, payload)
         elif kind == _PING and not flags & _ACK:
             self._output.append(_frame(_PING, _ACK, 0, payload))
 
-    def _take_block(self, flags: int, stream: int, is_end: int, block: bytes) -> None:
+    def _on_header_block(self, flags: int, stream: int, is_end: int, block: bytes) -> None:
         """Handle a header block or a fragment of one: a request's headers or its trailers."""
         if len(block) > _BLOCK_OCTETS_MAX:
-            raise _ConnectionError(_CALM)
+            raise _ConnectionError(_ENHANCE_YOUR_CALM)
         if not flags & _END_HEADERS:
             self._block = stream, is_end, block
             return
@@ -336,13 +336,13 @@ class Http2(Generic[R]):
             is_open = stream in self._waiting or stream in self._sending
             if not is_open and b":method" in dict(fields):
                 raise _ConnectionError(_PROTOCOL)  # Stream numbers must grow (section 5.1.1).
-            self._take_late_frame(stream)
+            self._on_late_frame(stream)
         elif is_end and not any(name.startswith(b":") for name, _ in fields):
             self._end_request(stream)
         else:
             self._cancel(stream, _PROTOCOL)  # Not valid trailers (section 8.1).
 
-    def _take_late_frame(self, stream: int) -> None:
+    def _on_late_frame(self, stream: int) -> None:
         """Handle HEADERS or DATA after the end of a request (section 5.1). On a closed stream the
         frame is ignored: it may have been in transit when the request was refused."""
         if stream in self._waiting or stream in self._sending:
@@ -384,13 +384,13 @@ class Http2(Generic[R]):
             if b"expect" in found and awaits_continue(found):
                 self._output.append(self._frame_block(stream, _compose_block(100, ()), False))
 
-    def _take_data(self, flags: int, stream: int, payload: bytes) -> None:
+    def _on_data(self, flags: int, stream: int, payload: bytes) -> None:
         if not stream & 1 or stream > self._last:
             raise _ConnectionError(_PROTOCOL)
         request = self._incoming.get(stream)
         if request is None:
             self._free(len(payload))
-            self._take_late_frame(stream)
+            self._on_late_frame(stream)
             return
         if self._kept_octets + len(payload) > BODIES_OCTETS_MAX:
             raise _ConnectionError(_FLOW_CONTROL)
@@ -417,8 +417,8 @@ class Http2(Generic[R]):
         elif payload:
             if data and not is_kept:
                 self._unproductive -= 1
-            grown = len(payload).to_bytes(4, "big")
-            self._output.append(_frame(_WINDOW_UPDATE, 0, stream, grown))
+            increment = len(payload).to_bytes(4, "big")
+            self._output.append(_frame(_WINDOW_UPDATE, 0, stream, increment))
 
     def _end_request(self, stream: int) -> None:
         if self._left_octets.get(stream):
@@ -444,9 +444,9 @@ class Http2(Generic[R]):
         """Reset a stream with the error *code*. This counts toward `RESETS_MAX`, since a client can
         provoke errors as cheaply as it can send resets."""
         self._reset(stream, code)
-        self._take_reset(stream)
+        self._on_reset(stream)
 
-    def _take_reset(self, stream: int) -> None:
+    def _on_reset(self, stream: int) -> None:
         is_waiting = stream in self._waiting
         if self._lose is not None and (is_waiting or stream in self._sending):
             self._lose(stream)
@@ -454,7 +454,7 @@ class Http2(Generic[R]):
         if is_waiting:
             self._resets += 1
             if self._resets > RESETS_MAX and not self.is_over:
-                raise _ConnectionError(_CALM)
+                raise _ConnectionError(_ENHANCE_YOUR_CALM)
 
     def _forget(self, stream: int) -> None:
         self._incoming.pop(stream, None)
@@ -463,7 +463,7 @@ class Http2(Generic[R]):
         self._heads.discard(stream)
         self.blocked_octets -= len(self._sending.pop(stream, (b"",))[0])
 
-    def _take_settings(self, flags: int, payload: bytes) -> None:
+    def _on_settings(self, flags: int, payload: bytes) -> None:
         if len(payload) % 6 or (flags & _ACK and payload):
             raise _ConnectionError(_FRAME_SIZE)
         if flags & _ACK:
@@ -480,28 +480,28 @@ class Http2(Generic[R]):
                 size = value
             elif name == _HEADER_TABLE_SIZE and value < TABLE_OCTETS_MAX:
                 self._table_update = _EMPTY_TABLE  # Responses never use that table.
-        grown, self._first_window = size - self._first_window, size
-        if grown:
+        increment, self._first_window = size - self._first_window, size
+        if increment:
             for stream, (rest, window, is_last) in self._sending.items():
-                self._sending[stream] = rest, window + grown, is_last
+                self._sending[stream] = rest, window + increment, is_last
         self._output.append(_frame(_SETTINGS, _ACK, 0, b""))
         self._send_blocked()
 
-    def _take_window(self, stream: int, payload: bytes) -> None:
-        grown = int.from_bytes(payload, "big") & _WINDOW_OCTETS_MAX
-        if not grown:
+    def _on_window_update(self, stream: int, payload: bytes) -> None:
+        increment = int.from_bytes(payload, "big") & _WINDOW_OCTETS_MAX
+        if not increment:
             raise _ConnectionError(_PROTOCOL)
         window = 0
         if not stream:
-            self._window += grown
+            self._window += increment
             if self._window > _WINDOW_OCTETS_MAX:
                 raise _ConnectionError(_FLOW_CONTROL)
         elif stream in self._sending:
             rest, window, is_last = self._sending[stream]
-            window += grown
+            window += increment
             self._sending[stream] = rest, window, is_last
         elif stream in self._waiting:
-            self._waiting[stream] += grown
+            self._waiting[stream] += increment
             window = self._first_window + self._waiting[stream]
         if window > _WINDOW_OCTETS_MAX:
             self._cancel(stream, _FLOW_CONTROL)  # section 6.9.1
@@ -565,9 +565,9 @@ def _compose_block(status: int, fields: tuple[Field, ...]) -> bytes:
     parts = [b"\x88" if status == 200 else b"\x08\x03%d" % status]
     for name, value in fields:
         name = name.lower()
-        place = _NAMES.get(name, 0)
-        parts.append(bytes((place,)) if place < 15 else bytes((15, place - 15)))
-        parts += ([] if place else [_text(name)]) + [_text(value)]
+        index = _NAMES.get(name, 0)
+        parts.append(bytes((index,)) if index < 15 else bytes((15, index - 15)))
+        parts += ([] if index else [_text(name)]) + [_text(value)]
     return b"".join(parts)
 
 

@@ -7,7 +7,7 @@ from dns_node.transports.http.http1 import Http1
 from dns_node.transports.http.http2 import BLOCKED_OCTETS_MAX, PREFACE, Http2
 from dns_node.transports.http.messages import Begin, R
 
-_CHOICE: Final = PREFACE[:3]
+_HTTP2_PREFIX: Final = PREFACE[:3]
 """The start of the HTTP/2 preface; no HTTP/1.1 method in use begins with these octets."""
 
 Server = Http1[R] | Http2[R]
@@ -15,13 +15,13 @@ Server = Http1[R] | Http2[R]
 
 
 def begin_server(
-    beginning: bytes,
+    first_octets: bytes,
     begin: Begin[R],
     lose: Callable[[int], object] | None = None,
     blocked_octets_max: int = BLOCKED_OCTETS_MAX,
 ) -> Server[R] | None:
-    """Return an HTTP/1.1 or HTTP/2 server for a connection whose first octets are *beginning*, or
-    None if more are needed to decide."""
-    if beginning.startswith(_CHOICE):
+    """Return an HTTP/1.1 or HTTP/2 server for a connection whose first octets are *first_octets*,
+    or None if more are needed to decide."""
+    if first_octets.startswith(_HTTP2_PREFIX):
         return Http2(begin, lose, blocked_octets_max)
-    return None if _CHOICE.startswith(beginning) else Http1(begin)
+    return None if _HTTP2_PREFIX.startswith(first_octets) else Http1(begin)
