@@ -36,7 +36,7 @@ from dns_node.transports.source_addresses import Sources
 
 NICENESS: Final = 5
 """Lowers this process's priority below that of the DNS workers."""
-TURN_S: Final = 0.3
+POLL_S: Final = 0.3
 STORE_S: Final = 2.0
 
 _log = logging.getLogger("dns_node.backends")
@@ -97,7 +97,7 @@ def _run(start: dict[str, Any], channel: socket.socket) -> None:
             time.sleep(STORE_S)
         for state in tuple(unsent):  # The node was too busy to read.
             send(state)
-        time.sleep(TURN_S)
+        time.sleep(POLL_S)
 
 
 def main() -> int:

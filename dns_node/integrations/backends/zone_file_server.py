@@ -30,7 +30,7 @@ RECORDS_PER_S: Final = 20_000
 per `RECORDS_PER_S` records."""
 RELOADED_ONE_BY_ONE: Final = 20
 """Maximum number of zones to reload individually; for more, one command reloads all zones."""
-LOOK_S: Final = 0.05
+POLL_S: Final = 0.05
 
 
 class ZoneFileServer(Target):
@@ -160,7 +160,7 @@ class ZoneFileServer(Target):
             }
             if not waiting or time.monotonic() > until_s:
                 break
-            time.sleep(LOOK_S)
+            time.sleep(POLL_S)
         if waiting and not served:
             raise TargetError(self._describe_unreachable(), is_away=True)
         return {name: self._describe(serial, served.get(name)) for name, serial in waiting.items()}

@@ -27,7 +27,7 @@ _NO_RIGHT: Final = "allow notify on invalid"
 """A rule that allows nothing useful, for a key that only selects a view: every account needs a
 rule."""
 _ZONES: Final = re.compile(r" on .*?(?= names | types | from |$)")
-_ODD: Final = re.compile(r"""[\s,;"'`$\\]""")
+_UNSAFE: Final = re.compile(r"""[\s,;"'`$\\]""")
 """Characters that separate words in a rule or are special to a shell. A name containing them could
 inject extra rights into a rule, or a command into a line that the operator is meant to paste."""
 
@@ -112,7 +112,7 @@ def take_rights(
         return
     are_all = node.zone_names() <= {name_text(zone.apex) for zone in zones}
     rules = rules_by_key(zones, are_all=are_all)
-    yield from _take_addresses(node, rules.pop("", ()))
+    yield from _import_address_rules(node, rules.pop("", ()))
     known = node.accounts()
     rules |= {key: (_NO_RIGHT,) for key in of_views if key not in rules and key not in known}
     for name in of_views if lacks_views else ():
@@ -123,7 +123,7 @@ def take_rights(
         before = known.get(name, ())
         if new := _new_rules(wanted, before):
             all_rules = (*before, *new)
-            yield _take_key(node, name, keys.get(name), all_rules, is_known=name in known)
+            yield _import_key(node, name, keys.get(name), all_rules, is_known=name in known)
 
 
 def _is_plain(zone: ConfiguredZone, grant: Grant) -> bool:
@@ -131,7 +131,7 @@ def _is_plain(zone: ConfiguredZone, grant: Grant) -> bool:
     separators or shell characters."""
     words = name_text(zone.apex), *grant.names, *grant.types, *grant.networks
     is_key_plain = not grant.key or is_key_text(spell_key(grant.key))
-    return is_key_plain and not any(map(_ODD.search, words))
+    return is_key_plain and not any(map(_UNSAFE.search, words))
 
 
 def _new_rules(wanted: Iterable[str], known: Collection[str]) -> list[str]:
@@ -140,7 +140,7 @@ def _new_rules(wanted: Iterable[str], known: Collection[str]) -> list[str]:
     return [rule for rule in wanted if rule not in known and _ZONES.sub("", rule) not in known]
 
 
-def _take_key(
+def _import_key(
     node: RunningNode,
     name: str,
     key: TsigKeyText | None,
@@ -156,7 +156,7 @@ def _take_key(
         why += f'dns-node ctl ACCOUNT {shlex.quote(name)} "{text}" adds the others'
     elif key is None:
         why = "the configuration does not have its secret"
-    elif _ODD.search(f"{key.algorithm}{key.secret}"):
+    elif _UNSAFE.search(f"{key.algorithm}{key.secret}"):
         why = "its secret is not in Base64"
     elif len(text) > RULES_OCTETS_MAX:
         why = "it has rights to too many single zones; make the account yourself, with a pattern"
@@ -171,7 +171,7 @@ def _take_key(
     return f"Key {name} not taken over: {why}." if why else f"Key {name} may: {text}"
 
 
-def _take_addresses(node: RunningNode, rules: Sequence[str]) -> Iterator[str]:
+def _import_address_rules(node: RunningNode, rules: Sequence[str]) -> Iterator[str]:
     """Add the address-based *rules* to `transfers.rules`, and yield the lines to print. Update
     rules are skipped, because source addresses can be spoofed."""
     before = node.setting(SETTING).value

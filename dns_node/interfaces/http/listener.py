@@ -124,12 +124,12 @@ async def _send_parts(
     """Send *head*, then stream *octets* at the rate that the client reads them."""
     http, stream, is_head = connection.http, request.stream, request.method == "HEAD"
     http.start(stream, head, size_octets)
-    is_whole, is_patient = is_head, size_octets is not None
+    is_whole, is_download = is_head, size_octets is not None
     try:
         if not is_head:
             connection.flush()
             async for part in octets:
-                if not await connection.has_room(request, STUCK_S if is_patient else LATE_S):
+                if not await connection.has_room(request, STUCK_S if is_download else LATE_S):
                     break
                 http.send(stream, part)
                 connection.flush()
@@ -141,7 +141,7 @@ async def _send_parts(
         await octets.aclose()
     if request.is_lost:
         return
-    if is_patient and not is_whole:
+    if is_download and not is_whole:
         request.cut()
         return
     if not is_head:

@@ -22,18 +22,18 @@ class Searches:
 
     async def run(self, account: str, search: Callable[[], Awaitable[Any]]) -> Any:
         """Run *search* once a slot is free. Raises ActionError if *account* has too many queued."""
-        turns = self._semaphores.setdefault(account, DeferredSemaphore(AT_ONCE))
+        semaphore = self._semaphores.setdefault(account, DeferredSemaphore(AT_ONCE))
         self._semaphores.move_to_end(account)
-        if len(turns.waiting) >= WAITING_MAX:
+        if len(semaphore.waiting) >= WAITING_MAX:
             what = "This account has too many expensive requests queued."
             raise ActionError.of(
                 Code.RATE_LIMITED, what, "Try again when one of them has finished."
             )
-        await turns.acquire()
+        await semaphore.acquire()
         try:
             return await search()
         finally:
-            turns.release()
+            semaphore.release()
             for name, known in list(self._semaphores.items())[:-ACCOUNTS_KEPT]:
                 if known.tokens == known.limit and not known.waiting:
                     del self._semaphores[name]

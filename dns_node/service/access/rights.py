@@ -70,8 +70,8 @@ def authorize(
     for number, operation in enumerate(operations, 1):
         parts: Sequence[Operation] = (operation,)
         missing = find_missing(operation)
-        if missing and _is_of_whole_name(operation) and actor.may_some_type(missing, now_ms):
-            parts = _name_types(snapshot, operation, made)
+        if missing and _affects_whole_name(operation) and actor.may_some_type(missing, now_ms):
+            parts = _split_by_type(snapshot, operation, made)
             missing = next(filter(None, map(find_missing, parts)), None)
         if not missing and isinstance(operation, InView):
             missing = next(
@@ -86,12 +86,12 @@ def authorize(
     return Authorization(tuple(problems), tuple(made), tuple(authorization.conditions.values()))
 
 
-def _is_of_whole_name(operation: Operation) -> TypeGuard[Remove | InView | Hide]:
+def _affects_whole_name(operation: Operation) -> TypeGuard[Remove | InView | Hide]:
     edit = operation.edit if isinstance(operation, InView) else operation
     return isinstance(edit, Remove | Hide) and edit.rrtype == ANY
 
 
-def _name_types(
+def _split_by_type(
     snapshot: StoreSnapshot, removal: Remove | InView | Hide, before: Sequence[Operation]
 ) -> Sequence[Operation]:
     """Split the *removal* of all records at a name into one removal per record type. The types

@@ -113,8 +113,8 @@ def prepare(
 
     A mass deletion is refused unless it is forced. Raises InputError for an invalid request.
     """
-    actor, assumed = _as_it_is_now(snapshot, actor)
-    asked, meta, validation = _find_edits(snapshot, request), snapshot.meta(), given.validation
+    actor, assumed = _refresh_actor(snapshot, actor)
+    asked, meta, validation = _edits_for(snapshot, request), snapshot.meta(), given.validation
     edits = _for_schema(snapshot, asked, meta.schema)
     if not edits.operations and (asked.operations or isinstance(request, BringBack)):
         return Done(snapshot.revision(), has_changed=False)
@@ -154,7 +154,7 @@ def prepare(
         return command
     for guard in validation.command_guards:
         guard(change, command)
-    if (answer := _try_out(change, command, validation)) is not None:
+    if (answer := _simulate(change, command, validation)) is not None:
         return answer
     if not meta.cluster_uuid:
         # The first command of all fixes the cluster and its members.
@@ -224,7 +224,7 @@ def _sign(
     return sign_overlays(snapshot, signed, keys, now_ms // 1000)
 
 
-def _try_out(change: PendingChange, command: Command, validation: Validation) -> Answer | None:
+def _simulate(change: PendingChange, command: Command, validation: Validation) -> Answer | None:
     """Simulate *command* if needed to answer a dry run or detect a mass deletion. Return the dry
     run's result or the refusal, or None if the command should be proposed."""
     snapshot, edits, options = change.snapshot, change.edits, change.options
@@ -276,7 +276,7 @@ def _unforced(problem: Problem) -> Refused:
     return Refused(Code.NEEDS_FORCE, (problem,))
 
 
-def _as_it_is_now(snapshot: LmdbSnapshot, actor: Actor) -> tuple[Actor, tuple[Precondition, ...]]:
+def _refresh_actor(snapshot: LmdbSnapshot, actor: Actor) -> tuple[Actor, tuple[Precondition, ...]]:
     """Return *actor* with the current rules of its account, and a precondition that they stay
     unchanged. The actor gets no rules if the account was deleted or its token or password
     changed."""
@@ -294,20 +294,20 @@ def _as_it_is_now(snapshot: LmdbSnapshot, actor: Actor) -> tuple[Actor, tuple[Pr
     return actor if rules == actor.rules else replace(actor, rules=rules), (condition,)
 
 
-def _find_edits(snapshot: LmdbSnapshot, request: Edits | Undo | BringBack) -> Edits:
+def _edits_for(snapshot: LmdbSnapshot, request: Edits | Undo | BringBack) -> Edits:
     """Return the edits for *request*. Raises InputError if a revision can't be undone or there are
     too many edits."""
     if isinstance(request, Undo):
         operations, preconditions = undo_command_parts(snapshot, request.revision)
         return Edits(operations, preconditions, f"undo of revision {request.revision}")
-    edits = _find_way_back(snapshot, request) if isinstance(request, BringBack) else request
+    edits = _restore_edits(snapshot, request) if isinstance(request, BringBack) else request
     if len(edits.operations) > EDITS_MAX:
         what = f"one change can have {EDITS_MAX:,} edits at most."
         raise InputError([Problem("", what, "Make several changes, or load a zone file.")])
     return edits
 
 
-def _find_way_back(snapshot: LmdbSnapshot, request: BringBack) -> Edits:
+def _restore_edits(snapshot: LmdbSnapshot, request: BringBack) -> Edits:
     revision = request.moment
     if isinstance(revision, datetime):
         revision = revision_at(snapshot, int(revision.timestamp() * 1000))

@@ -90,10 +90,10 @@ from dns_node.wire.rrset import WireName
 
 reactor: Any = _reactor
 
-BEGINNING_S: Final = 5.0
+STARTUP_WAIT_S: Final = 5.0
 """Maximum wait for the cluster to form and for voters to receive its keys. This is enough if all
 nodes are running."""
-LOOK_S: Final = 0.05
+POLL_S: Final = 0.05
 
 IDS_AT_ONCE: Final = 64
 QUICK_ROW_OCTETS: Final = 16_384
@@ -117,7 +117,7 @@ class FindKnown(Protocol):
         ...
 
 
-async def _know_nothing(apexes: Collection[WireName], *, is_needed: bool) -> Known:
+async def _no_known_domains(apexes: Collection[WireName], *, is_needed: bool) -> Known:
     return {}
 
 
@@ -162,7 +162,7 @@ class ReplicatedStore:
         *,
         keys: Callable[[], Mapping[str, bytes]] = dict,
         awaits_keys: Callable[[], bool] = lambda: False,
-        find_known: FindKnown = _know_nothing,
+        find_known: FindKnown = _no_known_domains,
         is_mute: Callable[[str], bool] = lambda node: False,
         host: Host = Host(),  # noqa: B008 - It is immutable.
     ):
@@ -207,14 +207,14 @@ class ReplicatedStore:
         """Wait until the cluster has formed and, if *with_keys*, this node has the cluster keys, so
         that requests just after startup don't fail.
 
-        Returns after at most `BEGINNING_S` regardless; the request is then refused with the reason.
+        Returns after at most `STARTUP_WAIT_S`; the request is then refused with the reason.
         Raises StoreError while the store is closed.
         """
-        until_s = reactor.seconds() + BEGINNING_S
-        while self._is_beginning(with_keys) and reactor.seconds() < until_s:
-            await deferLater(reactor, LOOK_S)
+        until_s = reactor.seconds() + STARTUP_WAIT_S
+        while self._is_starting(with_keys) and reactor.seconds() < until_s:
+            await deferLater(reactor, POLL_S)
 
-    def _is_beginning(self, with_keys: bool) -> bool:
+    def _is_starting(self, with_keys: bool) -> bool:
         self._has_begun = self._has_begun or self.is_formed()
         return not self._has_begun or (with_keys and self._awaits_keys())
 
