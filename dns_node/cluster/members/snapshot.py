@@ -19,7 +19,6 @@ from twisted.internet.task import deferLater
 from twisted.internet.threads import deferToThreadPool
 from twisted.logger import Logger
 
-from dns_node.cluster.members.sending_rate import SendingRate
 from dns_node.cluster.members.side_channel import ChannelClosedError, SideChannel
 from dns_node.cluster.members.snapshot_messages import (
     CHUNK_OCTETS,
@@ -34,7 +33,7 @@ from dns_node.cluster.members.snapshot_messages import (
     parse_snapshot_message,
 )
 from dns_node.diagnostics.errors import StoreError, WireError
-from dns_node.store.private_files import make_directory, write_file
+from dns_node.store.private_files import make_directory, sync_directory, write_file
 
 FILE_NAME = "data.mdb"
 COPIES_MAX = 2
@@ -49,6 +48,22 @@ INSTALL_TIMEOUT_S = 300.0
 TRY_AGAIN_S = 1.0
 
 log = Logger(namespace="dns_node.members.snapshot")
+
+
+class SendingRate:
+    """Paces all of a node's transfers so that together they stay within one rate limit."""
+
+    def __init__(self) -> None:
+        self._free_at_s = float("-inf")
+
+    def wait_s(self, size_octets: int, octets_per_s: int, now_s: float) -> float:
+        """Return how long a transfer that sends *size_octets* at *now_s* must wait before it sends
+        more.  0 octets per second means that there is no limit."""
+        if octets_per_s <= 0:
+            self._free_at_s = now_s
+            return 0.0
+        self._free_at_s = max(self._free_at_s, now_s) + size_octets / octets_per_s
+        return self._free_at_s - now_s
 
 
 @dataclass(slots=True)
@@ -376,9 +391,5 @@ def _finish_partial(path: Path, manifest: SnapshotManifest) -> bool:
         os.fsync(file.fileno())
     if _file_sha256(path) != manifest.sha256:
         return False
-    directory = os.open(path.parent, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(directory)
-    finally:
-        os.close(directory)
+    sync_directory(path.parent)
     return True

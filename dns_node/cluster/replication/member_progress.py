@@ -92,7 +92,7 @@ class ProgressTracker:
     def find_checkpoint(self, log_octets: int, log_octets_max: int, absent_s_max: float) -> int:
         """On the leader, update and return the checkpoint: the index up to which members may
         compact the log."""
-        others = [member for member in self._all() if member.node != self.node]
+        others = [member for member in self.all() if member.node != self.node]
         found = find_checkpoint(
             self.own_durable, others, log_octets, self._seconds(), log_octets_max, absent_s_max
         )
@@ -112,7 +112,7 @@ class ProgressTracker:
         now_s = self._seconds()
         return self.checkpoint, tuple(
             (member.node, member.applied_index, int((now_s - member.heard_s) * 1000))
-            for member in self._all()
+            for member in self.all()
         )
 
     def is_table_new(self) -> bool:
@@ -121,7 +121,7 @@ class ProgressTracker:
         now_s = self._seconds()
         if now_s - self._told_s < TABLE_EVERY_S:
             return False
-        facts = (self.checkpoint, tuple((s.node, s.applied_index) for s in self._all()))
+        facts = (self.checkpoint, tuple((s.node, s.applied_index) for s in self.all()))
         is_fresh = now_s // TABLE_AGES_EVERY_S == self._told_s // TABLE_AGES_EVERY_S
         if is_fresh and facts == self._told:
             return False
@@ -167,7 +167,7 @@ class ProgressTracker:
         """End the waits that are satisfied or have timed out."""
         if not self._waits:
             return
-        now_s, progress = self._seconds(), self._all()
+        now_s, progress = self._seconds(), self.all()
         reached = {mode: find_visible(mode, progress, now_s) for mode in ("all", "quorum")}
         waits, self._waits = self._waits, []
         ended: list[_Wait] = []
@@ -186,15 +186,11 @@ class ProgressTracker:
         index, now_s = max(wait[0] for wait in self._waits), self._seconds()
         return index, [
             member.node
-            for member in self._all()
+            for member in self.all()
             if member.node != self.node
             and member.applied_index < index
             and now_s - member.heard_s <= LIVE_S
         ]
-
-    def all(self) -> list[Progress]:
-        """Return the progress of every member, by node id."""
-        return self._all()
 
     def applied_by(self, node: str | None) -> int:
         """Return the applied index last reported for *node*, 0 if unknown."""
@@ -213,7 +209,7 @@ class ProgressTracker:
         now_s = self._seconds()
         fit = [
             member
-            for member in self._all()
+            for member in self.all()
             if member.role == "voter"
             and member.node != self.node
             and member.node not in self.low_on_disk
@@ -225,7 +221,8 @@ class ProgressTracker:
         role = self.members.get(node, "")
         self._others[node] = Progress(node, role, applied, durable, heard_s)
 
-    def _all(self) -> list[Progress]:
+    def all(self) -> list[Progress]:
+        """Return the progress of every member, by node id."""
         progress = []
         for node, role in sorted(self.members.items()):
             known = self._others.get(node)

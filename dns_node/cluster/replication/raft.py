@@ -48,7 +48,7 @@ from pysyncobj import FAIL_REASON, SyncObj, SyncObjConf, replicated
 from pysyncobj.node import Node as CoreNode
 from pysyncobj.transport import Transport
 
-from dns_node.cluster.operations.codec import Codec, change_voters, parse_membership
+from dns_node.cluster.operations.codec import Codec, parse_membership
 from dns_node.cluster.replication.core_tables import Indexes, Voters
 from dns_node.cluster.replication.guard import Facts
 from dns_node.cluster.replication.journal import Journal
@@ -548,6 +548,3 @@ class RaftCore:
 def _reason_text(reason: int) -> str:
     names = {value: name for name, value in vars(FAIL_REASON).items() if isinstance(value, int)}
     return names.get(reason, str(reason)).lower().replace("_", " ")
-
-
-__all__ = ["RaftCore", "change_voters"]

@@ -45,8 +45,7 @@ from dns_node.interfaces.console.session import Session
 from dns_node.processes.node.features import FEATURES
 from dns_node.processes.node.interfaces import Listeners
 from dns_node.processes.node.siblings import Siblings, is_any_in_cluster
-from dns_node.processes.node.startup import Startup
-from dns_node.processes.node.waiting import STARTING, WAITING_S, waiting_text
+from dns_node.processes.node.startup import STARTING, WAITING_S, Startup, waiting_text
 from dns_node.service.changes.answer import Refused, Unknown
 from dns_node.service.changes.host import read_host
 from dns_node.service.changes.request import Actor

@@ -8,9 +8,9 @@ from twisted.internet.task import Clock
 from twisted.internet.testing import StringTransport
 from twisted.logger import Logger
 
-from dns_node.cluster.members.dialer import TIMEOUT_S, Dialer, back_off_s
 from dns_node.cluster.members.frames import HELLO, PING, compose_frame
 from dns_node.cluster.members.hello import Hello, compose_hello
+from dns_node.cluster.members.peer_dialers import TIMEOUT_S, Dialer, back_off_s
 from dns_node.cluster.members.peer_links import PeerLinks
 from dns_node.cluster.replication.peer_faults import PeerFaults
 from dns_node.diagnostics.logs import LineLimit

@@ -3,7 +3,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.cluster.members.sending_rate import SendingRate
+from dns_node.cluster.members.snapshot import SendingRate
 
 sizes = st.lists(st.integers(1, 1 << 20), min_size=1, max_size=20)
 

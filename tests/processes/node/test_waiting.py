@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from dns_node.processes.node.waiting import waiting_text
+from dns_node.processes.node.startup import waiting_text
 
 FILE = Path("/var/lib/dns-node/founding-secret")
 DATA = "/var/lib/dns-node/node-0"
