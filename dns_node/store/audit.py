@@ -30,7 +30,7 @@ def audit(snapshot: LmdbSnapshot) -> list[str]:
             line for apex, header in snapshot.zones() for line in _zone(snapshot, apex, header)
         ]
         if compute_digest(snapshot) != snapshot.digest():
-            found.append("the rows of the store do not match the digest that it states")
+            found.append("the rows of the store do not match its stored digest")
         return found
     except _UNREADABLE as error:
         return [f"a row can't be read: {error!r}"]
@@ -61,11 +61,11 @@ def _zone(snapshot: LmdbSnapshot, apex: WireName, header: ZoneHeader) -> Iterato
     for overlay in header.overlays:
         counted = _count(snapshot, overlay.zone_id), _count(snapshot, overlay.published_id)
         if counted != (overlay.edited, overlay.published):
-            yield f"zone {name} has other records for {overlay.name} than it states"
+            yield f"zone {name} has records for {overlay.name} that do not match its header"
     found = _count(snapshot, header.zone_id)
     if found != tally_of(header):
         yield (f"zone {name} has {found.records} records of digest {found.digest.hex()[:16]}, "
-               f"and states {header.records} of {header.digest.hex()[:16]}")  # fmt: skip
+               f"but its header says {header.records} of {header.digest.hex()[:16]}")  # fmt: skip
     soa = (snapshot.node(header.zone_id, apex) or {}).get(SOA)
     if soa is None or soa_serial(soa.rdatas[0]) != header.serial:
-        yield f"zone {name} states serial {header.serial}, and its SOA another one"
+        yield f"zone {name} has serial {header.serial} in its header, but not in its SOA record"

@@ -113,7 +113,7 @@ def _parse_overlay(value: bytes, at: int) -> tuple[Overlay, int]:
 
 
 def parse_zone(value: bytes) -> ZoneHeader:
-    """Return the header that `compose_zone` wrote."""
+    """Decode a zone header from a value of the table `zones`."""
     (
         zone_id,
         serial,
@@ -242,6 +242,7 @@ def compose_state(
 
 
 def parse_state(value: bytes) -> tuple[int, int, int, int, int, int, int, bytes]:
-    """Return the schema, followed by the other arguments of `compose_state` in order."""
+    """Decode the store's global state into (schema, revision, applied index, applied term, next
+    zone id, history horizon, operations horizon, digest)."""
     schema, revision, index, term, next_zone_id, history, operations, digest = _STATE.unpack(value)
     return schema, revision, index, term, next_zone_id, history, operations, digest

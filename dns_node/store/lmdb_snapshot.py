@@ -80,7 +80,7 @@ class Tables:
             if may_write and not is_file and is_cut(self.environment, path / FILE_NAME):
                 self.environment.close()
                 raise StoreError(
-                    f"the store {path} is damaged: its file was cut off. Move the data directory "
+                    f"the store {path} is damaged: its file is truncated. Move the data directory "
                     "away and let the node join again."
                 )
             if may_write:
@@ -120,8 +120,7 @@ class Tables:
 
 
 class LmdbSnapshot:
-    """Implements `ZoneSnapshot` and `rows.StoreSnapshot` over the transaction in
-    ``_transaction``."""
+    """Read access to the store through one LMDB transaction; the base of reader and writer."""
 
     _tables: Tables
     _transaction: Any
@@ -249,7 +248,7 @@ class LmdbSnapshot:
             yield some
 
     def rows_after(self, zone_id: int, after: WireName | None) -> Iterator[tuple[bytes, bytes]]:
-        """As `walk`, but yield owner keys and rows as they are stored (`node_row`)."""
+        """Yield the zone's encoded (owner key, row) pairs in canonical order, past *after*."""
         prefix = start = layout.zone_id_prefix(zone_id)
         if after is not None:
             start = layout.compose_name_key(zone_id, after) + b"\0"
@@ -366,7 +365,7 @@ class LmdbSnapshot:
         return None if value is None else rows.parse_operation(value)
 
     def operations_recorded(self) -> int:
-        """Return how many outcomes were ever recorded."""
+        """Return the total number of command outcomes ever stored, including expired ones."""
         cursor = self._cursor(self._tables.recorded)
         return rows.parse_recorded(cursor.value()).total if cursor.last() else 0
 

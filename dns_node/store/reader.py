@@ -88,8 +88,8 @@ class LmdbReader(LmdbSnapshot):
             raise StoreError(f"cannot read the store {self._tables.path}: {error}.") from error
 
     def find_history_within(self, limits: tuple[int, int], rows_max: int) -> int:
-        """Return the first revision to keep so that the history is within *limits*
-        (`space.find_history_within`)."""
+        """Return the oldest revision to keep so that the history fits *limits* (octets, revisions),
+        or 0 if it already fits. At most *rows_max* revisions are examined."""
         horizon, keys = self.meta().history_horizon, self.key_history()
         return find_history_within(self._tables, horizon, keys, limits, rows_max)
 

@@ -267,23 +267,23 @@ class StoreSnapshot(ZoneSnapshot, Protocol):
 
 
 def compose_row(row: msgspec.Struct) -> bytes:
-    """Return the value of a row."""
+    """Encode *row* as msgpack for storage."""
     return _encoder.encode(row)
 
 
 def parse_operation(value: bytes) -> OperationRow:
-    """Return the row of table `operations`."""
+    """Decode the stored outcome of a command."""
     return _operation.decode(value)
 
 
 def parse_recorded(value: bytes) -> Recorded:
-    """Return the row of table `recorded`."""
+    """Decode the list of operation ids whose outcomes one log entry has stored."""
     return _recorded.decode(value)
 
 
 @lru_cache(maxsize=64)
 def parse_member(value: bytes) -> Member:
-    """Return the row of table `members`."""
+    """Decode a row of the member table."""
     return _member.decode(value)
 
 
@@ -296,18 +296,18 @@ def compose_token(row: TokenRow) -> bytes:
 
 
 def parse_token(value: bytes) -> TokenRow:
-    """Return the row of table `tokens`."""
+    """Decode the stored expiry and restrictions of a join token."""
     end = _U64.size
     return _token.decode(value[end:]) if len(value) > end else TokenRow(parse_u64(value))
 
 
 def parse_keyring(value: bytes) -> Keyring:
-    """Return the keyring of table `secrets`."""
+    """Decode the row that describes the cluster's encryption keys."""
     return _keyring.decode(value)
 
 
 def parse_account(value: bytes) -> AccountRow:
-    """Return the row of an account in table `secrets`."""
+    """Decode a stored account."""
     return _account.decode(value)
 
 
@@ -335,12 +335,13 @@ def compose_key(key: str) -> bytes:
 
 
 def compose_setting_key(name: str) -> bytes:
-    """Return the key of table `kv` for a setting of the cluster."""
+    """Return the LMDB key for the cluster setting *name*."""
     return b"s" + name.encode()
 
 
 def compose_stage_key(stage: bytes, number: int | None = None) -> bytes:
-    """Return the key of a stage's header, or of its slice *number*."""
+    """Return the LMDB key for the header of the multi-part upload *stage*, or for its part
+    *number*."""
     assert 0 < len(stage) <= STAGE_OCTETS_MAX
     key = bytes((len(stage),)) + stage
     return key if number is None else key + compose_u32(number)
@@ -357,7 +358,7 @@ def compose_u64(number: int) -> bytes:
 
 
 def parse_u64(octets: bytes) -> int:
-    """Return the number that `compose_u64` wrote."""
+    """Decode a big-endian, unsigned 64-bit integer."""
     return int(_U64.unpack(octets)[0])
 
 

@@ -126,7 +126,7 @@ class WriteTransaction(LmdbSnapshot):
         return self._key_history
 
     def operations_recorded(self) -> int:
-        """Return how many outcomes were ever recorded."""
+        """Return the total number of command outcomes ever stored, including expired ones."""
         return super().operations_recorded() if self._recorded is None else self._recorded
 
     def recorded_after(self, index: int) -> tuple[int, rows.Recorded]:
@@ -173,7 +173,7 @@ class WriteTransaction(LmdbSnapshot):
         self._meta, self._is_swept = replace(self._meta, history_horizon=revision), False
 
     def put_operations_horizon(self, index: int) -> None:
-        """Forget the outcomes of all log entries up to *index*."""
+        """Expire the stored command outcomes of all log entries up to *index*."""
         self._meta, self._is_swept = replace(self._meta, operations_horizon=index), False
 
     def put_composed(
@@ -362,11 +362,11 @@ class WriteTransaction(LmdbSnapshot):
         self._key_history = numbers
 
     def put_operation(self, operation_id: bytes, row: rows.OperationRow) -> None:
-        """Record the outcome of an operation id."""
+        """Store the outcome of a command, so that a retry with *operation_id* can return it."""
         self._put(operation_id, rows.compose_row(row), self._tables.operations)
 
     def put_recorded(self, index: int, recorded: rows.Recorded) -> None:
-        """Record which outcomes the log entry *index* has produced."""
+        """Store the ids of the commands in log entry *index*, to expire their outcomes later."""
         self._put(rows.compose_u64(index), rows.compose_row(recorded), self._tables.recorded)
         self._recorded = recorded.total
 
