@@ -8,7 +8,7 @@ from typing import Final
 
 import msgspec
 
-from dns_node.wire.names import NAME_OCTETS_MAX, lower
+from dns_node.wire.names import end_of_name, lower
 from dns_node.wire.rrset import WireName
 
 ZONE_KEY: Final = 0x0100
@@ -170,16 +170,8 @@ def key_tag(rdata: bytes) -> int:
 def name_end(octets: bytes, offset: int) -> int:
     """Return the offset after the uncompressed name at *offset*; raises BadRecord when there is
     none."""
-    start = offset
-    while offset < len(octets):
-        length = octets[offset]
-        if length > 63:
-            break
-        offset += length + 1
-        if not length:
-            if offset - start > NAME_OCTETS_MAX:
-                break
-            return offset
+    if end := end_of_name(octets, offset):
+        return end
     raise BadRecord("there is no name")
 
 
