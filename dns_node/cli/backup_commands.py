@@ -15,7 +15,7 @@ from dns_node.diagnostics.printable import say
 if TYPE_CHECKING:
     from dns_node.features.backups.restore import FirstNode
 
-EXIT_NOT_AGREED = 1
+EXIT_NOT_CONFIRMED = 1
 """The exit status when ``recover`` ran without ``--yes`` and so did nothing."""
 
 
@@ -82,8 +82,8 @@ def restore_command(words: list[str]) -> int:
         what = "choose --key FILE (from `dns-node key export`) to verify it and restore everything,"
         hint = "or --unverified to restore only zones and the key-value store."
         raise InputError([Problem("restore", what, hint)])
-    place, keys = _place(options), _named_keys(options)
-    say("\n".join(restore.restore(options.file, place, options.as_of, keys)))
+    first_node, keys = _first_node(options), _named_keys(options)
+    say("\n".join(restore.restore(options.file, first_node, options.as_of, keys)))
     return 0
 
 
@@ -128,12 +128,12 @@ def recover_command(words: list[str]) -> int:
 
     _add_serial_gap(parser)
     options = parser.parse_args(words)
-    lines, is_done = restore.recover(_place(options), options.yes)
+    lines, is_done = restore.recover(_first_node(options), options.yes)
     say("\n".join(lines))
-    return 0 if is_done else EXIT_NOT_AGREED
+    return 0 if is_done else EXIT_NOT_CONFIRMED
 
 
-def _place(options: argparse.Namespace) -> "FirstNode":
+def _first_node(options: argparse.Namespace) -> "FirstNode":
     from dns_node.features.backups.restore import FirstNode
 
     launch = prepare(arguments_of_any(options))
@@ -148,13 +148,11 @@ def _place(options: argparse.Namespace) -> "FirstNode":
 
 
 def _add_key(parser: argparse.ArgumentParser) -> None:
-    """Add ``--key`` and ``--passphrase-file``."""
     parser.add_argument("--key", metavar="FILE", help="the key file from `dns-node key export`")
     _add_passphrase(parser)
 
 
 def _add_passphrase(parser: argparse.ArgumentParser) -> None:
-    """Add ``--passphrase-file``."""
     parser.add_argument(
         "--passphrase-file", metavar="FILE",
         help="a file whose first line is the passphrase (-: standard input; default: the variable "

@@ -19,7 +19,7 @@ from dns_node.system.sockets import location
 from dns_node.transports.dns_client import Stream, ask_udp
 from dns_node.wire.codes import SERVFAIL
 
-ANSWERS, IS_SILENT = 0, 1
+EXIT_HEALTHY, EXIT_UNHEALTHY = 0, 1
 
 QUESTION: Final = b"\2id\6server\0\0\x10\0\3"
 """id.server. CH TXT (RFC 4892): answered by the node itself, with or without zones and Internet."""
@@ -38,22 +38,22 @@ def run(data_dir: str) -> int:
         places = listening(data_dir)
     except OSError as error:
         say(f"cannot read the data directory {data_dir}: {error.strerror}.", sys.stderr)
-        return IS_SILENT
+        return EXIT_UNHEALTHY
     if not places:
         text = io.StringIO()
         request = {"line": "STATUS", "cwd": os.getcwd(), "output": "text"}
         if ask_node(data_dir, request, text) in (DONE, REFUSED):  # refused: it has alarms
             say("The node runs; it does not answer DNS.")
-            return ANSWERS
+            return EXIT_HEALTHY
         say(text.getvalue().rstrip(), sys.stderr)
-        return IS_SILENT
+        return EXIT_UNHEALTHY
     for host, port in places:
         if any(answers(LOOPBACK.get(host, host), port, transport) for transport in TRIES):
             say(f"DNS is answered at {location(host, port)}.")
-            return ANSWERS
+            return EXIT_HEALTHY
     where = ", ".join(location(host, port) for host, port in places)
     say(f"no answer to DNS queries at {where}; `dns-node ctl STATUS` may say why.", sys.stderr)
-    return IS_SILENT
+    return EXIT_UNHEALTHY
 
 
 def answers(host: str, port: int, transport: str) -> bool:

@@ -1,7 +1,7 @@
 """``dns-node key``: exports and imports the keys that encrypt the cluster's secrets, so that the
 secrets survive the loss of all nodes.
 
-Only Raft voters hold these keys, so they are called the *voters' keys*.
+Only Raft voters hold these keys.
 """
 
 import io
@@ -34,8 +34,8 @@ PASSPHRASE_LENGTH_MIN = 8
 def export(
     data_dir: str, node: str, file: str, passphrase_file: str | None, user: str | None = None
 ) -> list[str]:
-    """Write the voters' keys, encrypted with a passphrase, to the new file *file* (``-``: standard
-    output), and record the export in the cluster. Return the lines to print.
+    """Write the cluster's keys, encrypted with a passphrase, to the new file *file* (``-``:
+    standard output), and record the export in the cluster. Return the lines to print.
 
     When run as root, *data_dir* is read as the configured *user*. Raises InputError if this node
     lacks the keys, the passphrase is too short, or *file* exists or can't be written.
@@ -49,21 +49,21 @@ def export(
         raise InputError([Problem("", what, "Use several random words.")])
     salt, nonce = os.urandom(SALT_SIZE_OCTETS), os.urandom(NONCE_SIZE_OCTETS)
     _write_new(file, compose_key_file(keys, cluster_uuid, passphrase, salt, nonce))
-    said = io.StringIO()
-    if run_ctl(data_dir, ["KEY-EXPORTED", keyring.voters], said, said) == 0:
-        noted = "STATUS no longer reminds you to export the key."
+    output = io.StringIO()
+    if run_ctl(data_dir, ["KEY-EXPORTED", keyring.voters], output, output) == 0:
+        reminder = "STATUS no longer reminds you to export the key."
     else:
-        noted = f"No node runs here. To end STATUS's reminder, run KEY-EXPORTED {keyring.voters}"
+        reminder = f"No node runs here. To end STATUS's reminder, run KEY-EXPORTED {keyring.voters}"
     return [
         f"{file}: key {keyring.voters} of cluster {cluster_uuid}, encrypted with the passphrase.",
         "Store it away from the nodes, and keep the passphrase in a separate place.",
-        noted,
+        reminder,
     ]
 
 
 def _find_keys(data_dir: str, node: str, user: str | None) -> tuple[Keyring, str, dict[str, bytes]]:
-    """Return the keyring, the cluster's uuid and the voters' keys by id. Raises InputError if this
-    node does not have the keys."""
+    """Return the keyring, the cluster's uuid and its encryption keys by id. Raises InputError if
+    this node does not have the keys."""
     directory = Path(data_dir)
     with acting_as(service_user(data_dir, user)):
         keyring, cluster_uuid, voters = _keyring_in(directory)
@@ -97,8 +97,8 @@ def import_keys(
 
 
 def read_exported(file: str, passphrase_file: str | None) -> dict[str, bytes]:
-    """Decrypt an exported key *file*, and return the voters' keys by id, with the current key last.
-    Raises InputError if the file can't be read or decrypted."""
+    """Decrypt an exported key *file*, and return the cluster's keys by id, with the current key
+    last. Raises InputError if the file can't be read or decrypted."""
     try:
         with open(file, "rb") as opened:
             octets = opened.read(FILE_OCTETS_MAX)
@@ -110,7 +110,7 @@ def read_exported(file: str, passphrase_file: str | None) -> dict[str, bytes]:
 
 
 def keys_here(data_dir: str) -> dict[str, bytes] | None:
-    """Return the voters' keys of the node in *data_dir* by id, with the current key last; None if
+    """Return the cluster keys of the node in *data_dir* by id, with the current key last; None if
     there is no node or it lacks the keys."""
     directory = Path(data_dir)
     try:

@@ -57,7 +57,7 @@ complete -c dns-node -f -a '(__dns_node_words)'
 """
 
 SCRIPTS = {"bash": BASH, "zsh": ZSH, "fish": FISH}
-_PLACES = {"-n": "node", "--node": "node", "-c": "config", "--config": "config",
+_VALUE_OPTIONS = {"-n": "node", "--node": "node", "-c": "config", "--config": "config",
            "--data-dir": "data_dir", "-o": "output", "--output": "output"}  # fmt: skip
 _FIRST_WORDS = {
     "completion": tuple(SCRIPTS), "key": ("export", "import"), "backup": ("verify",)
@@ -90,16 +90,16 @@ def run(words: Sequence[str], subcommands: Subcommands, home: str) -> int:
 def candidates(typed: Sequence[str], subcommands: Subcommands, home: str) -> list[str]:
     """Return the candidates for the last of the words *typed* after ``dns-node``."""
     *before, word = typed
-    places, rest = _split(before)
+    values, rest = _split(before)
     if before and before[-1] in ("-n", "--node"):
-        return _matching(word, _node_ids(places.get("config")))
+        return _matching(word, _node_ids(values.get("config")))
     if before and before[-1] in ("-o", "--output"):
         return _matching(word, ("json", "text"))
-    if before and before[-1] in _PLACES:
+    if before and before[-1] in _VALUE_OPTIONS:
         return []
     name = rest[0] if rest and rest[0] in subcommands else ""
     if name == "ctl" and (rest[1:] or not word.startswith("-")):
-        return _console_words(places, [*rest[1:], word], home)
+        return _console_words(values, [*rest[1:], word], home)
     if word.startswith(("-", "+")):
         return _matching(word, _options(subcommands[name]))
     if not before:
@@ -114,14 +114,14 @@ def _matching(word: str, offered: Iterable[str]) -> list[str]:
 def _split(before: Sequence[str]) -> tuple[dict[str, str], list[str]]:
     """Split the words *before* the cursor into the options that locate the node (its id,
     configuration file and data directory) and the remaining words."""
-    places, rest = {}, []
+    values, rest = {}, []
     words = iter(before)
     for word in words:
-        if word in _PLACES:
-            places[_PLACES[word]] = next(words, "")
+        if word in _VALUE_OPTIONS:
+            values[_VALUE_OPTIONS[word]] = next(words, "")
         elif word != ":":  # bash splits "ADD:" into two words
             rest.append(word)
-    return places, rest
+    return values, rest
 
 
 def _node_ids(config: str | None) -> Iterable[str]:
@@ -131,12 +131,12 @@ def _node_ids(config: str | None) -> Iterable[str]:
         return ()
 
 
-def _console_words(places: Mapping[str, str], line: Sequence[str], home: str) -> list[str]:
+def _console_words(values: Mapping[str, str], line: Sequence[str], home: str) -> list[str]:
     """Return the completions that the running node offers for the console command *line*. If it
     offers none or is not running, complete only the command name."""
     from dns_node.interfaces.console.ctl import completions
 
-    paths = {name: os.path.expanduser(text) for name, text in places.items()}
+    paths = {name: os.path.expanduser(text) for name, text in values.items()}
     node, config, data_dir = map(paths.get, ("node", "config", "data_dir"))
     with contextlib.suppress(DnsNodeError):
         arguments = Arguments(node_id=node, config=config, data_dir=data_dir, home=home)

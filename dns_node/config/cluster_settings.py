@@ -63,8 +63,8 @@ QUIET = ClusterSetting(
     "replaces the old one.",
     False,
 )
-"""Not read by the state machine. It can't be set in a configuration file, so that a single change
-turns it off on all nodes."""
+"""The setting that suppresses all messages to other servers. The state machine does not read it. It
+can't be set in a configuration file, so that a single change turns it off on all nodes."""
 
 PRIVATE = ("alarms.webhook",)
 """Settings whose values may contain a secret: the history and the log don't show them."""
@@ -112,7 +112,7 @@ def _default(name: str) -> Any:
 
 
 def read_setting(setting: ClusterSetting, stored: str | None) -> Any:
-    """Return the value for *stored*, where None means the default."""
+    """Parse the stored JSON value of *setting*; return its default if *stored* is None."""
     if stored is None:
         return _default(setting.name)
     return setting.shape.read(json.loads(stored), setting.name, Reading("/"))

@@ -17,7 +17,7 @@ _CODES: Final = """
 """.split()  # noqa: SIM905
 """ISO 3166-1, and XK, which geo databases use for Kosovo."""
 
-_MEANT: Final = {
+_CORRECTIONS: Final = {
     "UK": "GB", "EN": "GB", "EL": "GR", "USA": "US", "FX": "FR", "TP": "TL", "ZR": "CD",
 }  # fmt: skip
 _CONTINENTS: Final = {"EU": "EU", "OC": "OC", "AN": "AN", "AP": "AS"}
@@ -34,8 +34,8 @@ def country() -> Shape:
         hint = "Write its two-letter code from ISO 3166-1."
         if code in _CONTINENTS:
             hint = f'For the continent, list "{_CONTINENTS[code]}" in continents.'
-        elif code in _CODES or code in _MEANT:
-            hint = f'Write "{_MEANT.get(code, code)}".'
+        elif code in _CODES or code in _CORRECTIONS:
+            hint = f'Write "{_CORRECTIONS.get(code, code)}".'
         what = f"{shown_json(value)} is not the code of a country"
         if code != value or len(code) != 2 or not (code.isascii() and code.isalpha()):
             return reading.refuse(path, f"{what}.", hint)

@@ -22,7 +22,7 @@ from dns_node.config.typed_values import (
 
 @dataclass(frozen=True, slots=True)
 class DirectAdminServer:
-    """One of `directadmin.servers`."""
+    """One of `directadmin.servers`: a DirectAdmin server and the credentials for its API."""
 
     hostname: str = setting(host("a host name"), "The server's own host name.", is_live=True)
     account: str = setting(

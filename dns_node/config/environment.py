@@ -22,7 +22,7 @@ from dns_node.diagnostics.utf8 import decode_saved
 PREFIX: Final = "DNS_NODE_"
 VALUE_CHARACTERS_MAX: Final = 64 * 1024
 
-_OTHERS: Final = frozenset(PREFIX + name for name in (
+_OTHER_VARIABLES: Final = frozenset(PREFIX + name for name in (
     "ADMIN_PASSWORD", "CONFIG", "DATA_PATH", "HOME", "ID", "INHERITED", "JOIN", "JOIN_TOKEN",
     "METRICS_EXEC", "PASSPHRASE", "PREPARE", "PYTHON", "SITE", "START", "TOKEN", "URL",
     "FUZZ_STORE", "SOURCES", "STALE_ROUNDS",
@@ -30,7 +30,7 @@ _OTHERS: Final = frozenset(PREFIX + name for name in (
 """Known variables that are not configuration keys. The command line, scripts, clients and tests use
 them."""
 
-_OF_KUBERNETES: Final = re.compile(
+_KUBERNETES_VARIABLE: Final = re.compile(
     r"DNS_NODE(_\w+)?_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)"
 )
 _SERVICE_PORT: Final = re.compile(r"DNS_NODE(_\w+)?_PORT=(tcp|udp|sctp)://.*")
@@ -49,8 +49,8 @@ class FromEnvironment:
 
 @cache
 def variables() -> dict[str, tuple[tuple[str, ...], Shape]]:
-    """Return {variable: (path of the key, shape)}; the path of a node's own key begins with
-    ``nodes``."""
+    """Map each supported environment variable to the path and the parser of the key that it sets.
+    The paths of per-node keys begin with ``nodes``."""
     found = {_variable(path): (path, shape) for path, shape in _keys(General, ())}
     own = {_variable(path): (("nodes", *path), shape) for path, shape in _keys(NodeEntry, ())}
     return found | own
@@ -72,9 +72,9 @@ def _is_unknown(name: str, text: str) -> bool:
     if not name.startswith(PREFIX) or not text:
         return False
     plain = name.removesuffix("_FILE")
-    if plain in variables() or plain in _OTHERS or name in _OTHERS:
+    if plain in variables() or plain in _OTHER_VARIABLES or name in _OTHER_VARIABLES:
         return False
-    return not (_OF_KUBERNETES.fullmatch(name) or _SERVICE_PORT.fullmatch(f"{name}={text}"))
+    return not (_KUBERNETES_VARIABLE.fullmatch(name) or _SERVICE_PORT.fullmatch(f"{name}={text}"))
 
 
 def drop_unknown(environment: MutableMapping[str, str]) -> InputError | None:
@@ -96,7 +96,7 @@ def _refuse(name: str, reading: Reading) -> None:
             return
     import difflib  # slow to import, and only needed for errors
 
-    nearest = difflib.get_close_matches(plain, [*variables(), *_OTHERS], n=1, cutoff=0.5)
+    nearest = difflib.get_close_matches(plain, [*variables(), *_OTHER_VARIABLES], n=1, cutoff=0.5)
     hint = f"Did you mean {nearest[0]}? " if nearest else ""
     reading.refuse(name, "is not a known variable.", f"{hint}Correct it, or remove it.")
 
@@ -125,7 +125,9 @@ def read_environment(environment: Mapping[str, str], base_dir: str) -> FromEnvir
         if _is_unknown(name, text):
             _refuse(name, reading)
     for name, (path, shape) in variables().items():
-        text = environment.get(name) or _text_in(environment.get(f"{name}_FILE"), name, reading)
+        text = environment.get(name) or _read_value_file(
+            environment.get(f"{name}_FILE"), name, reading
+        )
         if not text:
             continue
         value = read_loosely(text, shape)
@@ -141,7 +143,7 @@ def read_environment(environment: Mapping[str, str], base_dir: str) -> FromEnvir
     return found
 
 
-def _text_in(file: str | None, name: str, reading: Reading) -> str:
+def _read_value_file(file: str | None, name: str, reading: Reading) -> str:
     if not file:
         return ""
     try:

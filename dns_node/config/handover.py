@@ -1,4 +1,4 @@
-"""Serializes a `Launch` as JSON values, for the processes that the supervisor starts."""
+"""Serializes a node's startup configuration (`Launch`) for the supervisor's child processes."""
 
 import ipaddress
 import json
@@ -48,7 +48,7 @@ def worker_settings(launch: Launch) -> dict[str, Any]:
     settings, node = launch.settings, launch.node
     sections = {name: getattr(settings, name) for name in _SECTIONS}
     named = settings.encrypted_dns if settings.encrypted_dns.certificate else settings.http
-    sections["access"] = replace(settings.access, recursion=_resolved_clients(launch))
+    sections["access"] = replace(settings.access, recursion=_recursion_clients(launch))
     sections["identity"] = replace(settings.identity, server_id=node.server_id)
     sections["encrypted_dns"] = replace(
         settings.encrypted_dns, certificate=named.certificate, key=named.key
@@ -59,7 +59,7 @@ def worker_settings(launch: Launch) -> dict[str, Any]:
     return plain
 
 
-def _resolved_clients(launch: Launch) -> tuple[str, ...]:
+def _recursion_clients(launch: Launch) -> tuple[str, ...]:
     """Return the networks that may use recursion. If they include 127.0.0.1, the node's own DNS
     addresses are added, because local programs send queries from these addresses too."""
     clients = launch.settings.access.recursion

@@ -1,4 +1,4 @@
-"""Combines the command line and the configuration into a `Launch` for one node."""
+"""Builds a node's startup configuration (`Launch`) from the command line and the file."""
 
 import os
 from collections.abc import Mapping
@@ -83,13 +83,13 @@ class Launch:
 
 
 def prepare(arguments: Arguments) -> Launch:
-    """Return the launch for *arguments*.  Reads the configuration file; raises InputError with
-    every problem in it and in the command line."""
+    """Build a node's startup configuration from its command line *arguments*.  Raises InputError
+    with every problem in the command line and in the configuration file."""
     settings = _settings(arguments)
     node_id = arguments.node_id if arguments.node_id is not None else "0"
     is_in_file = node_id in settings.nodes
     if not is_in_file:
-        entry = _joiner(arguments, settings)
+        entry = _joining_entry(arguments, settings)
         settings = replace(settings, nodes={**settings.nodes, node_id: entry})
     elif arguments.config is not None and _addresses(arguments):
         raise _refusal(
@@ -141,12 +141,12 @@ def _settings(arguments: Arguments) -> Settings:
     if arguments.node_id is not None and not is_node_id(arguments.node_id):
         raise _refusal("--node", "a node id must be 1 to 32 ASCII letters, digits, _ or -.")
     if arguments.join:
-        _address("--join", arguments.join)
+        _check_address("--join", arguments.join)
     if arguments.config is not None:
         if arguments.node_id is None:
             raise _refusal("--config", "does not say which node to run.", "Add -n ID.")
         return _load(arguments, arguments.config, arguments.node_id)
-    if data_dir := _find_alone(arguments):
+    if data_dir := _standalone_data_dir(arguments):
         given = _read_environment(arguments)
         # Skip the sample zone file: the user's files may contain the same zone.
         files: dict[str, Any] = {"zone_files": []} if arguments.zone_files else {}
@@ -165,7 +165,7 @@ def _settings(arguments: Arguments) -> Settings:
     return parse_settings(general, base_dir=os.path.abspath(arguments.home), may_lack_nodes=True)
 
 
-def _find_alone(arguments: Arguments) -> str:
+def _standalone_data_dir(arguments: Arguments) -> str:
     """Return the data directory of the single-node cluster that *arguments* refer to; '' if the
     node has a configuration file or has joined a cluster."""
     node_id = arguments.node_id
@@ -194,7 +194,7 @@ def _read_environment(arguments: Arguments) -> FromEnvironment:
     return read_environment(arguments.environment, os.path.abspath(arguments.home))
 
 
-def _joiner(arguments: Arguments, settings: Settings) -> NodeEntry:
+def _joining_entry(arguments: Arguments, settings: Settings) -> NodeEntry:
     """Build the entry of a joining node that the configuration does not list, from the command line
     and the environment."""
     node_id = arguments.node_id
@@ -206,8 +206,8 @@ def _joiner(arguments: Arguments, settings: Settings) -> NodeEntry:
         )  # fmt: skip
     given = {**_read_environment(arguments).node, **_addresses(arguments)}
     is_edge = given.get("role") == "edge"
-    is_near = not arguments.join or parse_address(arguments.join, may_be_name=True).is_loopback
-    query_loc = EDGE_QUERY_LOC if is_edge and not is_near else JOINER_QUERY_LOC
+    is_local = not arguments.join or parse_address(arguments.join, may_be_name=True).is_loopback
+    query_loc = EDGE_QUERY_LOC if is_edge and not is_local else JOINER_QUERY_LOC
     # Apply the same checks as for a node in a file.
     entry = {"raft_loc": JOINER_RAFT_LOC, "query_loc": query_loc, **given}
     alone = parse_settings({"nodes": {node_id: entry}}).nodes[str(node_id)]
@@ -239,7 +239,7 @@ def _override(node: NodeSettings, arguments: Arguments) -> NodeSettings:
     return node
 
 
-def _address(option: str, text: str) -> None:
+def _check_address(option: str, text: str) -> None:
     try:
         parse_address(text, may_be_name=True)
     except ValueError as error:

@@ -31,7 +31,7 @@ ALONE: Final = {
     "http_loc": "127.0.0.1:8080",
     "data_dir": ALONE_DATA_DIR,
 }
-"""The entry of node 0 when there is no configuration file: a single-node cluster."""
+"""Default settings of a single-node cluster that runs without a configuration file."""
 
 _BUILT_IN_SERVICES: Final = {"kv_loc": "the key-value protocol", "http_loc": "the web page"}
 
@@ -111,10 +111,11 @@ def embedded(
     for key in built_in:
         texts = ALONE[key]
         places = [parse_address(text) for text in ([texts] if isinstance(texts, str) else texts)]
-        if taker := find_tcp_listener(chosen, places):
+        if conflicting_key := find_tcp_listener(chosen, places):
             advice[key] = (
-                f"port {places[0].port} is taken by {taker}, so {_BUILT_IN_SERVICES[key]} is off. "
-                f"To enable it, set DNS_NODE_{key.upper()}=127.0.0.1:{places[0].port + 100}."
+                f"port {places[0].port} is taken by {conflicting_key}, so "
+                f"{_BUILT_IN_SERVICES[key]} is off. To enable it, set "
+                f"DNS_NODE_{key.upper()}=127.0.0.1:{places[0].port + 100}."
             )
     settings = parse_without(advice)
     return dataclasses.replace(settings, advice=(*settings.advice, *advice.values()))

@@ -1,6 +1,6 @@
 """Converts lists of networks to sorted address ranges.
 
-The owner of a range is the first of the lists that contains the range.
+This finds a client's view by binary search. A range's *owner* is the first list that contains it.
 """
 
 import ipaddress
@@ -25,8 +25,8 @@ _IPV6: Final = re.compile(
 
 @lru_cache(maxsize=1 << 16)
 def plain_span(text: str) -> tuple[int, int, int] | None:
-    """Fast path of `spans_of`: return the span of a valid network in common CIDR notation, or None
-    for any other text.
+    """Fast path of `spans_of`: convert a network in common CIDR notation to an address range.
+    Return None for any other text.
 
     `ipaddress` is five times slower, and a node would miss an election while it parses 20,000
     networks.
@@ -64,7 +64,7 @@ def spans_of(text: str) -> tuple[tuple[int, int, int], ...]:
 
 
 def first_owners(lists: Sequence[Iterable[str]]) -> dict[int, Ranges]:
-    """Return the `Ranges` of each address family, keyed by address size in octets.
+    """Split the IPv4 and IPv6 address spaces (keys 4 and 16) into ranges, by matching list.
 
     A range is owned by the first of *lists* that contains it, or by the index ``len(lists)`` if
     none does. Adjacent ranges have different owners.
@@ -86,15 +86,15 @@ def first_owners(lists: Sequence[Iterable[str]]) -> dict[int, Ranges]:
 
 
 def _changes(
-    spans: list[tuple[int, int, int]], end_of_all: int, nobody: int
+    spans: list[tuple[int, int, int]], end_of_all: int, no_owner: int
 ) -> Iterator[tuple[int, int]]:
     """Yield (address, new owner) wherever a network begins or ends. Networks are either nested or
     disjoint, so the enclosing networks are kept on a stack."""
-    around = [(end_of_all + 1, nobody)]
-    yield 0, nobody
-    for first, minus_end, number in [*spans, (end_of_all, -end_of_all, nobody)]:
-        while around[-1][0] <= first:
-            end, _ = around.pop()
-            yield end, around[-1][1]
-        around.append((-minus_end, min(number, around[-1][1])))
-        yield first, around[-1][1]
+    enclosing = [(end_of_all + 1, no_owner)]
+    yield 0, no_owner
+    for first, minus_end, number in [*spans, (end_of_all, -end_of_all, no_owner)]:
+        while enclosing[-1][0] <= first:
+            end, _ = enclosing.pop()
+            yield end, enclosing[-1][1]
+        enclosing.append((-minus_end, min(number, enclosing[-1][1])))
+        yield first, enclosing[-1][1]

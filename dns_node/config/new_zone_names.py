@@ -15,7 +15,7 @@ _HOST_LABEL: Final = re.compile(rb"[a-z0-9_-]+")
 
 
 def name_server() -> Shape:
-    """The name of a host."""
+    """Return the parser for a name server's host name, which may contain ``{zone}``."""
     expected = 'the name of a host, such as "ns1.example.com" or "ns1.{zone}"'
 
     def read(value: Any, path: str, reading: Reading) -> Any:

@@ -96,7 +96,7 @@ def _groups() -> Shape:
 
 @dataclass(frozen=True, slots=True)
 class Provider:
-    """`openid.provider`."""
+    """`openid.provider`: the OpenID Connect provider and this cluster's client credentials."""
 
     issuer: str = setting(_issuer(), "The provider's issuer URL.", is_live=True)
     client_id: str = setting(

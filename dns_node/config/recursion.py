@@ -41,7 +41,7 @@ TTL_S_MAX = 604_800
 
 
 def _suffix() -> Shape:
-    """A domain name, or a network in its canonical text (see `_names_of`)."""
+    """Return the parser for a domain name, or for a network that stands for its reverse zones."""
     name = plain_name(domain_name())
 
     def read(value: Any, path: str, reading: Reading) -> Any:

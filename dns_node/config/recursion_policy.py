@@ -35,7 +35,7 @@ PRIVATE_NETWORKS = [
 
 
 def dns64_prefix() -> Shape:
-    """A prefix as in RFC 6052."""
+    """Return the parser for a DNS64 prefix (RFC 6052 section 2.2)."""
     expected = 'an IPv6 prefix of 32, 40, 48, 56, 64 or 96 bits like "64:ff9b::/96"'
 
     def read(value: Any, path: str, reading: Reading) -> Any:
@@ -111,7 +111,7 @@ class PolicyZoneSection:
 
 
 def policy_zone() -> Shape:
-    """A policy zone with at most one source."""
+    """Return the parser for a response policy zone, which can't have both a file and primaries."""
 
     def read(value: Any, path: str, reading: Reading) -> Any:
         found = read_section(PolicyZoneSection, value, path, reading)
@@ -229,7 +229,8 @@ class PolicySection:
 
 
 def policy_shape() -> Shape:
-    """The shape of `recursion.policy`, which rejects a policy zone that is listed twice."""
+    """Return the parser for `recursion.policy`, which rejects a policy zone that is listed
+    twice."""
     inner = section_shape(PolicySection)
 
     def read(value: Any, path: str, reading: Reading) -> Any:

@@ -41,33 +41,32 @@ class Plan:
 
 
 def reread(launch: Launch) -> tuple[Launch, Plan]:
-    """Read the configuration of *launch* again; return the launch that applies from now on, and the
-    changes.
+    """Reload the configuration file; return the updated *launch* and the changed keys.
 
     Only keys that can change live get their new values; the others keep the values with which the
     running processes were started. Raises InputError if the file is invalid; nothing changes then.
     """
-    again = prepare(launch.arguments)
-    settings = _with_live_keys(launch.settings, again.settings)
+    reloaded = prepare(launch.arguments)
+    settings = _with_live_keys(launch.settings, reloaded.settings)
     entry = launch.settings.nodes[launch.node.id]
-    zone_files = again.settings.nodes[launch.node.id].zone_files
+    zone_files = reloaded.settings.nodes[launch.node.id].zone_files
     nodes = {launch.node.id: dataclasses.replace(entry, zone_files=zone_files)}
     settings = dataclasses.replace(
         settings,
         nodes={**launch.settings.nodes, **nodes},
-        given=again.settings.given,
-        warnings=again.settings.warnings,
-        written=again.settings.written,
+        given=reloaded.settings.given,
+        warnings=reloaded.settings.warnings,
+        written=reloaded.settings.written,
     )
     node = dataclasses.replace(
-        launch.node, zone_files=again.node.zone_files, server_id=again.node.server_id
+        launch.node, zone_files=reloaded.node.zone_files, server_id=reloaded.node.server_id
     )
     now = dataclasses.replace(launch, settings=settings, node=node)
-    return now, plan(launch.settings, again.settings, launch.node.id)
+    return now, plan(launch.settings, reloaded.settings, launch.node.id)
 
 
 def _with_live_keys(old: Any, new: Any) -> Any:
-    """Return the section *old* with the live keys of *new*, including those in nested sections."""
+    """Return the section *old*, with values from *new* for all keys that need no restart."""
     changed = {}
     for field in dataclasses.fields(old):
         before, after = getattr(old, field.name), getattr(new, field.name)
@@ -88,9 +87,9 @@ def plan(old: Settings, new: Settings, node_id: str) -> Plan:
     live: list[KeyDifference] = []
     restart: list[KeyDifference] = []
     before = {path: (value, is_live) for path, value, is_live in leaves(old)}
-    before.update(_of_node(old, node_id))
+    before.update(_node_values(old, node_id))
     after = {path: (value, is_live) for path, value, is_live in leaves(new)}
-    after.update(_of_node(new, node_id))
+    after.update(_node_values(new, node_id))
     for path in [*before, *(path for path in after if path not in before)]:
         old_value, is_live = before.get(path, (None, False))
         new_value, _ = after.get(path, (None, False))
@@ -100,7 +99,7 @@ def plan(old: Settings, new: Settings, node_id: str) -> Plan:
     return Plan(tuple(live), tuple(restart))
 
 
-def _of_node(settings: Settings, node_id: str) -> dict[str, tuple[object, bool]]:
+def _node_values(settings: Settings, node_id: str) -> dict[str, tuple[object, bool]]:
     if node_id not in settings.nodes:
         return {}
     entry = leaves(settings.nodes[node_id], f"nodes.{node_id}")
@@ -108,10 +107,10 @@ def _of_node(settings: Settings, node_id: str) -> dict[str, tuple[object, bool]]
 
 
 def _shown(value: object) -> str:
-    return json.dumps(value, default=_plain, ensure_ascii=False)
+    return json.dumps(value, default=_to_json, ensure_ascii=False)
 
 
-def _plain(value: Any) -> Any:
+def _to_json(value: Any) -> Any:
     """Convert *value*, which `json` can't serialize, to its form in a configuration file, omitting
     keys that have their default."""
     if isinstance(value, ZoneFile) and value.origin is None:

@@ -87,7 +87,7 @@ def parse_foreign(text: str) -> tuple[str, str, str] | None:
 
 
 def secondary_servers() -> Shape:
-    """The entries of `transfers.notify`, kept as they were written."""
+    """Return the parser for `transfers.notify`, which validates entries but keeps their text."""
     inner = list_of(Shape(_EXPECTED, _read_entry))
 
     def read(value: Any, path: str, reading: Reading) -> Any:

@@ -26,8 +26,8 @@ STANDARD_INPUT = "-"
 
 @dataclass(frozen=True, slots=True)
 class WantedSecret:
-    """The *name* of a secret in prompts and errors ("join token"), the *option* that names its file
-    ("--token-file"), and its environment *variable* ("DNS_NODE_TOKEN")."""
+    """Describes a secret to read: its *name* in prompts and errors ("join token"), the *option*
+    that names its file ("--token-file"), and its environment *variable* ("DNS_NODE_TOKEN")."""
 
     name: str
     option: str

@@ -48,7 +48,7 @@ def refuse_unknown_key(name: str, known: Mapping[str, Any], path: str, reading: 
 
 
 def section_shape(section: type) -> Shape:
-    """A JSON object that is read into *section*."""
+    """Return a parser that converts a JSON object to the dataclass *section*."""
 
     def read(value: Any, path: str, reading: Reading) -> Any:
         return read_section(section, value, path, reading)

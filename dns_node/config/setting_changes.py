@@ -16,7 +16,7 @@ TEXT_MAX: Final = 200
 _NAMING_KEYS: Final = ("name", "suffix", "zone", "hostname")
 """Keys that identify an object in a list; the first one that the object has is used."""
 _SECRET_KEYS: Final = ("password",)
-_NAMED_BY_PEOPLE: Final = ("zone_templates", "members.sites", "openid.groups")
+_USER_DEFINED_KEYS: Final = ("zone_templates", "members.sites", "openid.groups")
 """Settings whose keys are user-defined names, which are shown unchanged."""
 
 
@@ -40,7 +40,7 @@ def describe_setting_change(name: str, before: str | None, after: str | None) ->
 
 
 def _parse(stored: str) -> Any:
-    """Return the value of *stored*.  An earlier release could store text that is not UTF-8."""
+    """Parse the JSON *stored*, replacing any invalid UTF-8 that an earlier release accepted."""
     return json.loads(json.dumps(json.loads(stored), ensure_ascii=False).encode(errors="replace"))
 
 
@@ -55,10 +55,10 @@ def _compare(title: str, key: str, old: Any, new: Any) -> Iterator[str]:
         yield f"{title}: turned {'on' if new else 'off'}"
     elif _are(list, old, new):
         yield from _compare_lists(title, key, old or [], new or [])
-    elif _are(dict, old, new) and (key in _NAMED_BY_PEOPLE or (old and new)):
+    elif _are(dict, old, new) and (key in _USER_DEFINED_KEYS or (old and new)):
         old, new = old or {}, new or {}
         for part in {**old, **new}:
-            label = part if key in _NAMED_BY_PEOPLE else _label(part)
+            label = part if key in _USER_DEFINED_KEYS else _label(part)
             yield from _compare(f"{title}, {label}", part, old.get(part), new.get(part))
     elif old is None:
         yield f"{title}: set to {_shown(key, new)}"

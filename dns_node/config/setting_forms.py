@@ -34,7 +34,7 @@ class Form(Struct):
 
 
 def form_of(setting: ClusterSetting) -> Form:
-    """Return the form for *setting*."""
+    """Describe the input field in which the web page edits *setting*."""
     declared: Any = type(setting.default)
     if setting.name in LIVE:
         declared = General
@@ -44,7 +44,7 @@ def form_of(setting: ClusterSetting) -> Form:
 
 
 def _form(name: str, declared: Any, shape: Shape, document: str, default: Any) -> Form:
-    declared = _plain(declared)
+    declared = _base_type(declared)
     kind = _kind(name, declared, shape)
     parts = []
     for field in dataclasses.fields(get_args(declared)[0]) if kind == "entries" else ():
@@ -65,14 +65,14 @@ def _kind(name: str, declared: Any, shape: Shape) -> Kind:
         item = get_args(declared)[0]
         return "entries" if _is_section(item) else "numbers" if item is int else "list"
     if get_origin(declared) is dict:
-        values = _plain(get_args(declared)[1])
+        values = _base_type(get_args(declared)[1])
         return "lists" if get_args(values)[:1] == (str,) else "json"
     if _is_section(declared):
         return "json"
     return "password" if name == "password" else _KINDS.get(declared, "text")
 
 
-def _plain(declared: Any) -> Any:
+def _base_type(declared: Any) -> Any:
     """Return the type *declared* without annotations, and without None as an alternative."""
     while get_origin(declared) in (Annotated, Union, UnionType):
         declared = next(each for each in get_args(declared) if each is not NoneType)

@@ -20,7 +20,7 @@ FILE_NAME = "cluster-settings.json"
 """The file in a node's data directory that caches the cluster-wide settings for the next startup: a
 JSON object of values by name."""
 
-_OF_ONE_MACHINE = (
+_NODE_LOCAL_KEYS = (
     "zone_files", "zone_dir", "cluster", "http", "recursion.root_hints",
     "logging.query_log", "logging.query_log_mib", "logging.dnstap",
     "recursion.trust_anchors", "recursion.policy.zones", "recursion.shared_cache",
@@ -31,18 +31,18 @@ _OF_ONE_MACHINE = (
 """Keys that can't be set cluster-wide, because they may name files or are specific to one node."""
 
 
-def _find_live(section: Any, path: str = "") -> Iterator[ClusterSetting]:
+def _live_settings(section: Any, path: str = "") -> Iterator[ClusterSetting]:
     for field in dataclasses.fields(section):
         here, about = f"{path}{field.name}", field.metadata
-        if here in _OF_ONE_MACHINE:
+        if here in _NODE_LOCAL_KEYS:
             continue
         if about["default"] == {} and dataclasses.is_dataclass(field.type):
-            yield from _find_live(field.type, f"{here}.")
+            yield from _live_settings(field.type, f"{here}.")
         elif about["is_live"]:
             yield ClusterSetting(here, about["shape"], about["document"], about["default"])
 
 
-LIVE = {setting.name: setting for setting in _find_live(General)}
+LIVE = {setting.name: setting for setting in _live_settings(General)}
 """The configuration keys that can be set cluster-wide, by name."""
 
 _HIDDEN = "the reason is not shown, because the value may be secret."
@@ -143,7 +143,7 @@ def _read_text(setting: ClusterSetting, text: str) -> tuple[Any, str]:
         raw = json.loads(text)
         value = _read_json(setting, raw, reading)
         if value is UNREADABLE:
-            value = _read_json(setting, _keep_right_parts(setting, raw), Reading("/"))
+            value = _read_json(setting, _keep_valid_items(setting, raw), Reading("/"))
         why = " ".join(map(str, reading.problems))
     except Exception as error:
         value, why = UNREADABLE, f"{type(error).__name__}: {error}."
@@ -161,16 +161,16 @@ def _read_json(setting: ClusterSetting, raw: Any, reading: Reading) -> Any:
     return setting.shape.read(raw, setting.name, reading)
 
 
-def _keep_right_parts(setting: ClusterSetting, raw: Any) -> Any:
+def _keep_valid_items(setting: ClusterSetting, raw: Any) -> Any:
     """Return the list or object *raw* without the items that can't be read."""
 
-    def is_right(part: Any) -> bool:
+    def is_valid(part: Any) -> bool:
         return _read_json(setting, part, Reading("/")) is not UNREADABLE
 
     if isinstance(raw, list):
-        return [item for item in raw if is_right([item])]
+        return [item for item in raw if is_valid([item])]
     if isinstance(raw, dict):
-        return {name: item for name, item in raw.items() if is_right({name: item})}
+        return {name: item for name, item in raw.items() if is_valid({name: item})}
     return raw
 
 

@@ -41,14 +41,14 @@ def read_source(path: str) -> str:
 def parse_json(path: str, source_text: str) -> Any:
     """Return the JSON value in *source_text*, which may have comments and a comma after the last
     item; raises InputError with the place of a mistake."""
-    doubled: list[str] = []
+    duplicates: list[str] = []
 
     def pairs_to_object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-        doubled.extend(repeated_among(pairs))
+        duplicates.extend(repeated_among(pairs))
         return dict(pairs)
 
     def parse(text: str) -> Any:
-        doubled.clear()
+        duplicates.clear()
         return json.loads(text, object_pairs_hook=pairs_to_object)
 
     try:
@@ -64,10 +64,10 @@ def parse_json(path: str, source_text: str) -> Any:
         raise InputError([problem]) from None
     except ValueError:
         raise InputError([Problem(path, "a number in the file has too many digits.")]) from None
-    if doubled:
+    if duplicates:
         raise InputError(
             [Problem(path, f'the key "{name}" appears twice in one object.', "Remove one of them.")
-             for name in doubled]
+             for name in duplicates]
         )  # fmt: skip
     return value
 

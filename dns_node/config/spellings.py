@@ -35,7 +35,9 @@ _DECORATED_NAME: Final = re.compile(
     r"(?:@@)?\|{0,2}(?:[a-z]+://|\[?/)?(?:\*?\.|~)?(?P<name>[^\s|^$*/\[\]:,!@~]+)"
     r"(?:\^\|?|\|)?(?:\$.*|[:/].*)?"
 )
-_ODD_IN_NAME: Final = re.compile(r"[|^$*\[\]:,!@~?#=+{}<>'`]|\A[./]|/\Z|\.[a-z]+/", re.IGNORECASE)
+_UNUSUAL_IN_NAME: Final = re.compile(
+    r"[|^$*\[\]:,!@~?#=+{}<>'`]|\A[./]|/\Z|\.[a-z]+/", re.IGNORECASE
+)
 
 
 def network_hint(text: str) -> str:
@@ -46,7 +48,7 @@ def network_hint(text: str) -> str:
         return _NETWORK_WORDS[text]
     if text.startswith("!"):
         return "A list can't exclude addresses: list only the networks that belong to it."
-    if networks := _meant_networks(text):
+    if networks := _intended_networks(text):
         if len(networks) > _NETWORKS_SHOWN_MAX:
             return "Write the range as networks."
         return f"Write {_quoted(networks)}."
@@ -55,7 +57,7 @@ def network_hint(text: str) -> str:
     return ""
 
 
-def _meant_networks(text: str) -> list[_Network]:
+def _intended_networks(text: str) -> list[_Network]:
     """Return the networks for a range, ``10/8``, ``10.1.*``, or a network with host bits."""
     with suppress(ValueError, TypeError):
         if "-" in text:
@@ -96,13 +98,13 @@ def name_hint(text: str) -> str:
         return ""
     if reverse := reverse_name(text):
         return f'For the reverse name of this address, write "{reverse}".'
-    if "/" in text and (networks := _meant_networks(text)):
+    if "/" in text and (networks := _intended_networks(text)):
         zones = reverse_zones(networks[0])
         more = " and so on" if len(zones) > _NETWORKS_SHOWN_MAX else ""
         shown = _quoted(zones[:_NETWORKS_SHOWN_MAX])
         return f"For the reverse names of this network, write {shown}{more}."
     # An escaped character is meant literally.
-    if text == "." or not _ODD_IN_NAME.search(re.sub(r"\\.", "x", text)):
+    if text == "." or not _UNUSUAL_IN_NAME.search(re.sub(r"\\.", "x", text)):
         return ""
     if match := _DECORATED_NAME.fullmatch(text):
         return f'Write "{match["name"]}".'

@@ -50,7 +50,7 @@ class Reading:
 
     def warn(self, path: str, what: str, hint: str) -> None:
         """Record that the value at *path* does not have the intended effect. *what* quotes the
-        value and gives the reason; *hint* suggests a correction. The shape still returns a value,
+        value and gives the reason; *hint* suggests a correction. The parser still returns a value,
         which must not grant more access than it did in earlier releases."""
         self.warnings.append(Problem(path, what, hint))
 
@@ -72,8 +72,8 @@ class Shape:
 
 
 def setting(shape: Shape, document: str, default: Any = REQUIRED, *, is_live: bool = False) -> Any:
-    """Declare one key of a section: its shape, its documentation, its default as it would appear in
-    JSON, and whether a reload changes it live (otherwise a restart is needed).
+    """Declare one key of a section: its parser, its documentation, its default as it would appear
+    in JSON, and whether a reload changes it live (otherwise a restart is needed).
 
     The default also applies when the section's dataclass is constructed directly.
     """
@@ -137,7 +137,7 @@ def whole(least: int, most: int, unit: str = "") -> Shape:
 
 
 def boolean() -> Shape:
-    """true or false."""
+    """Return the parser for a JSON boolean."""
 
     def read(value: Any, path: str, reading: Reading) -> Any:
         if isinstance(value, bool):
@@ -150,7 +150,7 @@ def boolean() -> Shape:
 
 
 def choice(*words: str) -> Shape:
-    """One of *words*."""
+    """Return a parser that accepts only the strings in *words*."""
     expected = "one of " + ", ".join(f'"{word}"' for word in words)
 
     def read(value: Any, path: str, reading: Reading) -> Any:
@@ -211,7 +211,7 @@ def _duration_hint(value: Any) -> str:
 
 
 def duration_s(text: str) -> int:
-    """Return the seconds in a value of the shape `duration`."""
+    """Convert a validated duration, such as ``12h``, to seconds."""
     return int(text[:-1]) * _UNITS_S[text[-1]]
 
 
@@ -343,7 +343,7 @@ def client_network() -> Shape:
 
 
 def plain_name(inner: Shape, advice: str = "") -> Shape:
-    """Wrap the domain name shape *inner* to warn if the value is written as a pattern, a filter
+    """Wrap the domain name parser *inner* to warn if the value is written as a pattern, a filter
     rule, a URL, an address or a network, since it would then match nothing. *advice* is added to
     the hint."""
 
@@ -400,7 +400,7 @@ def list_of(item: Shape, *, may_be_single: bool = False, least: int = 0) -> Shap
 
 
 def by_name(item: Shape) -> Shape:
-    """An object whose values are *item*, under any names; read as a dictionary."""
+    """Return the parser for a JSON object with arbitrary keys, whose values *item* parses."""
     expected = f"an object; each value is {item.expected}"
 
     def read(value: Any, path: str, reading: Reading) -> Any:
@@ -416,8 +416,8 @@ _OFF_WORDS = ("none", "off", "no", "never", "disabled", "false")
 
 
 def optional(inner: Shape) -> Shape:
-    """*inner*, or null. Words that other servers use instead of null, such as ``none``, get a
-    hint."""
+    """Extend the parser *inner* to accept null. Words that other servers use instead of null, such
+    as ``none``, get a hint."""
     may_be_mistaken = not (inner.is_list or inner.choices or inner.is_literal)
 
     def read(value: Any, path: str, reading: Reading) -> Any:

@@ -1,4 +1,4 @@
-"""Shapes for the values in `recursion`: servers, names, root hints, trust anchors."""
+"""Parsers for the values in `recursion`: servers, names, root hints, trust anchors."""
 
 import ipaddress
 import re

@@ -48,11 +48,11 @@ def _find_mistakes(views: Sequence[ViewSection], path: str) -> Iterator[Problem]
                     yield Problem(f"{here}.{key}", what, "Remove it from one of them.")
         for at, text in enumerate(view.networks):
             if number not in (owners := _owners_within(ranges, text, number)):
-                yield _never_fits(f"{here}.networks.{at}", text, view, views[min(owners)])
+                yield _shadowed_problem(f"{here}.networks.{at}", text, view, views[min(owners)])
         if places := (*view.countries, *view.continents):
             owners = _owners_within(ranges, "any", number)
             if max(owners) < number:
-                yield _never_fits(here, places[0], view, views[max(owners)])
+                yield _shadowed_problem(here, places[0], view, views[max(owners)])
 
 
 def find_place(views: Sequence[ViewSection], number: int) -> int:
@@ -81,7 +81,7 @@ def _owners_within(ranges: dict[int, Ranges], network: str, wanted: int) -> set[
     return found
 
 
-def _never_fits(where: str, clients: str, view: ViewSection, earlier: ViewSection) -> Problem:
+def _shadowed_problem(where: str, clients: str, view: ViewSection, earlier: ViewSection) -> Problem:
     return Problem(
         where,
         f"{clients} of the view {view.name} overlaps with the view {earlier.name}, which comes "

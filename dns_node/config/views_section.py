@@ -49,7 +49,7 @@ def _zone_name() -> Shape:
     return Shape(inner.expected, read)
 
 
-def _quick_network() -> Shape:
+def _view_network() -> Shape:
     inner = client_network()
 
     def read(value: Any, path: str, reading: Reading) -> Any:
@@ -62,7 +62,7 @@ def _quick_network() -> Shape:
 
 @dataclass(frozen=True, slots=True)
 class ViewSection:
-    """One of `views`."""
+    """One of `views`: a group of clients, with its private zones and resolver settings."""
 
     name: str = setting(
         _matching(VIEW_NAME, 'a name like "office", in lower case'),
@@ -70,7 +70,7 @@ class ViewSection:
         is_live=True,
     )
     networks: Networks = setting(
-        list_of(_quick_network()), "The networks of the view's clients.", [], is_live=True
+        list_of(_view_network()), "The networks of the view's clients.", [], is_live=True
     )
     countries: tuple[str, ...] = setting(
         list_of(country()),

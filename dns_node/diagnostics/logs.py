@@ -28,7 +28,7 @@ def _stamp(record: logging.LogRecord) -> str:
 
 
 class TextFormatter(logging.Formatter):
-    """``2026-11-21T03:40:15.123Z warning dns_node.kv: …``; a traceback follows indented."""
+    """Formats log records as ``TIME LEVEL LOGGER: MESSAGE``, with any traceback indented below."""
 
     def format(self, record: logging.LogRecord) -> str:
         """Return the line, or lines, of one record."""
@@ -115,21 +115,21 @@ class LineLimit:
     def __init__(self) -> None:
         self._began_s = -inf
         self._subjects: set[Hashable] = set()
-        self._left_out = 0
+        self._suppressed = 0
 
     def lines(self, subject: Hashable, text: str, now_s: float) -> list[str]:
         """Return the lines to log for the message *text* about *subject*; empty if it is
         suppressed."""
         found = []
         if now_s - self._began_s >= self.WINDOW_S:
-            if self._left_out:
-                found.append(f"{self._left_out} more messages within a minute are not shown")
-            self._began_s, self._left_out = now_s, 0
+            if self._suppressed:
+                found.append(f"{self._suppressed} more messages within a minute are not shown")
+            self._began_s, self._suppressed = now_s, 0
             self._subjects.clear()
         if subject in self._subjects:
             return found
         if len(self._subjects) >= self.LINES_MAX:
-            self._left_out += 1
+            self._suppressed += 1
             return found
         self._subjects.add(subject)
         return [*found, text]

@@ -44,7 +44,7 @@ class Counter(NamedTuple):
     """The definition of one per-worker counter or gauge."""
 
     place: int
-    """Its index in the block.  It never changes, because a new release reads the blocks of workers
+    """Index in shared memory.  It never changes, because a new release reads the blocks of workers
     that still run the previous one.  A new counter takes the next free index."""
 
     name: str
@@ -266,20 +266,20 @@ LABELLED: Final = {
     "recursion_over_limit_total": "Questions that were not resolved because of a limit",
     "upstream_failures_total": "Queries to other servers that failed",
 }
-"""The descriptions of the metrics to which several counters belong."""
+"""Help texts of the Prometheus metrics that combine several counters under labels."""
 
 NAMES: Final = tuple(sorted(COUNTERS, key=lambda name: COUNTERS[name].place))
-"""The counters in the order of the block."""
+"""The counter names, ordered by their index in shared memory."""
 
 INDEX: Final = {name: counter.place for name, counter in COUNTERS.items()}
-"""The position of each counter in the block."""
+"""The index of each counter in shared memory, by name."""
 
 GAUGES: Final = frozenset(name for name, counter in COUNTERS.items() if counter.is_gauge)
 
 assert sorted(INDEX.values()) == list(range(len(NAMES))), "counter indexes have gaps or duplicates"
 
 BLOCK_SIZE_OCTETS: Final = 4096
-"""The size of a block: one page, with room for future counters."""
+"""Size of one worker's counters in shared memory: one page, with room for future counters."""
 
 assert len(NAMES) * 8 <= BLOCK_SIZE_OCTETS
 
@@ -292,7 +292,7 @@ _LATENCY_SUM: Final = INDEX["latency_sum_us"]
 
 
 class Counters:
-    """A counters block over a writable buffer (an mmap, a bytearray) of `BLOCK_SIZE_OCTETS`."""
+    """One worker's counters, in a writable buffer (an mmap, a bytearray) of `BLOCK_SIZE_OCTETS`."""
 
     def __init__(self, buffer: "bytearray | memoryview | object | None" = None):
         octets = memoryview(bytearray(BLOCK_SIZE_OCTETS) if buffer is None else buffer)  # type: ignore[arg-type]
@@ -319,7 +319,7 @@ class Counters:
 
     @property
     def numbers(self) -> "memoryview[int]":
-        """The numbers in the order of `NAMES`, without a copy."""
+        """A zero-copy view of the counter values, in the order of `NAMES`."""
         return self._numbers
 
     def snapshot(self) -> dict[str, int]:

@@ -76,18 +76,18 @@ def say(text: object, stream: TextIO | None = None) -> None:
     A broken pipe, as with ``head``, is not an error: the rest of the output is dropped, and the
     exit status still reports the result of the command.
     """
-    with _dropping_unread(stream or sys.stdout):
+    with _ignoring_broken_pipe(stream or sys.stdout):
         print(printable_lines(str(text)), file=stream, flush=True)
 
 
 def flush_output() -> None:
     """Write the buffered part of standard output; errors are handled as in `say`."""
-    with _dropping_unread(sys.stdout):
+    with _ignoring_broken_pipe(sys.stdout):
         sys.stdout.flush()
 
 
 @contextlib.contextmanager
-def _dropping_unread(stream: TextIO) -> Iterator[None]:
+def _ignoring_broken_pipe(stream: TextIO) -> Iterator[None]:
     try:
         yield
     except BrokenPipeError:
@@ -97,5 +97,5 @@ def _dropping_unread(stream: TextIO) -> Iterator[None]:
 
 
 def counted(number: int, noun: str) -> str:
-    """Return ``1 zone`` or ``2 zones``."""
+    """Return *number* with *noun* in the singular or plural, such as ``2 zones``."""
     return f"{number} {noun}" if number == 1 else f"{number} {noun}s"

@@ -1,1 +1,1 @@
-"""DNS itself, without sockets and disks: messages, zones, signatures, and answers from zones."""
+"""Zones, DNSSEC and authoritative answers, without network I/O."""

@@ -38,7 +38,7 @@ class BadName(BadText):
 
 
 def parse_name(text: str, origin: WireName | None = None) -> WireName:
-    """Like `spell_name`, but return the name in lower case."""
+    """Convert the domain name *text* to lower-case wire form; `spell_name` gives the syntax."""
     return spell_name(text, origin).lower()
 
 
@@ -62,7 +62,7 @@ def spell_name(text: str, origin: bytes | None = None) -> bytes:
             raise BadName("@ stands for the origin, and there is none here; write the whole name")
         return spell_name(text[:-2], origin) if text[:-2] else origin
     else:
-        wire = _parse_unusual(text, origin)
+        wire = _parse_with_dnspython(text, origin)
     if len(wire) > NAME_OCTETS_MAX:
         raise BadName(
             f"{_shown(text)} is too long: the name has {len(wire)} octets in wire form,"
@@ -71,7 +71,7 @@ def spell_name(text: str, origin: bytes | None = None) -> bytes:
     return wire
 
 
-def _parse_unusual(text: str, origin: bytes | None) -> bytes:
+def _parse_with_dnspython(text: str, origin: bytes | None) -> bytes:
     import dns.exception  # most processes never need it, and it takes long to load
     import dns.name
 
@@ -88,13 +88,13 @@ def _parse_unusual(text: str, origin: bytes | None) -> bytes:
     try:
         name = dns.name.from_text(text, None, dns.name.IDNA_2008_Practical)
     except (dns.exception.DNSException, ValueError) as error:
-        raise BadName(f"{_shown(text)} {_why(error)}") from None
+        raise BadName(f"{_shown(text)} {_describe_error(error)}") from None
     own = tuple(label for label in name.labels if label)
     wire = b"".join(_LENGTH_OCTETS[len(label)] + label for label in own)
     return wire + (ROOT if name.is_absolute() or origin is None else origin)
 
 
-def _why(error: Exception) -> str:
+def _describe_error(error: Exception) -> str:
     import dns.name
 
     match error:

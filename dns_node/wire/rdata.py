@@ -113,7 +113,7 @@ def check_data_type(rrtype: int, *, signatures: bool = False) -> None:
 
 
 def parse_rdata(rrtype: int, text: str, origin: WireName | None = None) -> bytes:
-    """Like `spell_rdata`, but return the canonical form."""
+    """Parse user-entered rdata into canonical wire form; `spell_rdata` gives the syntax."""
     return fold_rdata(rrtype, spell_rdata(rrtype, text, origin))
 
 
@@ -152,7 +152,7 @@ def spell_rdata(rrtype: int, text: str, origin: bytes | None = None) -> bytes:
 def parse_master_rdata(
     rrtype: int, text: str, origin: WireName | None = None, *, signatures: bool = False
 ) -> bytes:
-    """Like `spell_master_rdata`, but return the canonical form."""
+    """Parse rdata in master file syntax into canonical wire form (see `spell_master_rdata`)."""
     return fold_rdata(rrtype, spell_master_rdata(rrtype, text, origin, signatures=signatures))
 
 
@@ -183,7 +183,7 @@ def spell_master_rdata(
         reason = str(error)
         if isinstance(error, dns.exception.UnexpectedEnd) and text.count('"') % 2:
             reason = "a quote is not closed"
-        raise BadRdata(_wrong_form(rrtype, text.strip(), reason)) from None
+        raise BadRdata(_format_error(rrtype, text.strip(), reason)) from None
     if len(octets) > RDATA_OCTETS_MAX:
         raise BadRdata(f"{type_text(rrtype)} data of {len(octets)} octets; the limit is 65535")
     return octets
@@ -280,7 +280,7 @@ def _parse_list(rrtype: int, text: str, origin: WireName | None) -> bytes:
         ) from None
 
 
-def _wrong_form(rrtype: int, text: str, reason: str) -> str:
+def _format_error(rrtype: int, text: str, reason: str) -> str:
     """Return a one-line error message with the expected format of *rrtype*, an example, the
     rejected *text*, and *reason* if that is helpful."""
     known = TYPES.get(rrtype) or RRType(rrtype, "")
@@ -324,7 +324,7 @@ def _read_strings(rrtype: int, text: str) -> list[bytes]:
         return [token.unescape_to_bytes().value for token in tokenizer.get_remaining()]
     except (dns.exception.DNSException, ValueError) as error:
         quotes = "a quote is not closed" if text.count('"') % 2 else str(error)
-        raise BadRdata(_wrong_form(rrtype, text, quotes)) from None
+        raise BadRdata(_format_error(rrtype, text, quotes)) from None
 
 
 def _octets(text: str) -> bytes:
@@ -337,7 +337,7 @@ def _octets(text: str) -> bytes:
 
 def _compose_strings(rrtype: int, text: str, strings: list[bytes]) -> bytes:
     if not strings:
-        raise BadRdata(_wrong_form(rrtype, text, "no string"))
+        raise BadRdata(_format_error(rrtype, text, "no string"))
     octets = b""
     for string in strings:
         for at in range(0, len(string) or 1, STRING_OCTETS_MAX):

@@ -42,7 +42,7 @@ def fold_rdata(rrtype: int, rdata: bytes) -> bytes:
 
 
 def capitals_of(owner: bytes) -> bytes:
-    """Return the `RRset.spelled_owner` value for *owner*: empty if it is all lower case."""
+    """Return *owner* if it has upper-case letters to preserve, otherwise empty octets."""
     return b"" if owner == owner.lower() else owner
 
 

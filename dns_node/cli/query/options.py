@@ -61,7 +61,7 @@ class HelpWanted(Exception):
 
 @dataclass(frozen=True)
 class QueryOptions:
-    """The question, the server, the way to ask, and the form of the output."""
+    """The parsed command line of `dns-node query`."""
 
     name: dns.name.Name
     rdtype: dns.rdatatype.RdataType = dns.rdatatype.A
@@ -98,55 +98,57 @@ class QueryOptions:
 
 
 @dataclass
-class _Reading:
+class _ParserState:
     found: dict[str, object] = field(default_factory=dict)
-    plain: list[str] = field(default_factory=list)
+    positional: list[str] = field(default_factory=list)
     reverse: str = ""
 
 
 def parse_words(words: Sequence[str]) -> QueryOptions:
     """Parse the command line *words*. Raises UsageError if they are invalid, and HelpWanted for
     ``-h`` or ``--help``."""
-    reading = _Reading()
+    state = _ParserState()
     rest = list(words)
     while rest:
         word = rest.pop(0)
         if word in ("-h", "--help"):
             raise HelpWanted
         if word.startswith("@"):
-            reading.found.update(_server(word[1:]))
+            state.found.update(_server(word[1:]))
         elif word.startswith("+"):
-            _plus(word[1:], reading.found)
+            _parse_plus_option(word[1:], state.found)
         elif word.startswith("-") and len(word) > 1:
-            _dashed(word, rest, reading)
+            _parse_dash_option(word, rest, state)
         else:
-            reading.plain.append(word)
-    options = replace(_question(reading), **reading.found)  # type: ignore[arg-type]
+            state.positional.append(word)
+    options = replace(_question(state), **state.found)  # type: ignore[arg-type]
     if options.parallel == 0:
         options = replace(options, parallel=10 if options.count >= 10 else 1)
     return options
 
 
-def _question(reading: _Reading) -> QueryOptions:
-    plain = reading.plain
-    if reading.reverse:
-        if plain:
-            raise UsageError(f"unexpected argument with -x: {plain[0]}")
+def _question(state: _ParserState) -> QueryOptions:
+    positional = state.positional
+    if state.reverse:
+        if positional:
+            raise UsageError(f"unexpected argument with -x: {positional[0]}")
         try:
-            name = dns.reversename.from_address(reading.reverse)
+            name = dns.reversename.from_address(state.reverse)
         except (dns.exception.DNSException, ValueError):
-            raise UsageError(f"{reading.reverse} is not an IP address") from None
+            raise UsageError(f"{state.reverse} is not an IP address") from None
         return QueryOptions(name, dns.rdatatype.PTR)
-    if not 1 <= len(plain) <= 3:
-        raise UsageError("no name to query" if not plain else f"unexpected argument: {plain[3]}")
-    if _is_address(plain[0]):
-        raise UsageError(f"{plain[0]} is an IP address; -x {plain[0]} asks for its name")
+    if not 1 <= len(positional) <= 3:
+        raise UsageError(
+            "no name to query" if not positional else f"unexpected argument: {positional[3]}"
+        )
+    if _is_address(positional[0]):
+        raise UsageError(f"{positional[0]} is an IP address; -x {positional[0]} asks for its name")
     try:
-        name = dns.name.from_text(plain[0], idna_codec=dns.name.IDNA_2008_Practical)
+        name = dns.name.from_text(positional[0], idna_codec=dns.name.IDNA_2008_Practical)
     except (dns.exception.DNSException, ValueError) as error:
-        raise UsageError(f"{plain[0]} is not a domain name: {error}") from None
+        raise UsageError(f"{positional[0]} is not a domain name: {error}") from None
     rdtype, rdclass = dns.rdatatype.A, dns.rdataclass.IN
-    for word in plain[1:]:
+    for word in positional[1:]:
         upper = word.upper()
         if upper in ("IN", "CH", "HS"):
             rdclass = dns.rdataclass.from_text(upper)
@@ -185,7 +187,7 @@ def _server(text: str) -> dict[str, object]:
     return {"host": match[1], "port": int(match[2] or 0), "is_default_server": False}
 
 
-def _dashed(word: str, rest: list[str], reading: _Reading) -> None:
+def _parse_dash_option(word: str, rest: list[str], state: _ParserState) -> None:
     name, has_value, value = word.partition("=")
     if name not in ("-x", "-p", "--count", "--parallel"):
         raise UsageError(f"unknown option {word}")
@@ -194,16 +196,16 @@ def _dashed(word: str, rest: list[str], reading: _Reading) -> None:
             raise UsageError(f"{name} requires a value")
         value = rest.pop(0)
     if name == "-x":
-        reading.reverse = value
+        state.reverse = value
     elif name == "-p":
-        reading.found["port"] = _whole(name, value, 1, 65_535)
+        state.found["port"] = _integer(name, value, 1, 65_535)
     elif name == "--count":
-        reading.found["count"] = _whole(name, value, 1, COUNT_MAX)
+        state.found["count"] = _integer(name, value, 1, COUNT_MAX)
     else:
-        reading.found["parallel"] = _whole(name, value, 1, PARALLEL_MAX)
+        state.found["parallel"] = _integer(name, value, 1, PARALLEL_MAX)
 
 
-def _whole(name: str, text: str, least: int, most: int) -> int:
+def _integer(name: str, text: str, least: int, most: int) -> int:
     if not text.isdigit() or not least <= int(text) <= most:
         raise UsageError(f"{name} requires a whole number from {least} to {most}, not {text}")
     return int(text)
@@ -241,15 +243,15 @@ _FLAGS: Final[dict[str, tuple[str, object]]] = {
     "json": ("format", "json"),
 }
 _VALUES: Final[dict[str, tuple[str, Callable[[str], object]]]] = {
-    "bufsize": ("payload_size_octets", lambda text: _whole("+bufsize", text, 0, 65_535)),
+    "bufsize": ("payload_size_octets", lambda text: _integer("+bufsize", text, 0, 65_535)),
     "timeout": ("timeout_s", _seconds),
-    "tries": ("tries", lambda text: _whole("+tries", text, 1, 100)),
+    "tries": ("tries", lambda text: _integer("+tries", text, 1, 100)),
     "tls-host": ("tls_host", str),
     "tls-ca": ("tls_ca", str),
 }
 
 
-def _plus(word: str, found: dict[str, object]) -> None:
+def _parse_plus_option(word: str, found: dict[str, object]) -> None:
     name, has_value, value = word.partition("=")
     if name in _VALUES:
         if not value:

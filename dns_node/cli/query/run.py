@@ -35,7 +35,7 @@ USAGE: Final = 64
 
 
 def run(words: Sequence[str]) -> int:
-    """Carry out the command line; return the exit status."""
+    """Run the command line; return the exit status."""
     try:
         options = parse_words(words)
     except HelpWanted:
@@ -50,7 +50,7 @@ def run(words: Sequence[str]) -> int:
         address = resolve_host(options.host, options.server_port)
         where = f"{address[0]} port {address[1]}"
         if options.count:
-            return _ask_often(options, address, where)
+            return _benchmark(options, address, where)
         return _ask_once(options, address, where)
     except (NoReply, Unreadable) as error:
         say(f"dns-node query: {error}", sys.stderr)
@@ -83,20 +83,20 @@ def _ask_once(options: QueryOptions, address: tuple[str, int], where: str) -> in
     return OK if message.rcode() == dns.rcode.NOERROR else ERROR_RCODE
 
 
-def _ask_often(options: QueryOptions, address: tuple[str, int], where: str) -> int:
+def _benchmark(options: QueryOptions, address: tuple[str, int], where: str) -> int:
     """Ask `count` times, with `parallel` queries at once, each over its own exchange."""
     query, lock = query_octets(options), threading.Lock()
     left, tally = [options.count], ReplyStatistics()
 
     def work() -> None:
-        way = ServerExchange(address, options)
+        exchange = ServerExchange(address, options)
         while True:
             with lock:
                 if not left[0]:
                     break
                 left[0] -= 1
             try:
-                replied = way.ask(with_new_id(query))
+                replied = exchange.ask(with_new_id(query))
                 reason = ""
             except NoReply as error:
                 reason = str(error)
@@ -105,7 +105,7 @@ def _ask_often(options: QueryOptions, address: tuple[str, int], where: str) -> i
                     tally.note_failure(reason)
                 else:
                     tally.note_reply(replied.octets[3] & 15, replied.took_s)
-        way.close()
+        exchange.close()
 
     started_s = time.perf_counter()
     threads = [

@@ -85,7 +85,7 @@ class Tracer:
 
     def _from_server(self) -> Servers:
         """Ask the server given as ``@SERVER`` on the command line for the root servers."""
-        message = self._help(dns.name.root, dns.rdatatype.NS)
+        message = self._ask_resolver(dns.name.root, dns.rdatatype.NS)
         if message is None:
             return []
         names = [
@@ -120,7 +120,7 @@ class Tracer:
         """Resolve the name server *name*, for which a referral had no glue. Ask the ``@SERVER`` of
         the command line if there is one, otherwise this machine's resolvers."""
         if not self._options.is_default_server:
-            message = self._help(name, dns.rdatatype.A)
+            message = self._ask_resolver(name, dns.rdatatype.A)
             rrsets = message.answer if message is not None else []
             return [
                 (name.to_text(), rdata.address)
@@ -134,7 +134,7 @@ class Tracer:
             return []
         return [(name.to_text(), rdata.address) for rdata in answer]
 
-    def _help(
+    def _ask_resolver(
         self, name: dns.name.Name, rdtype: dns.rdatatype.RdataType
     ) -> dns.message.Message | None:
         options = self._options
@@ -145,7 +145,7 @@ class Tracer:
         except (NoReply, Unreadable):
             return None
 
-    def _ask_any(self, servers: Servers, name: dns.name.Name) -> "_Found":
+    def _ask_any(self, servers: Servers, name: dns.name.Name) -> "_StepResult":
         query = query_octets(replace(self._options, name=name))
         notes = []
         for server, address in servers[:SERVERS_MAX]:
@@ -157,12 +157,12 @@ class Tracer:
                 notes.append(f"  {where}: {error}")
                 continue
             if message.rcode() in (dns.rcode.NOERROR, dns.rcode.NXDOMAIN):
-                return _Found(message, where, replied.took_s, notes)
+                return _StepResult(message, where, replied.took_s, notes)
             notes.append(f"  {where}: {dns.rcode.to_text(message.rcode())}")
-        return _Found(None, "", 0.0, notes)
+        return _StepResult(None, "", 0.0, notes)
 
 
-class _Found:
+class _StepResult:
     def __init__(
         self, message: dns.message.Message | None, where: str, took_s: float, notes: list[str]
     ):

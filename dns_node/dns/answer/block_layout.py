@@ -73,7 +73,7 @@ assert CLIENTS_AT + SLOTS * 2 == NAMES_AT and NAMES_AT + SLOTS * 2 == AREA_SIZE_
 
 
 def block_size_octets(workers: int) -> int:
-    """Return the size of the block of a node with that many workers."""
+    """Return the size of the shared memory block for a node with *workers* worker processes."""
     return AREAS_AT + workers * AREA_SIZE_OCTETS + (ANSWERS_SIZE_OCTETS if workers > 1 else 0)
 
 

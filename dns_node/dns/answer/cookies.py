@@ -62,15 +62,15 @@ def answer_cookie(
     valid cookie is echoed if it is at most half an hour old and uses the current secret; otherwise
     the client gets a new one (RFC 9018 section 4.3).
     """
-    age_s, is_by_making = _examine(option, address, now_s, secrets)
-    if is_by_making and age_s is not None and age_s <= RENEWAL_AGE_S:
+    age_s, uses_current_secret = _verify(option, address, now_s, secrets)
+    if uses_current_secret and age_s is not None and age_s <= RENEWAL_AGE_S:
         return option, True
     client_cookie = option[:CLIENT_COOKIE_SIZE_OCTETS]
     fresh = make_server_cookie(client_cookie, address, now_s, secrets.making)
     return client_cookie + fresh, age_s is not None
 
 
-def _examine(
+def _verify(
     option: bytes, address: bytes, now_s: int, secrets: CookieSecrets
 ) -> tuple[int | None, bool]:
     """Return the age of the server cookie in *option* (None if it is missing or invalid), and
@@ -86,8 +86,8 @@ def _examine(
         age_s -= 0x1_0000_0000
     if not -FUTURE_S_MAX <= age_s <= AGE_S_MAX:
         return None, False
-    hashed, told = option[:16] + address, option[16:]
+    hashed, received = option[:16] + address, option[16:]
     for secret in (secrets.making, *secrets.others):
-        if hmac.compare_digest(siphash24(hashed, key=secret).digest(), told):
+        if hmac.compare_digest(siphash24(hashed, key=secret).digest(), received):
             return age_s, secret is secrets.making
     return None, False

@@ -57,20 +57,20 @@ class _NsecProver(Prover):
         if node is not None and NSEC in node:
             self._sections.put(AUTHORITY, name, node[NSEC])
         else:
-            self._put_across(name)
+            self._put_covering(name)
 
     def deny_name(self, name: WireName, closest_encloser: WireName) -> None:
-        self._put_across(name)
-        self._put_across(b"\x01*" + closest_encloser)
+        self._put_covering(name)
+        self._put_covering(b"\x01*" + closest_encloser)
 
     def deny_wildcard_types(self, name: WireName, wildcard: WireName, node: Node | None) -> None:
         self.deny_types(wildcard, node)
-        self._put_across(name)
+        self._put_covering(name)
 
     def permit_wildcard(self, name: WireName, wildcard: WireName) -> None:
-        self._put_across(name)
+        self._put_covering(name)
 
-    def _put_across(self, name: WireName) -> None:
+    def _put_covering(self, name: WireName) -> None:
         """Add the NSEC record that covers *name*, which is nonexistent or an empty non-terminal."""
         if len(name) > NAME_OCTETS_MAX:
             return
@@ -100,7 +100,7 @@ class _Nsec3Prover(Prover):
         self._list = list_name(apex, parameters)
 
     def deny_types(self, name: WireName, node: Node | None) -> None:
-        if not self._put_at(name) and len(name) > len(self._apex):
+        if not self._put_matching(name) and len(name) > len(self._apex):
             # Opt-out omits unsigned delegations, and empty non-terminals that have only such
             # delegations below them (sections 7.2.4 and 7.2.7).
             self._put_closest_encloser(name, parent(name))
@@ -112,7 +112,7 @@ class _Nsec3Prover(Prover):
 
     def deny_wildcard_types(self, name: WireName, wildcard: WireName, node: Node | None) -> None:
         self._put_closest_encloser(name, parent(wildcard))
-        self._put_at(wildcard)
+        self._put_matching(wildcard)
 
     def permit_wildcard(self, name: WireName, wildcard: WireName) -> None:
         self._deny_next_closer(name, parent(wildcard))
@@ -120,7 +120,7 @@ class _Nsec3Prover(Prover):
     def _put_closest_encloser(self, name: WireName, encloser: WireName) -> WireName:
         """Add the closest encloser proof (section 7.2.1) and return the closest provable encloser:
         *encloser*, or one of its ancestors if opt-out omitted *encloser*."""
-        while not self._put_at(encloser) and len(encloser) > len(self._apex):
+        while not self._put_matching(encloser) and len(encloser) > len(self._apex):
             encloser = parent(encloser)
         self._deny_next_closer(name, encloser)
         return encloser
@@ -131,7 +131,7 @@ class _Nsec3Prover(Prover):
         if self._put_covering(name):
             raise HashCollisionError
 
-    def _put_at(self, name: WireName) -> bool:
+    def _put_matching(self, name: WireName) -> bool:
         """Add the NSEC3 record that matches *name*; return whether one exists."""
         return self._put(b"\x20" + self._hash(name))
 

@@ -33,8 +33,8 @@ class Listeners(msgspec.Struct, frozen=True):
 
 
 class Designation(msgspec.Struct, frozen=True):
-    """The *name* of the resolver, and the listeners that clients on this machine (*local*) and on
-    other machines (*remote*) can reach."""
+    """An advertised encrypted resolver (RFC 9462): its *name*, and the listeners that clients on
+    this machine (*local*) and on other machines (*remote*) can reach."""
 
     name: WireName
     local: Listeners
@@ -42,8 +42,8 @@ class Designation(msgspec.Struct, frozen=True):
 
 
 def find_designated(name: str | None, ports: Mapping[str, Places]) -> Designation | None:
-    """Build the designation for the resolver *name*; None if there is no name or no listener.
-    *ports* maps transport names to their listen addresses, in order of preference."""
+    """Build the SVCB data that advertises the encrypted resolver *name*; None without a name or a
+    listener. *ports* maps transport names to their listen addresses, in order of preference."""
     if not name or not any(ports.values()):
         return None
     remote = {

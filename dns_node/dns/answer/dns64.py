@@ -145,10 +145,10 @@ def _reverse(found: Sections, qname: WireName, prefixes: Prefixes, look_up: Look
     if ipv4 is None:
         return found
     target = parse_name(".".join(str(octet) for octet in reversed(ipv4)) + ".in-addr.arpa.")
-    behind = look_up(target, PTR)
+    target_answer = look_up(target, PTR)
     found.put(ANSWER, name, RRset(CNAME, TTL_MAX_S, (target,)))
-    behind.entries[ANSWER][:0] = found.entries[ANSWER]
-    return behind
+    target_answer.entries[ANSWER][:0] = found.entries[ANSWER]
+    return target_answer
 
 
 def _address_of(name: WireName) -> bytes | None:

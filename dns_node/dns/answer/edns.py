@@ -47,8 +47,8 @@ def compose_opt(
         timeout = min(idle_timeout_s * 10, 65535)
         options += b"\0\x0b\0\2" + timeout.to_bytes(2, "big")
     if error is not None:
-        told = error.to_bytes(2, "big") + error_text.encode()
-        options += EDE.to_bytes(2, "big") + len(told).to_bytes(2, "big") + told
+        payload = error.to_bytes(2, "big") + error_text.encode()
+        options += EDE.to_bytes(2, "big") + len(payload).to_bytes(2, "big") + payload
     return b"\0\0\x29%b%c\0%c\0%b%b" % (
         _SIZE,
         rcode >> 4,

@@ -162,13 +162,13 @@ class AnswerSettings(msgspec.Struct, frozen=True):
     def may_recurse(self, client: Client) -> bool:
         """Return whether *client* is allowed recursion.  Its view's setting overrides
         `recursion`."""
-        said = self.views.recursion.get(client.view_name)
+        override = self.views.recursion.get(client.view_name)
         return self.has_resolver and (
-            self.recursion.lists(client.address) if said is None else said
+            self.recursion.lists(client.address) if override is None else override
         )
 
     def routes_of(self, view_name: str) -> Routes:
-        """Return the suffixes of the routes for the clients of *view_name*."""
+        """Return the domain suffixes that are forwarded for the clients of *view_name*."""
         return self.views.routes.get(view_name, self.routes)
 
     @property

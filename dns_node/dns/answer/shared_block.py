@@ -1,4 +1,4 @@
-"""Notices, counters and cookie secrets in the shared memory of a node (`answer.block_layout`)."""
+"""Access to a node's shared memory: rate limit reports, counters and cookie secrets."""
 
 import struct
 from collections.abc import Iterator
@@ -112,15 +112,15 @@ class SharedBlock:
         count[0] = number
 
     def notices(self, worker: int, since: int) -> tuple[int, list[Notice]]:
-        """Return the total number of notices that *worker* has written, and the notices after
-        number *since* that have not been overwritten yet."""
+        """Return the total number of rate limit notices that *worker* has written, and the notices
+        after number *since* that have not been overwritten yet."""
         last = self._notice_counts[worker][0]
         ring, found = self._rings[worker], []
         for number in range(max(since, last - NOTICES) + 1, last + 1):
             at = number % NOTICES * NOTICE_SIZE_OCTETS
             octets = bytes(ring[at : at + NOTICE_SIZE_OCTETS])
-            told, kind, is_only_logged, size, name_size, block = _NOTICE.unpack_from(octets)
-            if told == number == int.from_bytes(ring[at : at + 8], "little"):
+            sequence, kind, is_only_logged, size, name_size, block = _NOTICE.unpack_from(octets)
+            if sequence == number == int.from_bytes(ring[at : at + 8], "little"):
                 name = octets[_NOTICE.size : _NOTICE.size + name_size]
                 found.append(Notice(kind, bool(is_only_logged), block[:size], name))
         return last, found

@@ -31,7 +31,7 @@ class Place(msgspec.Struct, frozen=True, gc=False):
 NOWHERE: Final = Place()
 
 FindPlace = Callable[[bytes], Place]
-"""Returns the place of an address of 4 or 16 octets; raises nothing."""
+"""Looks up an address of 4 or 16 octets in the geo database. Never raises."""
 
 
 def find_no_place(address: bytes) -> Place:
@@ -66,7 +66,7 @@ class Views(ZoneVisibility):
             for each in sections
             if each.routes is not None
         }
-        """The suffixes of the routes of a view, if it has its own."""
+        """The forwarded domain suffixes, for each view that overrides `recursion.routes`."""
 
     def __bool__(self) -> bool:
         return bool(self.sections or self.private)

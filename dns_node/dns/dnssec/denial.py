@@ -50,7 +50,7 @@ def prove_absence(
 ) -> Proof | None:
     """Return what *records* of *zone* prove about *qname* and *qtype*, None when they prove
     nothing."""
-    usable = [record for record in records if _is_in_form(record, zone)]
+    usable = [record for record in records if _is_within_zone(record, zone)]
     for record in usable:
         if record.owner == qname:
             return _prove_at(record, qname, qtype)
@@ -68,10 +68,10 @@ def prove_absence(
             if allows_absence(record, wildcard, qtype):
                 return Proof(Absence.TYPE, encloser=encloser)
             return None
-    across = _covering(usable, wildcard, zone)
-    if across is None:
+    wildcard_cover = _covering(usable, wildcard, zone)
+    if wildcard_cover is None:
         return None
-    if is_subdomain(across.next_name, wildcard):
+    if is_subdomain(wildcard_cover.next_name, wildcard):
         return Proof(Absence.TYPE, encloser=encloser)  # the wildcard is an empty non-terminal
     return Proof(Absence.NAME, encloser=encloser)
 
@@ -81,7 +81,7 @@ def permits_wildcard(
 ) -> bool:
     """Return whether *records* prove that *qname* may be answered from *wildcard*: neither the name
     itself nor a closer one exists (RFC 4035 section 5.3.4)."""
-    usable = [record for record in records if _is_in_form(record, zone)]
+    usable = [record for record in records if _is_within_zone(record, zone)]
     covering = _covering(usable, qname, zone)
     return (
         covering is not None
@@ -124,8 +124,7 @@ def _covering(records: Iterable[Nsec], name: WireName, zone: WireName) -> Nsec |
     return next((record for record in records if covers(record, name, zone)), None)
 
 
-def _is_in_form(record: Nsec, zone: WireName) -> bool:
-    """Return whether owner and next name are in the zone."""
+def _is_within_zone(record: Nsec, zone: WireName) -> bool:
     return is_subdomain(record.owner, zone) and is_subdomain(record.next_name, zone)
 
 
@@ -144,7 +143,7 @@ def allows_absence(record: Nsec | Nsec3, name: WireName, qtype: int) -> bool:
     other types (RFC 6840 section 4.4).
     """
     if qtype == ANY:
-        return _says_nothing_else(record)
+        return _lists_only_denial_types(record)
     if record.has(qtype) or record.has(CNAME):
         return False
     if qtype == DS:
@@ -152,7 +151,7 @@ def allows_absence(record: Nsec | Nsec3, name: WireName, qtype: int) -> bool:
     return not record.has(NS) or record.has(SOA)
 
 
-def _says_nothing_else(record: Nsec | Nsec3) -> bool:
+def _lists_only_denial_types(record: Nsec | Nsec3) -> bool:
     allowed = {RRSIG, NSEC, NXNAME}
     offset = 0
     while offset < len(record.types):

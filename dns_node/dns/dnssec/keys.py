@@ -52,7 +52,7 @@ SIGNATURES_REMEMBERED: Final = 16
 """Number of verified signatures cached per key."""
 
 Check = Callable[[bytes, bytes], None]
-"""``check(signature, data)`` raises InvalidSignature or ValueError."""
+"""Verifies (signature, data); raises InvalidSignature or ValueError on failure."""
 
 _RSA_HASHES: Final = {
     RSASHA1: hashes.SHA1(),
@@ -65,7 +65,16 @@ _RSA_HASHES: Final = {
 class ZoneKey:
     """A DNSKEY record of a zone; its public key is loaded when first needed."""
 
-    __slots__ = ("_check", "_good", "_is_loaded", "algorithm", "flags", "protocol", "rdata", "tag")
+    __slots__ = (
+        "_check",
+        "_verified",
+        "_is_loaded",
+        "algorithm",
+        "flags",
+        "protocol",
+        "rdata",
+        "tag",
+    )
 
     def __init__(self, rdata: bytes):
         self.rdata = rdata
@@ -75,7 +84,7 @@ class ZoneKey:
         self.tag = key_tag(rdata)
         self._check: Check | None = None
         self._is_loaded = False
-        self._good: dict[bytes, None] = {}
+        self._verified: dict[bytes, None] = {}
 
     @property
     def may_sign(self) -> bool:
@@ -90,7 +99,7 @@ class ZoneKey:
 
     @property
     def is_usable(self) -> bool:
-        """Whether its octets are a valid public key of its algorithm."""
+        """Whether the record contains a valid public key of a supported algorithm."""
         if not self._is_loaded:
             self._is_loaded = True
             try:
@@ -111,18 +120,18 @@ class ZoneKey:
         return True
 
     def checks(self, signature: bytes, data: bytes) -> bool:
-        """Verify *signature* over *data* like `has_made`, and cache it if it is valid."""
+        """Return whether *signature* over *data* is valid for this key, and cache it if so."""
         if not self.has_made(signature, data):
             return False
-        while len(self._good) >= SIGNATURES_REMEMBERED:
-            del self._good[next(iter(self._good))]
-        self._good[hashlib.sha256(signature + data).digest()] = None
+        while len(self._verified) >= SIGNATURES_REMEMBERED:
+            del self._verified[next(iter(self._verified))]
+        self._verified[hashlib.sha256(signature + data).digest()] = None
         return True
 
     def remembers(self, signature: bytes, data: bytes) -> bool:
-        """Return whether `checks` recently verified the same signature.  This saves work for the
+        """Return whether *signature* is in the cache of verified ones.  This saves work for the
         zone's SOA, which every negative answer repeats."""
-        return bool(self._good) and hashlib.sha256(signature + data).digest() in self._good
+        return bool(self._verified) and hashlib.sha256(signature + data).digest() in self._verified
 
     def matches(self, owner: WireName, ds: DsRecord) -> bool:
         """Return whether *ds* at *owner* is the digest of this key."""

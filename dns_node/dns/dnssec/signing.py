@@ -164,7 +164,7 @@ class Signer:
         self.apex, self._now_s, self._lifetime = apex, now_s, lifetime
         self._keys = list(map(load_key, keys))
         names = {key.name for key in self._keys}
-        self._is_wary = is_wary or len(names) < len(self._keys)
+        self._verifies_existing = is_wary or len(names) < len(self._keys)
 
     def sign(self, owner: WireName, rrset: RRset, known: tuple[bytes, ...]) -> tuple[bytes, ...]:
         """Return the RRSIG rdatas for *rrset* at *owner*, one per applicable key.
@@ -187,7 +187,7 @@ class Signer:
         for rdata in known:
             if rdata[2:3] + rdata[16:18] != key.name or self._lifetime.is_due(rdata, self._now_s):
                 continue
-            if not self._is_wary:
+            if not self._verifies_existing:
                 return rdata
             end = _HEAD.size + len(self.apex)
             if key.public.has_made(rdata[end:], _signed(rdata[:end], owner, rrset)):
@@ -236,7 +236,7 @@ class LoadedKey:
 
     def __init__(self, pair: SigningKey):
         self.pair, self.name = pair, pair.name
-        self._make = _find_maker(load_der_private_key(pair.private, None))
+        self._make = _signing_function(load_der_private_key(pair.private, None))
         self.public = ZoneKey(pair.dnskey)
         self._is_usable = self.public.is_usable  # This loads it, before threads share it.
         self._unchecked_left = 0
@@ -260,7 +260,7 @@ class LoadedKey:
         return signature
 
 
-def _find_maker(key: Any) -> Callable[[bytes], bytes]:
+def _signing_function(key: Any) -> Callable[[bytes], bytes]:
     """Return the function that signs with the private *key*."""
     if isinstance(key, ed25519.Ed25519PrivateKey):
         return key.sign

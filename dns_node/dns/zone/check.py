@@ -116,7 +116,7 @@ def check_node(
     shown = name_text(owner)
     if len(node) > limits.types_per_name:
         text = f"{shown} has {len(node)} types; at most {limits.types_per_name} are allowed"
-        text += _to_raise(TYPES_PER_NAME)
+        text += _limit_hint(TYPES_PER_NAME)
         found.append(ZoneFinding(owner, max(node), text, is_over_limit=True))
     if len(node) * RRSET_OCTETS_MAX > NODE_OCTETS_MAX < (octets := node_octets(node)):
         text = f"{shown}: the records of all types take {octets} octets; at most {NODE_OCTETS_MAX}"
@@ -168,7 +168,7 @@ def _rrset_findings(
         yield ZoneFinding(owner, rrtype, text)
     elif count > limits.records_per_type:
         text = f"{where}: {count} records; at most {limits.records_per_type} are allowed"
-        text += _to_raise(RECORDS_PER_TYPE)
+        text += _limit_hint(RECORDS_PER_TYPE)
         yield ZoneFinding(owner, rrtype, text, is_over_limit=True)
     octets = _rrset_octets(rrset)
     if octets > RRSET_OCTETS_MAX:
@@ -185,7 +185,7 @@ def _rrset_findings(
             yield ZoneFinding(owner, rrtype, text, is_root_server=True, is_servable=True)
 
 
-def _to_raise(setting: ClusterSetting) -> str:
+def _limit_hint(setting: ClusterSetting) -> str:
     return f". To allow more, raise the cluster setting {setting.name}."
 
 

@@ -1,4 +1,4 @@
-"""The contents of a zone file, during reading and afterwards."""
+"""The parsed contents of a zone file, and the builder that collects and validates its records."""
 
 import os
 import re
@@ -162,7 +162,7 @@ class ZoneBuilder:
         return (len(self.files) - 1) << _LINE_BITS
 
     def where(self, place: int) -> str:
-        """Return ``file:line``."""
+        """Format the encoded source position *place* as ``file:line``."""
         return f"{self.files[place >> _LINE_BITS]}:{place & ((1 << _LINE_BITS) - 1)}"
 
     def add(self, spelled: bytes, rrtype: int, ttl_s: int, rdata: bytes, place: int) -> None:
@@ -202,7 +202,7 @@ class ZoneBuilder:
         return [owner for owner, node in self.nodes.items() if SOA in node]
 
     def place_of(self, owner: WireName, rrtype: int) -> int | None:
-        """Return the place of the first record of an RRset."""
+        """Return the encoded file and line of an RRset's first record (see `start_file`)."""
         entry = self.nodes.get(owner, {}).get(rrtype)
         return int(entry[1]) if entry else None
 

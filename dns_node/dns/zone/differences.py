@@ -65,10 +65,10 @@ def merge(base: Node, own: Node) -> dict[int, RRset]:
 
 
 def differ(base: Node, wanted: Node, own: Node) -> dict[int, RRset]:
-    """Return the view's node that `merge` combines with *base* to give *wanted*.
+    """Compute the overrides with which a view serves the RRsets *wanted* instead of *base*.
 
-    *own* is the view's current node.  Types that it already overrides stay overridden, even if they
-    now equal the base zone's.
+    This is the inverse of `merge`. Types in *own*, the view's current overrides, stay overridden
+    even if they now equal the base zone's.
     """
     is_all_hidden = ANY in hidden_types(own) or (bool(base) and not wanted)
     records = {

@@ -79,7 +79,7 @@ def read_owner(text: str, context: Context) -> bytes:
         # Below ip6.arpa, four digits with dots are an ordinary name.
         is_meant = ":" in text or is_subdomain(zone, _IN_ADDR)
         text = f"{address}." if is_meant else text
-    owner = _read_certain(text, context)
+    owner = _read_unambiguous(text, context)
     if owner is None:
         owner = spell_name(text, context.origin)
         is_domain = labels(parse_name(text))[-1] in _COMMON_DOMAINS
@@ -107,7 +107,7 @@ def read_host(text: str, context: Context) -> bytes:
             f" an {kind} record, and write that name"
         )
     _check_host_characters(text, context)
-    if (certain := _read_certain(text, context)) is not None:
+    if (certain := _read_unambiguous(text, context)) is not None:
         return certain
     whole = spell_name(text)
     parts = labels(whole.lower())
@@ -125,7 +125,7 @@ def read_host(text: str, context: Context) -> bytes:
     return whole
 
 
-def _read_certain(text: str, context: Context) -> bytes | None:
+def _read_unambiguous(text: str, context: Context) -> bytes | None:
     """Return the name in *text* if it has only one plausible reading, otherwise None."""
     if text == "@" or text.endswith(".@"):
         return spell_name(text, context.origin)

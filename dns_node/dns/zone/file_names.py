@@ -16,7 +16,7 @@ _NAME: Final = re.compile(
     r"(db\.)?([a-z0-9_.-]*?[a-z0-9])(\.(?:zone|db|dns|hosts|master|txt))?", re.ASCII
 )
 _ENDINGS: Final = frozenset(("db", "dns", "hosts", "zone"))
-_DOWNLOADED_AGAIN: Final = re.compile(r"\s*\(\d{1,3}\)")
+_DOWNLOAD_COUNTER: Final = re.compile(r"\s*\(\d{1,3}\)")
 _OCTETS: Final = re.compile(r"\d{1,3}(?:\.\d{1,3}){0,2}", re.ASCII)
 _WHOLE_NETWORKS: Final = ("0", "10", "127", "255")
 """The only single numbers that identify a reverse zone.  Others are ambiguous: ``db.192`` is often
@@ -34,7 +34,7 @@ for unrelated files."""
 def zones_by_file_name(path: str, *, has_ptr: bool) -> tuple[str, ...]:
     """Return the zones that the name of the file at *path* can mean, as absolute text: none if it
     has no meaning, several if it is ambiguous.  *has_ptr*: the file holds PTR records."""
-    name = _DOWNLOADED_AGAIN.sub("", os.path.basename(path).lower())
+    name = _DOWNLOAD_COUNTER.sub("", os.path.basename(path).lower())
     name = name.removesuffix(".").removesuffix(".signed")
     match = _NAME.fullmatch(name)
     if match is None or ".." in name:
@@ -45,7 +45,7 @@ def zones_by_file_name(path: str, *, has_ptr: bool) -> tuple[str, ...]:
         backwards = f"{'.'.join(reversed(numbers))}.in-addr.arpa."
         if prefix:
             return (backwards,) if "." in stem or stem in _WHOLE_NETWORKS else ()
-        return _once(backwards, f"{stem}.in-addr.arpa.") if has_ptr else ()
+        return _unique(backwards, f"{stem}.in-addr.arpa.") if has_ptr else ()
     if stem.replace(".", "").isdigit():
         return ()
     if prefix and ending:
@@ -55,9 +55,9 @@ def zones_by_file_name(path: str, *, has_ptr: bool) -> tuple[str, ...]:
             return ()
         # A name directly below an existing top-level domain, such as shop.zone, is a zone name too.
         return (f"{stem}.", f"{name}.") if public_suffix(name) else (f"{stem}.",)
-    first, _, behind = stem.partition(".")
+    first, _, remainder = stem.partition(".")
     before, _, last = stem.rpartition(".")
-    for is_role, rest in ((first in _ROLES, behind), (last in _ROLES | _ENDINGS, before)):
+    for is_role, rest in ((first in _ROLES, remainder), (last in _ROLES | _ENDINGS, before)):
         if is_role and "." in rest:
             return (f"{rest}.",) if rest.endswith(".arpa") else (f"{rest}.", f"{stem}.")
     if prefix or ending:
@@ -74,5 +74,5 @@ def _bare(name: str) -> tuple[str, ...]:
     return (f"{rest}.", f"{name}.") if is_version else (f"{name}.",)
 
 
-def _once(*names: str) -> tuple[str, ...]:
+def _unique(*names: str) -> tuple[str, ...]:
     return tuple(dict.fromkeys(names))

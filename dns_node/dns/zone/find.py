@@ -79,12 +79,12 @@ def find(
     """
     zone_id = header.zone_id
     if (header.cuts or header.dnames) and len(qname) > len(apex):
-        interruption = _on_the_way_down(snapshot, apex, zone_id, qname, qtype)
+        interruption = _find_cut_or_dname(snapshot, apex, zone_id, qname, qtype)
         if interruption is not None:
             return interruption
     node = _without_nsec3(snapshot.node(zone_id, qname))
     if node is not None:
-        return _within(node, qtype, None)
+        return _match_type(node, qtype, None)
     following = snapshot.successor(zone_id, qname)
     if following is not None and is_subdomain(following, qname):
         return NoData(None, None)  # an empty non-terminal
@@ -95,7 +95,7 @@ def find(
     if header.wildcards:
         node = snapshot.node(zone_id, wildcard)
         if node is not None:
-            return _within(node, qtype, wildcard)
+            return _match_type(node, qtype, wildcard)
     # `*` itself can be an empty non-terminal: it is then the source of an empty synthesis (RFC 4592
     # section 2.2.1 counts these names, section 4.2 says that they exist).
     following = snapshot.successor(zone_id, wildcard)
@@ -128,7 +128,7 @@ def names_below(apex: WireName, owner: WireName) -> Iterator[WireName]:
         yield owner[offset:]
 
 
-def _on_the_way_down(
+def _find_cut_or_dname(
     snapshot: ZoneSnapshot, apex: WireName, zone_id: int, qname: WireName, qtype: int
 ) -> Referral | DNameFound | None:
     apex_node = snapshot.node(zone_id, apex)
@@ -157,7 +157,7 @@ def _without_nsec3(node: Node | None) -> Node | None:
     return {rrtype: rrset for rrtype, rrset in node.items() if rrtype != NSEC3} or None
 
 
-def _within(node: Node, qtype: int, wildcard: WireName | None) -> Match | Alias | NoData:
+def _match_type(node: Node, qtype: int, wildcard: WireName | None) -> Match | Alias | NoData:
     rrset = node.get(qtype)
     if rrset is not None:
         return Match(rrset, wildcard)

@@ -30,7 +30,7 @@ _DIGESTS: Final = {
 """Sizes in octets of the numeric fields before the digest, by type."""
 
 _AGE: Final = re.compile(r"(\s*)\[AGE:\d+\]", re.IGNORECASE)
-_OF_OTHERS: Final = re.compile(r"\s*(?:(?:\d\w*|IN)\s+)*(WINS|WINSR|WINS-R|LUA)\s", re.IGNORECASE)
+_VENDOR_TYPE: Final = re.compile(r"\s*(?:(?:\d\w*|IN)\s+)*(WINS|WINSR|WINS-R|LUA)\s", re.IGNORECASE)
 _NO_HOST: Final = re.compile(r"[&$^%!{}<>\[\]@]")
 
 
@@ -59,12 +59,12 @@ def without_age(fields: str) -> tuple[str, str]:
 def type_of_others(fields: str) -> str:
     """Return the record type in *fields* (the text after the owner) if it is vendor-specific, such
     as WINS or LUA; otherwise ''."""
-    found = _OF_OTHERS.match(fields)
+    found = _VENDOR_TYPE.match(fields)
     return found[1].upper() if found else ""
 
 
 def fitting_ttl(ttl_s: int) -> tuple[int, str]:
-    """Return the TTL to serve for the one in a file, and a warning or ''."""
+    """Return (*ttl_s*, ''), or (0, a warning) if the TTL exceeds the maximum of RFC 2181."""
     if ttl_s <= TTL_S_MAX:
         return ttl_s, ""
     return 0, f"the TTL {ttl_s} is above {TTL_S_MAX}; it counts as 0 (RFC 2181 section 8)."

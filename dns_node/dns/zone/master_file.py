@@ -148,12 +148,12 @@ class MasterFileReader:
         names: ZoneNaming,
         allowance: Allowance,
         keeps_lua: bool,
-        whole: ZoneContents | None = None,
+        first_pass: ZoneContents | None = None,
     ) -> None:
         self.draft, self.problems = draft, Problems()
         self.zone_dir, self.include_dir = include_dirs
         self.names, self.configured = names, names.given
-        self.without_dots = whole
+        self.first_pass = first_pass
         """The zone from a first pass over the file, if that pass showed that its absolute names
         lack their final dots; otherwise None. The second pass uses it to add the dots."""
         self.state = Inherited(names.given)
@@ -162,9 +162,9 @@ class MasterFileReader:
         self.characters_left = GENERATED_CHARACTERS_MAX
         self.stack: list[str] = []
         self.path = ""
-        self.has_noted = False
+        self.has_warned = False
         self.lua_records: list[LuaRecord] | None = [] if keeps_lua else None
-        self.below_root: WireName | None = None
+        self.inferred_apex: WireName | None = None
         """The inferred apex, if the file's SOA record was written at the root by mistake. Later
         ``@`` owners then mean this apex."""
 
@@ -218,26 +218,28 @@ class MasterFileReader:
             rest = self.note_once(place, *without_age(rest))
             if foreign := type_of_others(rest):
                 self.find_origin(place)
-                self.leave_out(owner_text, foreign, rest, place)
+                self.skip_vendor_record(owner_text, foreign, rest, place)
                 return
             ttl_s, rrtype, data = parse_fields(rest, WRITTEN_TTL_S_MAX)
             if ttl_s is not None:
                 ttl_s = self.note(place, *fitting_ttl(ttl_s))
             rdata = None
             self.find_origin(place)
-        whole = self.without_dots
+        first_pass = self.first_pass
         if owner_text:
-            if whole is not None:
+            if first_pass is not None:
                 owner_text = self.note(
-                    place, *complete_owner(owner_text.strip('"'), state.origin, whole.origin)
+                    place, *complete_owner(owner_text.strip('"'), state.origin, first_pass.origin)
                 )
             state.owner = self.find_owner(owner_text.strip('"'), rrtype, place)
             if rrtype == PTR:
                 self.warn_of_address(owner_text, state.owner, place)
         if state.owner is None:
             raise BadText("the line starts with a blank, but there is no owner name before it")
-        if whole is not None:
-            completed = complete_names(rrtype, data, state.origin, whole.origin, whole.nodes)
+        if first_pass is not None:
+            completed = complete_names(
+                rrtype, data, state.origin, first_pass.origin, first_pass.nodes
+            )
             data = self.note(place, *completed)
             rdata = None
         if rdata is None:
@@ -254,7 +256,7 @@ class MasterFileReader:
             rdata = parse_name("invalid.")  # It never resolves either (RFC 6761 section 6.4).
         self.draft.add(state.owner, rrtype, ttl_s, rdata, place)
 
-    def leave_out(self, owner_text: str, kind: str, fields: str, place: int) -> None:
+    def skip_vendor_record(self, owner_text: str, kind: str, fields: str, place: int) -> None:
         """Skip a vendor-specific record of type *kind* with a warning, or collect it if it is a LUA
         record that the caller wants.  Following lines still inherit its owner.  *fields* is the
         line after the owner."""
@@ -278,8 +280,8 @@ class MasterFileReader:
     def note_once(self, place: int, value: T, warning: str) -> T:
         """Return *value*, and record *warning* unless it is empty or this method has warned
         before."""
-        if warning and not self.has_noted:
-            self.has_noted = True
+        if warning and not self.has_warned:
+            self.has_warned = True
             self.draft.warn(place, f"{warning}  Later ones are left out too.")
         return value
 
@@ -300,8 +302,8 @@ class MasterFileReader:
         """Parse the owner name *text* of a record, preserving case; raises BadText.  The owner of
         the first SOA may be corrected to the inferred apex."""
         origin = self.state.origin
-        if origin == ROOT and text == "@" and self.below_root is not None:
-            return self.below_root
+        if origin == ROOT and text == "@" and self.inferred_apex is not None:
+            return self.inferred_apex
         if text.endswith(".@"):
             self.draft.warn(place, f"the trailing @ in {text} stands for the origin.")
         if rrtype != SOA or origin is None or self.draft.soa_owners():
@@ -309,7 +311,7 @@ class MasterFileReader:
         owner, warning = self.names.find_apex(text, origin.lower(), self.draft.where(place))
         spelled = spell_name(text, origin)
         if spelled == ROOT != owner:
-            self.below_root = owner
+            self.inferred_apex = owner
         return self.note(place, spelled if spelled.lower() == owner else owner, warning)
 
     def warn_of_address(self, owner_text: str, owner: bytes, place: int) -> None:
@@ -332,7 +334,7 @@ class MasterFileReader:
         raise BadText("the record has no TTL and none was stated before; write $TTL 3600 above it")
 
     def directive(self, line: str, place: int) -> None:
-        """Carry out one directive; raises BadText."""
+        """Process one directive; raises BadText."""
         word, rest = split_field(line)
         match word.upper():
             case "$ORIGIN":

@@ -50,7 +50,7 @@ _U32 = struct.Struct("!I")
 
 @lru_cache(maxsize=16384)
 def owner_key(owner: WireName) -> bytes:
-    """Return the owner key of a wire name, at most 504 octets; the root's is empty."""
+    """Encode *owner* as a store key that sorts in canonical DNS order; the root's key is empty."""
     found = []
     at = 0
     while size := owner[at]:
@@ -82,7 +82,7 @@ def parse_owner_key(key: bytes) -> WireName:
 
 
 def compose_node(owner: WireName, node: Node) -> bytes:
-    """Return the row of *owner* with the RRsets of *node*, of which there is at least one."""
+    """Serialize the RRsets at *owner* for the store; *node* must not be empty."""
     flags = FLAG_WILDCARD if owner[:2] == b"\1*" else 0
     if SOA in node:
         flags |= FLAG_APEX
@@ -191,13 +191,13 @@ def parse_node_header(value: bytes) -> tuple[int, int, int]:
 
 def name_row_hash(key: bytes, value: bytes) -> int:
     """Return the SHA-256, as a number, of one row of table `names`.  It covers the owner and the
-    RRsets, but neither their spelling nor the zone id: equal contents have equal digests."""
+    RRsets, but neither letter case nor the zone id: equal contents have equal digests."""
     octets = _U16.pack(len(key) - 4) + key[4:] + value[_NODE.size : _end_of_records(value)]
     return int.from_bytes(sha256(octets).digest(), "big")
 
 
 def node_hash(owner: WireName, node: Node) -> int:
-    """Return the `name_row_hash` of the row for *node*; 0 for a node without records."""
+    """Return the hash that the RRsets at *owner* add to a zone's digest; 0 if there are none."""
     if not node:
         return 0
     return name_row_hash(b"\0\0\0\0" + owner_key(owner), compose_node(owner, node))

@@ -1,4 +1,4 @@
-"""The RRsets of a whole zone that was read, as Python objects or in the native module."""
+"""In-memory containers for all RRsets of a zone, in Python or in the native module."""
 
 from abc import abstractmethod
 from bisect import bisect_left
@@ -128,8 +128,7 @@ class PackedNodes(ZoneNodes):
     """Zone nodes held in the native module, in canonical order. Python objects are created only for
     the names that are accessed.
 
-    Two results may be passed in if they are already known: *digest* is that of the method `digest`,
-    and *pairs* is that of `rrsets` in encoded form.
+    To save work, pass the zone's *digest* and its encoded (owner, RRset) *pairs* if they are known.
     """
 
     def __init__(self, records: "ZoneRecords", digest: bytes = b"", pairs: bytes = b""):

@@ -45,7 +45,7 @@ class HashedZone(SignedZone):
     has_opt_out = False
 
     def sign(self) -> dict[WireName, dict[int, RRset]]:
-        """Return the nodes to write, signed; an empty one is to be removed."""
+        """Return the signed RRsets of each affected name; a name without RRsets is deleted."""
         affected = dict.fromkeys(super().find_concerned())
         links = self._link(affected)
         return {owner: self._compose(owner, links) for owner in affected | dict.fromkeys(links)}
@@ -68,7 +68,7 @@ class HashedZone(SignedZone):
         removed."""
         self._list = list_name(self._apex, PARAMETERS)
         present: dict[bytes, bytes] = {}
-        self._gone: dict[bytes, None] = {}
+        self._removed: dict[bytes, None] = {}
         self._added: list[bytes] = []
         for name in self._with_ancestors(affected):
             label = b"\x20" + spell_hash(hash_name(name, b"", 0))
@@ -78,10 +78,14 @@ class HashedZone(SignedZone):
                 if not was_there:
                     insort(self._added, label)
             elif was_there:
-                self._gone[label] = None
+                self._removed[label] = None
         written = dict.fromkeys(present)
-        written.update((self._previous_hash(label), None) for label in (*self._added, *self._gone))
-        found: dict[WireName, dict[int, RRset]] = {label + self._apex: {} for label in self._gone}
+        written.update(
+            (self._previous_hash(label), None) for label in (*self._added, *self._removed)
+        )
+        found: dict[WireName, dict[int, RRset]] = {
+            label + self._apex: {} for label in self._removed
+        }
         for label in written:
             owner = label + self._apex
             types = present.get(label)
@@ -125,9 +129,9 @@ class HashedZone(SignedZone):
         """Return whether *name* needs an NSEC3 record after the change."""
         if self.is_hidden(name):
             return False  # All names below it are occluded too.
-        return self._is_denied(name) or any(map(self._is_denied, self.names_below(name)))
+        return self._needs_nsec3(name) or any(map(self._needs_nsec3, self.names_below(name)))
 
-    def _is_denied(self, name: WireName) -> bool:
+    def _needs_nsec3(self, name: WireName) -> bool:
         if not self.is_member(name):
             return False
         return not self.has_opt_out or self.shown_types(name) != {NS}
@@ -184,7 +188,7 @@ class HashedZone(SignedZone):
         return found[:_LABEL_OCTETS] if found is not None and is_hash else None
 
     def _stays(self, label: bytes) -> bool:
-        return label not in self._gone
+        return label not in self._removed
 
 
 class OptOutZone(HashedZone):

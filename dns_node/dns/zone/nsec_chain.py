@@ -32,7 +32,7 @@ from dns_node.wire.soa import negative_ttl_s
 OF_SIGNER: Final = frozenset({NSEC, NSEC3, NSEC3PARAM, DNSKEY, CDS, CDNSKEY, ZONEMD, RRSIG})
 """The record types that the zone's signer manages, rather than its users."""
 
-_REMEMBERED_MAX: Final = 10_000
+_CACHED_MAX: Final = 10_000
 """Maximum number of unchanged nodes cached during signing.  A new delegation can occlude any number
 of names, which all have to be read."""
 
@@ -135,7 +135,7 @@ class SignedZone:
         self._apex = signer.apex
         self._signal_domains, self._signals = signal_domains, signals or {}
         self._before: dict[WireName, Node] = {}
-        self._remembered_max = len(changed) + _REMEMBERED_MAX
+        self._cached_max = len(changed) + _CACHED_MAX
         self._changed = {owner: self._unsigned(owner, node) for owner, node in changed.items()}
         self._nodes = dict(self._changed)
         """The changed nodes, and a cache of the stored nodes that were read."""
@@ -146,7 +146,7 @@ class SignedZone:
         self._previous: dict[WireName, WireName | None] = {}
 
     def sign(self) -> dict[WireName, dict[int, RRset]]:
-        """Return the nodes to write, signed; an empty one is to be removed."""
+        """Return the signed RRsets of each affected name; a name without RRsets is deleted."""
         found: dict[WireName, dict[int, RRset]] = {}
         linked: dict[WireName, None] = {}
         for owner in dict.fromkeys(self.find_concerned()):
@@ -170,9 +170,9 @@ class SignedZone:
         """Yield the names that must be re-signed, possibly with duplicates: the changed names, and
         the names below a zone cut that was added or removed."""
         yield from self._changed
-        yield from self._find_uncovered()
+        yield from self._names_below_changed_cuts()
 
-    def _find_uncovered(self) -> Iterator[WireName]:
+    def _names_below_changed_cuts(self) -> Iterator[WireName]:
         above = None
         for owner in self._sorted:
             if owner == self._apex or (above is not None and is_subdomain(owner, above)):
@@ -186,7 +186,7 @@ class SignedZone:
     def before(self, owner: WireName) -> Node:
         """Return the RRsets at *owner* in the store."""
         if owner not in self._before:
-            if len(self._before) > self._remembered_max:
+            if len(self._before) > self._cached_max:
                 self._before, self._nodes = {}, dict(self._changed)
             self._before[owner] = self.snapshot.node(self.zone_id, owner) or {}
         return self._before[owner]
@@ -227,14 +227,14 @@ class SignedZone:
         return False
 
     def names_below(self, owner: WireName) -> Iterator[WireName]:
-        """Yield the names below *owner* that have or had records."""
+        """Yield the names below *owner* that have records before or after the change."""
         name = self._following(owner)
         while name is not None and is_subdomain(name, owner):
             yield name
             name = self._following(name)
 
     def _following(self, owner: WireName) -> WireName | None:
-        """Return the next name that has or had records."""
+        """Return the successor of *owner* among the stored and the changed names."""
         stored = self.snapshot.successor(self.zone_id, owner)
         at = bisect_right(self._keys, owner_key(owner))
         fresh = self._sorted[at] if at < len(self._sorted) else None
@@ -251,7 +251,7 @@ class SignedZone:
         return find_nearest(owner, self._preceding, self.is_member, self._previous) or self._apex
 
     def _preceding(self, owner: WireName) -> WireName | None:
-        """Return the name before *owner* that has or had records."""
+        """Return the predecessor of *owner* among the stored and the changed names."""
         stored = self.snapshot.predecessor(self.zone_id, owner)
         at = bisect_left(self._keys, owner_key(owner)) - 1
         fresh = self._sorted[at] if at >= 0 else None

@@ -23,8 +23,8 @@ from dns_node.wire.rrtypes import ANY, NSEC3
 NO_NAME: Final[Node] = with_hidden({}, [ANY])
 _HASH_OCTETS: Final = 33
 _STRIDE: Final = 8
-"""When a search skips consecutive names that a view hides, the next visible name is cached for one
-in this many of them."""
+"""Sampling interval of `HiddenRuns`: every Nth name that a view hides gets a cache entry, which
+points to the next visible name."""
 _RUNS_KEPT: Final = 64
 """Maximum number of tables that `HiddenRuns` keeps, one per zone version and search direction."""
 

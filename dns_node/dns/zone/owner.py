@@ -25,9 +25,9 @@ from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
 
 SECONDARY: Final = "secondary"
-"""The first word of a stored `Secondary`."""
+"""Prefix of the owner string in the header of a secondary zone."""
 DIRECTADMIN: Final = "directadmin"
-"""The first word of a stored `Panel`, and the name of the interface that panels use."""
+"""Prefix of the owner string of a zone that DirectAdmin manages; also the name of its interface."""
 _BLOCK_LIST: Final = "block-list"
 _CATALOG: Final = "catalog"
 _NONE: Final = "-"
@@ -133,8 +133,8 @@ def compose_owner(owner: Owner) -> str:
 
 
 def owner_prefix(owner: Owner) -> str:
-    """Return the start of the stored form that identifies *owner*.  For a panel, it is common to
-    the zones of all its users."""
+    """Return the prefix by which the zones of *owner* are recognized in stored owner strings. For a
+    DirectAdmin server it omits the user name, and so matches the zones of all users."""
     if isinstance(owner, Panel):
         return f"{DIRECTADMIN} {owner.account} {owner.hostname or _NONE} "
     return compose_owner(owner)
@@ -160,7 +160,7 @@ def is_listed_as(zone: _Zone, listing: Secondary) -> bool:
 
 
 def has_own_serials(owner: Owner) -> bool:
-    """Return whether a zone of *owner* is a secondary zone with other serials than its primary."""
+    """Return whether *owner* marks a secondary zone that is signed here, with its own serials."""
     return isinstance(owner, Secondary) and owner.primary_serial is not None
 
 

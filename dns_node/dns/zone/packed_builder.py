@@ -33,7 +33,7 @@ class PackedBuilder(ZoneBuilder):
         """Parse *text* natively, and yield only the lines that the caller must parse in Python.
         *state* is up to date at each yield.  Raises InputError if reading takes too long."""
         place, is_over = (0, 1), False
-        definition: LogicalLines | None = None
+        fallback: LogicalLines | None = None
         while not is_over:
             inherited = (
                 state.origin, state.owner, state.default_ttl_s, state.last_ttl_s, self.minimum_s
@@ -59,11 +59,11 @@ class PackedBuilder(ZoneBuilder):
                     yield line[0], record
                 continue
             # Quotes or parentheses don't match, or the record is very long.
-            definition = definition or LogicalLines(text)
-            definition.at = number - 1
-            yield from definition.take()
-            passed = definition.lines[number - 1 : definition.at]
-            place = at + sum(len(each.encode()) + 1 for each in passed), definition.at + 1
+            fallback = fallback or LogicalLines(text)
+            fallback.at = number - 1
+            yield from fallback.take()
+            passed = fallback.lines[number - 1 : fallback.at]
+            place = at + sum(len(each.encode()) + 1 for each in passed), fallback.at + 1
 
     def add(self, spelled: bytes, rrtype: int, ttl_s: int, rdata: bytes, place: int) -> None:
         """Add one record, as `ZoneBuilder.add` does."""
@@ -79,7 +79,7 @@ class PackedBuilder(ZoneBuilder):
         return self._records.owners_of(SOA)
 
     def place_of(self, owner: WireName, rrtype: int) -> int | None:
-        """Return the place of the first record of an RRset."""
+        """Return the encoded file and line of an RRset's first record (see `start_file`)."""
         return self._records.place(owner, rrtype)
 
     def finish(self) -> PackedNodes:

@@ -34,7 +34,7 @@ from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import CAA, RRSIG
 from dns_node.wire.spelling import fold_rdata
 
-_NOTHING: Final = re.compile(r"[\s,;|:+=-]*+|sep=.|```\w*")
+_IGNORED_LINE: Final = re.compile(r"[\s,;|:+=-]*+|sep=.|```\w*")
 """Empty rows, rules, and the marks that spreadsheets and Markdown put around a table."""
 _COMMENT: Final = re.compile(r"\s*(?:#|//|;(?![A-Z]+;))")
 """Matches a comment line, but not a semicolon-separated row whose name cell is empty."""
@@ -44,7 +44,7 @@ _ZONE_FILE_TEXT: Final = re.compile(r'(?:\(\s*+)?"|\(\s*+(?:;|$)|\\#')
 @dataclass(slots=True)
 class PastedRRset:
     """The records of one type at one name, which begin in *line*.  *rdatas* maps their canonical
-    form to the spelled one."""
+    form to their original letter case."""
 
     owner: bytes
     rrtype: int
@@ -116,7 +116,7 @@ class _PasteReader(MasterFileReader):
         """Read the next line, and those that parentheses join to it; raises BadText."""
         line, number = lines.lines[lines.at], lines.at + 1
         warn = partial(self._warn, number)
-        if _NOTHING.fullmatch(line):
+        if _IGNORED_LINE.fullmatch(line):
             return
         self.allowance.take_record(len(line))
         if len(line) > RECORD_CHARACTERS_MAX or "\0" in line:

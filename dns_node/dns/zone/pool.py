@@ -53,7 +53,7 @@ class PoolMember(Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def rrtype(self) -> int:
-        """The type of its record."""
+        """The record type of the address: A or AAAA."""
         return AAAA if ":" in self.address else A
 
 
@@ -152,7 +152,7 @@ def compose_pool(pool: Pool) -> RRset:
 
 
 def parse_pool(rrset: RRset | None) -> Pool | None:
-    """Return the pool that *rrset* stores; None without one, or if it is no valid pool."""
+    """Return the pool that *rrset* stores; None without one, or if it is invalid."""
     if rrset is None:
         return None
     try:

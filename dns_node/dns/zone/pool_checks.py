@@ -22,7 +22,7 @@ REPLY_OCTETS_MAX: Final = 64 * 1024
 """The maximum number of octets that are read of a reply, including its header."""
 
 State = Literal["up", "down", "unknown", "unable"]
-"""``unknown``: too few checks so far.  ``unable``: this node can't run the check."""
+"""A pool member's health. ``unknown``: too few checks yet; ``unable``: this node can't check it."""
 
 
 class Result(Struct, frozen=True):
@@ -40,7 +40,7 @@ class TcpCheck(Struct, frozen=True):
 
     @staticmethod
     def read_target(text: str) -> dict[str, Any] | None:
-        """Return the fields of `PoolCheck` that ``check=TEXT`` sets; None for another kind."""
+        """Parse the console option ``check=tcp:PORT`` into `PoolCheck` fields, or return None."""
         found = re.fullmatch("(?i:tcp:)?([0-9]{1,9})", text)
         return {"port": int(found[1]), "url": "", "status": (), "text": ""} if found else None
 
@@ -135,7 +135,7 @@ class HttpCheck(Struct, frozen=True):
         return self.url
 
     def options(self) -> Iterator[str]:
-        """Yield the statuses and the text, if they are set."""
+        """Yield the console options ``status=`` and ``text=``, if they are set."""
         if self.statuses:
             yield f"status={','.join(map(str, self.statuses))}"
         if self.text:
@@ -177,7 +177,7 @@ class HttpCheck(Struct, frozen=True):
         return h11.Connection(h11.CLIENT).send(request)
 
     def evaluate_reply(self, octets: bytes) -> Result | None:
-        """Return the result as soon as the status or the text decides it."""
+        """Evaluate the HTTP response received so far; return None if more data is needed."""
         return self._evaluate(octets)[0]
 
     def evaluate_end(self, octets: bytes, why: str) -> Result:
@@ -266,5 +266,5 @@ class PoolCheck(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 def read_target(text: str) -> dict[str, Any] | None:
-    """Return the fields of `PoolCheck` that ``check=TEXT`` sets; None if no kind has that form."""
+    """Parse the console option ``check=TEXT`` into `PoolCheck` fields; None if it is invalid."""
     return next(filter(None, (kind.read_target(text) for kind in get_args(CheckKind))), None)

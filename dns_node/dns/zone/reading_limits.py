@@ -33,7 +33,7 @@ class FileLimits:
 
 @dataclass(slots=True)
 class Allowance:
-    """Counts how much of its *limits* one file has used; *seconds* is the clock.
+    """Enforces resource *limits* while one zone file is read; *seconds* returns the time.
 
     *is_postponed* is called from time to time with the seconds and octets used so far.  If it
     returns true, `PostponedError` ends the reading.
@@ -44,7 +44,7 @@ class Allowance:
     is_postponed: Callable[[float, int], bool] = lambda used_s, octets: False
     _octets: int = 0
     _records: int = 0
-    _unseen: int = 0
+    _unchecked_characters: int = 0
     _began_s: float = field(init=False)
 
     def __post_init__(self) -> None:
@@ -71,18 +71,18 @@ class Allowance:
     def take_records(self, count: int, characters: int) -> None:
         """Count *count* records with a total length of *characters*; raises like `take_record`."""
         self._records += count
-        self._unseen += characters
+        self._unchecked_characters += characters
         if self._records > self.limits.records:
             raise TooLongError(
                 f"the zone file exceeds {self.limits.records} records, counting included and "
                 "generated ones, and is not loaded. To allow larger files, raise "
                 "limits.zone_file_records."
             )
-        if self._unseen >= CHARACTERS_PER_LOOK:
-            self._unseen = 0
-            self._look()
+        if self._unchecked_characters >= CHARACTERS_PER_LOOK:
+            self._unchecked_characters = 0
+            self._check_time()
 
-    def _look(self) -> None:
+    def _check_time(self) -> None:
         used_s = self.seconds() - self._began_s
         if used_s > self.limits.processor_s:
             raise TooLongError(

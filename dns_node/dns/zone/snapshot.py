@@ -1,4 +1,4 @@
-"""The read interface of the store, implemented by LMDB snapshots, drafts, and dicts in tests."""
+"""The read interface of the store, and the metadata of zones and zone files."""
 
 from collections.abc import Iterator
 from typing import Protocol
@@ -12,7 +12,7 @@ AUTO = 1
 
 
 class Tally(msgspec.Struct, frozen=True, array_like=True):
-    """Counts and digest of the rows under one zone id.  *digest* is the 32-octet sum of the row
+    """Summary of the stored records of a zone or overlay.  *digest* is the 32-octet sum of the row
     hashes."""
 
     names: int = 0
@@ -24,7 +24,8 @@ class Tally(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Overlay(msgspec.Struct, frozen=True, array_like=True):
-    """Extra rows on top of a base zone, for the view called *name* or for the zone's pools.
+    """Records that are stored in addition to a base zone, for the view called *name* or for the
+    zone's pools.
 
     Users edit the rows under *zone_id* (see `differences`, `pool_choices`).  The published rows,
     under *zone_id* + 1, are derived from these and the base zone, and are used for answers (see
@@ -38,16 +39,16 @@ class Overlay(msgspec.Struct, frozen=True, array_like=True):
 
     @property
     def published_id(self) -> int:
-        """The zone id of the published rows."""
+        """The zone id under which the overlay's derived records are stored for answers."""
         return self.zone_id + 1
 
 
 class ZoneHeader(msgspec.Struct, frozen=True):
-    """One published zone.
+    """The stored metadata of a zone.
 
     *kind* is ``primary`` for every zone.  *negative_ttl_s* is min(SOA TTL, MINIMUM)
     (RFC 2308 section 3).  *names*, *records*, *cuts*, *dnames* and *wildcards* count the contents,
-    so that lookups don't search in vain.  *digest* is the 32-octet set digest of the zone's rows
+    so that lookups can skip needless steps.  *digest* is the 32-octet set digest of the zone's rows
     without the zone id, so equal contents have equal digests.  *origin* is the stored form of the
     zone's owner; `owner.owner_of` decodes it.  *overlays* are in the order of their names; they
     share the zone's serial.

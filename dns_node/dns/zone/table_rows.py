@@ -26,7 +26,7 @@ _CELLS: Final = {
 _OPEN_STRINGS: Final = re.compile(r'\(\s*+(?:[";]|$)')
 _TAG: Final = re.compile(r"\s*(?:[\w-]+=|mailto:)")
 """Matches the continuation of a DMARC or DKIM text after a semicolon or comma."""
-_PRIORITY_BEHIND: Final = re.compile(r"(\S++) \(Priority: (\d+)\)")
+_TRAILING_PRIORITY: Final = re.compile(r"(\S++) \(Priority: (\d+)\)")
 _TYPE: Final = re.compile(r"([A-Za-z][A-Za-z0-9]{0,9})(?:[ -][Rr]ecord)?")
 _TYPE_NAMES: Final = frozenset(known.name for known in TYPES.values())
 
@@ -104,8 +104,8 @@ def _value(cell: str, rrtype: int, delimiter: str) -> str:
     """Return the record data in *cell*, without the quotes that a spreadsheet put around it. In
     tab-separated rows, quotes are usually part of the data and are kept."""
     has_strings = rrtype in TEXT_TYPES or rrtype not in (A, AAAA, *FIELDS)
-    if rrtype == MX and (behind := _PRIORITY_BEHIND.fullmatch(_unquote(cell))):
-        return f"{behind[2]} {behind[1]}"
+    if rrtype == MX and (trailing := _TRAILING_PRIORITY.fullmatch(_unquote(cell))):
+        return f"{trailing[2]} {trailing[1]}"
     if has_strings and delimiter not in ",;" and not _DOUBLED_QUOTE.search(trim(cell)):
         return trim(cell)
     return _unquote(cell)
@@ -156,7 +156,7 @@ def read_row(line: str, header: Header, warn: Warn) -> Row | None:
     if rrtype in TEXT_TYPES and delimiter in ",;" and type_at < at:
         end = _end_of_text(cells, at, len(columns))
         cells[at:end] = [_rejoin(cells[at:end], delimiter, warn)]
-    _leave_out(cells[len(columns) :], warn)
+    _warn_ignored(cells[len(columns) :], warn)
     found = {key: _unquote(cell) for key, cell in zip(columns, cells, strict=False)}
     given = {key: text for key, text in found.items() if text.lower() not in _NO_VALUE}
     is_disabled = given.get("disabled", "").lower() in ("1", "true", "yes", "t")
@@ -266,7 +266,7 @@ def _read_tail(
         if delimiter == ";" and cells[words[-1] + 1 :] == [""]:
             value += ";"
     elif rrtype in (*TEXT_TYPES, A, AAAA, MX, SRV) or len(FIELDS.get(rrtype, ())) == 1:
-        _leave_out([cells[at] for at in words[1:]], warn)
+        _warn_ignored([cells[at] for at in words[1:]], warn)
     else:
         return _join_fields(rrtype, [cells[at] for at in filled], delimiter, may_have_ttl)
     missing = _missing_numbers(rrtype, value)
@@ -344,7 +344,7 @@ def _missing_numbers(rrtype: int, value: str) -> int:
 
 def _without_comment(cells: list[str], warn: Warn) -> list[str]:
     end = next((at for at, cell in enumerate(cells) if cell.lstrip().startswith(";")), len(cells))
-    _leave_out(cells[end:], warn)
+    _warn_ignored(cells[end:], warn)
     return cells[:end]
 
 
@@ -357,7 +357,7 @@ def _rejoin(cells: list[str], delimiter: str, warn: Warn) -> str:
     return text
 
 
-def _leave_out(cells: list[str], warn: Warn) -> None:
+def _warn_ignored(cells: list[str], warn: Warn) -> None:
     for cell in map(_unquote, cells):
         if cell.lower() not in _PAGE_WORDS:
             warn(f'"{cell[:60]}" is not part of the record, and is left out.')

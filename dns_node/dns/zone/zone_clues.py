@@ -9,7 +9,7 @@ from dns_node.dns.zone.file_names import zones_by_file_name
 from dns_node.wire.names import ROOT, BadText, is_subdomain, parse_name
 from dns_node.wire.rrset import WireName
 
-_SEEN_CHARACTERS: Final = 100_000
+_EXAMINED_CHARACTERS: Final = 100_000
 """Number of characters examined.  The start of a file identifies the zone as well as the whole."""
 
 _SOA: Final = re.compile(r"^([^\s;\"]*+)[^;\n\"]*?\sSOA\s", re.IGNORECASE | re.MULTILINE)
@@ -71,15 +71,15 @@ def gather(
     path: str, text: str, was_loaded: Callable[[WireName], bool] = lambda zone: False
 ) -> Evidence:
     """Return the evidence in the name of the file at *path* and in its *text*."""
-    text = text[:_SEEN_CHARACTERS]
+    text = text[:_EXAMINED_CHARACTERS]
     soa = _SOA.search(text)
-    beginning = soa.end() if soa else len(text)
+    header_end = soa.end() if soa else len(text)
     numbered = [match[1] for match in _PTR.finditer(text)]
     owners = [match[1] for match in _OWNER.finditer(text)]
     if _AT_ROOT.search(text):
         owners = [owner if owner[-1] in ".@" else f"{owner}." for owner in owners]
     file = _names(zones_by_file_name(path, has_ptr=bool(numbered)))
-    stated = _names(map("".join, _STATED.findall(text, 0, beginning)))
+    stated = _names(map("".join, _STATED.findall(text, 0, header_end)))
     return Evidence(
         stated=tuple(name for name in stated if name != ROOT),
         file=file,

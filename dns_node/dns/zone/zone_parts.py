@@ -21,7 +21,7 @@ Row = TypeVar("Row")
 
 
 class _Rows:
-    """A `SignedRows` implementation that contains only the rows of one part."""
+    """An in-memory snapshot that contains only the names in one part of a zone."""
 
     def __init__(self, nodes: Nodes):
         self._nodes = nodes
@@ -36,15 +36,15 @@ class _Rows:
         return None
 
     def predecessor(self, zone_id: int, owner: WireName) -> WireName | None:
-        """Return None, as `successor` does."""
+        """Return None: a part has no stored names to search."""
         return None
 
 
 class _HashedPart(HashedZone):
-    """A part of a zone whose denials are NSEC3 records."""
+    """Signs one part of a zone that uses NSEC3."""
 
     def sign_names(self, owners: Iterable[WireName]) -> Signed:
-        """Return the nodes of *owners*, without any NSEC3 record."""
+        """Return the signed RRsets at *owners*; the NSEC3 chain is built separately."""
         return {
             owner: self.sign_records(owner) if self.is_member(owner) else self._now(owner)
             for owner in owners
@@ -153,5 +153,5 @@ def sign_chain(
 
 
 def denial_owner(entry: bytes, apex: WireName) -> WireName:
-    """Return the owner of the NSEC3 record for an entry of `join_hashes`."""
+    """Return the NSEC3 owner name for *entry*, which starts with the hash of a name."""
     return b"\x20" + spell_hash(entry[:HASH_OCTETS]) + apex
