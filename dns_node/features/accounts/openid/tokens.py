@@ -98,7 +98,7 @@ def check_claims(
 ) -> None:
     """Raise ProviderError unless the ID token's *claims* are valid for this login (OpenID Connect
     Core section 3.1.3.7)."""
-    from joserfc.errors import JoseError
+    from joserfc.errors import ClaimError, JoseError
     from joserfc.jwt import JWTClaimsRegistry
 
     bare = issuer.rstrip("/")
@@ -129,9 +129,10 @@ def check_claims(
         wanted.validate(claims)
     except JoseError as error:
         hint = ""
-        if any(word in str(error) for word in ("expired", "iat", "nbf")):
+        claim = error.claim if isinstance(error, ClaimError) else ""
+        if claim in ("exp", "iat", "nbf"):
             hint = "; compare its clock with the node's"
-        elif any(word in str(error) for word in ("aud", "azp")):
+        elif claim in ("aud", "azp"):
             audience = str(claims.get("azp") or claims.get("aud"))[:200]
             hint = f"; it is for {audience!a}, and client_id is {client_id!a}"
         raise ProviderError(f"its ID token is not valid: {error}{hint}") from None
