@@ -28,6 +28,10 @@ class NeedsForce(Problem, frozen=True):
     """A problem that the option ``force`` overrides; its hint says how to give that option."""
 
 
+class NeedsReplace(Problem, frozen=True):
+    """A zone file conflicts with an existing zone, which the mode ``replace`` would overwrite."""
+
+
 class DnsNodeError(Exception):
     """An error that the user can fix; ``str(error)`` is the text to show."""
 

@@ -7,7 +7,7 @@ import msgspec
 
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.zone_files import Import
-from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.errors import NeedsReplace, Problem
 from dns_node.dns.zone.chunks import clear_in_steps
 from dns_node.dns.zone.node_row import (
     DIGEST_MODULUS,
@@ -129,7 +129,7 @@ def _is_shared(snapshot: ZoneSnapshot, origin: WireName, digest: bytes) -> bool:
 
 
 def _conflict(path: str, zone: str, owner: str) -> Problem:
-    return Problem(
+    return NeedsReplace(
         path,
         f"the zone {zone} exists already with other contents; nothing was loaded. It belongs to "
         f"{owner}.",

@@ -9,6 +9,7 @@ from functools import partial
 import msgspec
 from msgspec import structs
 
+from dns_node.diagnostics.errors import NeedsForce, NeedsReplace
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.features.zone_files.report import LoadReport
@@ -40,6 +41,9 @@ from dns_node.service.changes.answer import Answer, Done
 from dns_node.service.changes.request import FORCE, NO_OPTIONS, Options
 from dns_node.service.slices import Slices
 
+_POINTERS: dict[type, str] = {NeedsForce: "/force", NeedsReplace: "/replace"}
+"""In JSON, a problem points to the option that overrides it."""
+
 
 @dataclass(frozen=True, slots=True)
 class Load:
@@ -70,7 +74,9 @@ class LoadResult(Result):
         """Return the API result. Raises ActionError if there were problems and nothing was
         loaded."""
         report = self.report
-        changes, problems, codes = [], items_of(report.problems), set()
+        changes, problems, codes = [], [], set()
+        for problem in report.problems:
+            problems += items_of([problem], _POINTERS.get(type(problem), ""))
         for answer in report.answers:
             try:
                 changes.append(changed(answer))

@@ -33,6 +33,12 @@ from dns_node.wire.rrset import Node, RRset, WireName
 
 Reply = TypeVar("Reply")
 
+_HINTS = {
+    "/force": "Add --force to do it anyway.",
+    "/replace": "Add --replace to make it exactly like there.",
+}
+"""The importer's own hint for each option of the node that a problem can point to."""
+
 
 @dataclass(slots=True)
 class Loaded:
@@ -187,7 +193,7 @@ class RunningNode:
         with acting_as(self.user):
             status, reply = self._send(*lines)
         if status != DONE:
-            raise InputError([parse_problem(item, {}) for item in _items(reply)])
+            raise InputError(parse_refusal(reply))
         return reply
 
     def _send(self, *lines: str) -> tuple[int, dict[str, Any]]:
@@ -242,15 +248,18 @@ def _items(reply: dict[str, Any]) -> list[dict[str, str]]:
     return problems or ([{"detail": reply["title"]}] if "title" in reply else [])
 
 
+def parse_refusal(reply: dict[str, Any]) -> list[Problem]:
+    """Return the problems of one refused change. If force overrides it, that applies to all."""
+    items = _items(reply)
+    if any(item.get("pointer") == "/force" for item in items):
+        items = [item | {"pointer": "/force"} for item in items]
+    return [parse_problem(item, {}) for item in items]
+
+
 def parse_problem(item: dict[str, str], names: dict[str, str]) -> Problem:
-    """Convert a problem from the node's reply. Its hint is rewritten to name the importer's
-    options, and our temporary paths are replaced with the zone *names*. The released JSON has no
-    problem codes, so the relevant option is recognized from the text of the hint."""
-    hint = item.get("cure", "")
-    if " force" in hint:
-        hint = "Add --force to do it anyway."
-    elif any(path in hint for path in names):
-        hint = "Add --replace to overwrite it."
+    """Convert a problem from the node's reply. Its hint names the importer's options, and our
+    temporary paths are replaced with the zone *names*."""
+    hint = _HINTS.get(item.get("pointer", "")) or _named(item.get("cure", ""), names)
     return Problem("", _named(item["detail"], names), hint)
 
 

@@ -3,13 +3,16 @@
 from hashlib import sha256
 
 import msgspec
+import pytest
 
-from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.errors import NeedsForce, NeedsReplace, Problem
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.integrations.importing.loading import parse_problem
+from dns_node.features.zone_files.report import LoadReport
+from dns_node.features.zone_files.verbs import LoadResult
+from dns_node.integrations.importing.loading import parse_problem, parse_refusal
 from dns_node.integrations.importing.plan_lines import difference_digest
 from dns_node.service.actions.errors import from_answer
-from dns_node.service.changes.answer import Refused
+from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.mass_removal import HINT
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import A
@@ -17,12 +20,19 @@ from dns_node.wire.rrtypes import A
 
 def hints(refusal):
     items = msgspec.to_builtins(from_answer(refusal).problems)
-    return [parse_problem(item, {}).hint for item in items]
+    return [problem.hint for problem in parse_refusal({"problems": items})]
 
 
 def test_a_refusal_that_force_overrides_names_the_option_of_the_importer():
     refusal = Refused(Code.NEEDS_FORCE, (Problem("", "It removes much.", HINT),))
     assert ["--force" in hint for hint in hints(refusal)] == [True, True]
+
+
+@pytest.mark.parametrize(("kind", "option"), [(NeedsForce, "--force"), (NeedsReplace, "--replace")])
+def test_a_zone_that_is_not_loaded_names_the_option_whatever_the_wording(kind, option):
+    report = LoadReport(problems=(kind("file", "No."),), answers=(Done(1, True),))
+    (item,) = msgspec.to_builtins(LoadResult(report).document().problems)
+    assert option in parse_problem(item, {}).hint
 
 
 def test_other_hints_stay():
