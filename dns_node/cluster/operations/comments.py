@@ -5,17 +5,24 @@ data, so they never appear in answers or transfers.  All other interfaces see a 
 text, with one line per PowerDNS comment.
 """
 
-import re
 from collections.abc import Iterable, Iterator
 from itertools import chain, islice
 from typing import Any, Final
-
-import msgspec
 
 from dns_node.cluster.operations.draft import Draft
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey, set_key
 from dns_node.cluster.operations.needs import AuthorizationContext, Need, find_holder, plain
 from dns_node.cluster.operations.note_keys import parse_key, record_key, zone_key
+from dns_node.cluster.operations.note_values import (
+    COMMENTS_MAX,
+    content_of,
+    disabled_in,
+    lines_of,
+    text_of,
+    with_comments,
+    with_content_of,
+    with_lines,
+)
 from dns_node.cluster.operations.operation import LogOperation
 from dns_node.cluster.operations.well_formed import is_name
 from dns_node.cluster.operations.wording import rrset_name
@@ -27,19 +34,8 @@ from dns_node.wire.rrtypes import NS, SOA
 COMMENTS_SINCE: Final = 3
 DISABLED_SINCE: Final = 4
 """From this schema on, disabled records can have a comment and are deleted with their zone."""
-COMMENTS_MAX: Final = 100
-"""Maximum number of lines in a comment."""
 AT_ONCE_MAX: Final = 10_000
 """Maximum number of comments imported with one zone file or deleted with one zone."""
-_STRING: Final = re.compile(r'"(?:[^"\\]|\\.)*+"?')
-
-
-class Comment(msgspec.Struct, frozen=True):
-    """One line of a comment, with its author and modification time (Unix time)."""
-
-    account: str
-    content: str
-    modified_at: int
 
 
 class PutComments(LogOperation, frozen=True, tag="comments"):
@@ -99,85 +95,10 @@ class PutComments(LogOperation, frozen=True, tag="comments"):
             yield Need(verb, plain(apex), plain(owner), rrtype)
 
 
-def lines_of(text: str) -> list[str]:
-    """Return the lines of a comment that are not blank, without control characters."""
-    shown = ("".join(c if c >= " " else " " for c in line).strip() for line in text.splitlines())
-    return [line for line in shown if line]
-
-
-def _parse(value: str | None) -> dict[str, msgspec.Raw]:
-    """Return the fields of a JSON note, or {} if it is malformed (users can write these keys
-    directly)."""
-    # Whether deep nesting can be decoded depends on the stack, and all nodes must agree.
-    outline = _STRING.sub("", value or "")
-    if not value or outline.count("[") + outline.count("{") > 2 * COMMENTS_MAX:
-        return {}
-    try:
-        return msgspec.json.decode(value, type=dict[str, msgspec.Raw])
-    except msgspec.MsgspecError:
-        return {}
-
-
-def _comments_in(value: str | None) -> list[Comment]:
-    try:
-        return msgspec.json.decode(_parse(value).get("comments", b"[]"), type=list[Comment])
-    except (msgspec.MsgspecError, UnicodeError):
-        return []
-
-
-def _with_comments(value: str | None, comments: list[Comment]) -> str | None:
-    others = {name: raw for name, raw in _parse(value).items() if name != "comments"}
-    note = {"comments": comments, **others} if comments else others
-    return msgspec.json.encode(note).decode() if note else None
-
-
-def disabled_in(value: str | None) -> list[str]:
-    """Return the texts of the disabled records in the note *value*."""
-    if value is None or '"disabled"' not in value:
-        return []
-    try:
-        return msgspec.json.decode(_parse(value).get("disabled", b"[]"), type=list[str])
-    except (msgspec.MsgspecError, UnicodeError):
-        return []
-
-
 def _keeps(draft: Draft, value: str | None) -> bool:
     """Return whether the note *value* has disabled records. If so, its comment is kept even when
     the RRset has no served records."""
     return draft.meta.schema >= DISABLED_SINCE and bool(disabled_in(value))
-
-
-def _with_content_of(value: str | None, other: str | None) -> str | None:
-    """Return the JSON note *value* with its comment, its disabled records and their TTL replaced by
-    those of the note *other*. Return None if the result is empty."""
-    ours, theirs = _parse(value), _parse(other)
-    members = ("comments", "disabled", "given", "ttl_s")
-    note = {name: (ours if name == "given" else theirs).get(name) for name in members}
-    note = {name: raw for name, raw in note.items() if raw is not None}
-    note |= {name: raw for name, raw in ours.items() if name not in members}
-    return msgspec.json.encode(note).decode() if note else None
-
-
-def _content_of(value: str | None) -> tuple[str, list[str], bytes]:
-    """Return the user-visible parts of a note: the comment, the disabled records, and their TTL."""
-    disabled = disabled_in(value)
-    return text_of(value), disabled, bytes(_parse(value).get("ttl_s", b"")) if disabled else b""
-
-
-def with_lines(value: str | None, lines: list[str], account: str, now_s: int) -> str | None:
-    """Return the note *value* with *lines* as its comment, or None if the note becomes empty.
-    Existing lines keep their author and time."""
-    if lines == lines_of(text_of(value)):
-        return value
-    known = {each.content: each for each in _comments_in(value)}
-    return _with_comments(value, [known.get(t) or Comment(account, t, now_s) for t in lines])
-
-
-def text_of(value: str | None) -> str:
-    """Return the comment in the note *value*, '' if it has none."""
-    if value is None or '"comments"' not in value:
-        return ""
-    return "\n".join(line for each in _comments_in(value) for line in lines_of(each.content))
 
 
 def find_comment(snapshot: StoreSnapshot, apex: WireName, owner: WireName, rrtype: int) -> str:
@@ -204,7 +125,7 @@ def remove_orphans(draft: Draft, diffs: Iterable[ZoneDiff]) -> None:
         if diff.zone_id_before and has_loss and has_notes(draft.snapshot, diff.apex):
             for key in list(islice(_find_orphans(draft, diff), AT_ONCE_MAX)):
                 if key not in draft.keys and not _keeps(draft, value := draft.snapshot.value(key)):
-                    set_key(draft, key, _with_comments(value, []))
+                    set_key(draft, key, with_comments(value, []))
 
 
 def _remove_with_zone(draft: Draft, apex: WireName) -> None:
@@ -214,7 +135,7 @@ def _remove_with_zone(draft: Draft, apex: WireName) -> None:
     for key, value in list(islice(filled, AT_ONCE_MAX)):
         zone, owner, _ = parse_key(key) or (None, None, None)
         if zone == apex and owner is not None and key not in draft.keys:
-            set_key(draft, key, _with_content_of(value, None))
+            set_key(draft, key, with_content_of(value, None))
 
 
 def _find_orphans(draft: Draft, diff: ZoneDiff) -> Iterator[str]:
@@ -236,7 +157,7 @@ def zone_of(diff: KeyDiff) -> WireName | None:
     subject = parse_key(diff.key)
     if subject is None or subject[1] is None:
         return None
-    return None if _content_of(diff.before) == _content_of(diff.after) else subject[0]
+    return None if content_of(diff.before) == content_of(diff.after) else subject[0]
 
 
 def zones_of(row: HistoryRow) -> list[WireName]:
@@ -254,6 +175,6 @@ def bring_comments_back(
     for diff in (diff for row in rows for diff in row.keys if zone_of(diff) == apex):
         before.setdefault(diff.key, diff.before)
     for key, then in before.items():
-        if _content_of(then) != _content_of(now := snapshot.value(key)):
-            value = _with_content_of(now, then)
+        if content_of(then) != content_of(now := snapshot.value(key)):
+            value = with_content_of(now, then)
             yield DeleteKey(key) if value is None else PutKey(key, value)

@@ -1,39 +1,22 @@
 """Notes on RRsets: comments and disabled records.
 
-A note is a row of the key-value store (`note_keys`), so it is never served, signed or transferred,
+A note is stored outside its zone (`note_keys`), so it is never served, signed or transferred,
 and it changes in the same transaction as the records.  All interfaces share the same notes.
 """
 
-from collections.abc import Iterator, Mapping
-from typing import TypeVar
+from collections.abc import Iterator
 
 import msgspec
 from msgspec.structs import replace
 
-from dns_node.cluster.operations.comments import Comment
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.note_keys import parse_key, record_key, zone_key
+from dns_node.cluster.operations.note_values import RecordNote, parse_note
 from dns_node.store.rows import KEY_OCTETS_MAX, VALUE_OCTETS_MAX, StoreSnapshot
 from dns_node.wire.names import BadText, name_text
 from dns_node.wire.rdata import rdata_text, spell_rdata
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.spelling import fold_rdata
-
-T = TypeVar("T")
-
-
-class RecordNote(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The note about one RRset.
-
-    *disabled* holds the data of records that are not served.  *given* maps the normalized text of a
-    record to the text that the PowerDNS API client sent.  *ttl_s* is used only while the RRset has
-    no served records.
-    """
-
-    comments: tuple[Comment, ...] = ()
-    disabled: tuple[str, ...] = ()
-    given: Mapping[str, str] = {}
-    ttl_s: int = 0
 
 
 class DisabledRecord(msgspec.Struct, frozen=True):
@@ -68,21 +51,12 @@ def disabled_texts(note: RecordNote, rrtype: int, served: RRset | None) -> list[
     return [rdata_text(rrtype, each.spelled) for each in disabled_records(note, rrtype, served)]
 
 
-def parse_note(value: str | None, kind: type[T]) -> T | None:
-    """Decode the note in *value*.  Return None if it is absent or malformed (users can write these
-    keys directly)."""
-    try:
-        return None if value is None else msgspec.json.decode(value, type=kind)
-    except (msgspec.MsgspecError, RecursionError):
-        return None
-
-
 def read_record_note(
     snapshot: StoreSnapshot, apex: WireName, owner: WireName, rrtype: int, view_name: str = ""
 ) -> RecordNote:
     """Return the note about the records of *rrtype* at *owner*; an empty one if there is none."""
     key = record_key(apex, owner, rrtype, view_name)
-    return (key and parse_note(snapshot.value(key), RecordNote)) or RecordNote()
+    return parse_note(key and snapshot.value(key), RecordNote)
 
 
 def stored_record_notes(
@@ -101,7 +75,7 @@ def search_record_notes(
     *owner*."""
     for key, value in stored_record_notes(snapshot, apex, view_name, owner):
         subject, note = parse_key(key), parse_note(value, RecordNote)
-        if subject and note and subject[1] is not None and subject[2] is not None:
+        if subject and subject[1] is not None and subject[2] is not None:
             yield (subject[1], subject[2]), note
 
 

@@ -3,9 +3,9 @@
 import time
 from collections.abc import Iterator, Sequence
 
-from dns_node.cluster.operations.comments import text_of, zone_of
+from dns_node.cluster.operations.comments import zone_of
 from dns_node.cluster.operations.note_keys import PREFIX, split_variant
-from dns_node.cluster.operations.record_notes import RecordNote, parse_note
+from dns_node.cluster.operations.note_values import RecordNote, parse_note, text_of
 from dns_node.config.cluster_settings import PRIVATE
 from dns_node.dns.zone.differences import HIDDEN
 from dns_node.dns.zone.pool_choices import POOLS
@@ -66,7 +66,7 @@ def _disabled_lines(records: str, value: str | None) -> dict[str, None]:
     """Return a zone file line for each disabled record of one RRset, as the keys of a dict.
     *records* identifies the RRset as "name type", and *value* is its encoded `RecordNote`."""
     name, _, kind = records.partition(" ")
-    note = parse_note(value, RecordNote) or RecordNote()
+    note = parse_note(value, RecordNote)
     texts = (" ".join(text.splitlines()) for text in note.disabled)
     return dict.fromkeys(f"{name} {note.ttl_s} IN {kind} {text}" for text in texts)
 

@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from dns_node.cluster.operations.command import Operation
-from dns_node.cluster.operations.comments import PutComments, lines_of, with_lines
+from dns_node.cluster.operations.comments import PutComments
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.needs import SIGNING, Need, find_holder, plain
 from dns_node.cluster.operations.note_keys import (
@@ -27,6 +27,7 @@ from dns_node.cluster.operations.note_keys import (
     split_variant,
     zone_key,
 )
+from dns_node.cluster.operations.note_values import lines_of, with_lines
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.service.access.rules import known_rules

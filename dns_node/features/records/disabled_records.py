@@ -14,16 +14,12 @@ from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.comments import PutComments
 from dns_node.cluster.operations.conditions import KeyIs, OverlayHas, Precondition, RRsetIs, ZoneIs
 from dns_node.cluster.operations.note_keys import record_key
+from dns_node.cluster.operations.note_values import RecordNote
 from dns_node.cluster.operations.overlays import Hide, InView
 from dns_node.cluster.operations.reasons import (
     compose_place,
 )
-from dns_node.cluster.operations.record_notes import (
-    RecordNote,
-    disabled_records,
-    read_record_note,
-    write,
-)
+from dns_node.cluster.operations.record_notes import disabled_records, read_record_note, write
 from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.nsec_chain import OF_SIGNER

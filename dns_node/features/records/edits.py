@@ -9,7 +9,7 @@ import msgspec
 from msgspec.structs import replace
 
 from dns_node.cluster.operations.command import Operation
-from dns_node.cluster.operations.comments import PutComments, disabled_in, lines_of, text_of
+from dns_node.cluster.operations.comments import PutComments
 from dns_node.cluster.operations.conditions import (
     KeyIs,
     OverlayHas,
@@ -21,13 +21,15 @@ from dns_node.cluster.operations.conditions import (
 )
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.note_keys import record_key
-from dns_node.cluster.operations.overlays import Hide, InView
-from dns_node.cluster.operations.record_notes import (
+from dns_node.cluster.operations.note_values import (
     RecordNote,
-    disabled_records,
-    disabled_texts,
+    disabled_in,
+    lines_of,
     parse_note,
+    text_of,
 )
+from dns_node.cluster.operations.overlays import Hide, InView
+from dns_node.cluster.operations.record_notes import disabled_records, disabled_texts
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.zones import DropZone
@@ -272,7 +274,7 @@ class EditReader:
             return f"is {records_of(rrset) or 'nothing'}"
         note, disabled = RecordNote(), []
         if _depends_on_note(wanted, rrset):
-            note = parse_note(stored_note, RecordNote) or note
+            note = parse_note(stored_note, RecordNote)
             disabled = disabled_records(note, rrtype, rrset)
         if wanted.disabled is not None:
             spelled = self._data(rrtype, wanted.disabled, f"{at}/disabled")

@@ -8,8 +8,9 @@ from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.note_keys import record_key
+from dns_node.cluster.operations.note_values import RecordNote
 from dns_node.cluster.operations.overlays import InView
-from dns_node.cluster.operations.record_notes import RecordNote, read_record_note, write
+from dns_node.cluster.operations.record_notes import read_record_note, write
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code

@@ -7,7 +7,8 @@ import msgspec
 
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.note_keys import split_variant
-from dns_node.cluster.operations.record_notes import RecordNote, search_record_notes
+from dns_node.cluster.operations.note_values import RecordNote
+from dns_node.cluster.operations.record_notes import search_record_notes
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.overlay import OverlayReader

@@ -5,12 +5,12 @@ state. Comments and disabled records are shared with the other interfaces (`reco
 """
 
 from collections.abc import Iterator
-from typing import Final, Literal
+from typing import Literal
 
 import msgspec
 
 from dns_node.cluster.operations.note_keys import is_view, zone_key
-from dns_node.cluster.operations.record_notes import parse_note
+from dns_node.cluster.operations.note_values import parse_note
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.rrset import WireName
 
@@ -33,12 +33,9 @@ class ZoneNote(msgspec.Struct, frozen=True, omit_defaults=True):
     in_view: Literal["", "variant", "base"] = ""
 
 
-_NO_NOTE: Final = ZoneNote()
-
-
 def read_zone_note(snapshot: LmdbReader, apex: WireName, view_name: str = "") -> ZoneNote:
     """Return the stored PowerDNS attributes of a zone or its variant, or else the defaults."""
-    return parse_note(snapshot.value(zone_key(apex, view_name)), ZoneNote) or _NO_NOTE
+    return parse_note(snapshot.value(zone_key(apex, view_name)), ZoneNote)
 
 
 def search_noted_variants(snapshot: LmdbReader, apex: WireName) -> Iterator[str]:

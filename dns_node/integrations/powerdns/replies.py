@@ -11,7 +11,8 @@ from urllib.parse import unquote
 
 import msgspec
 
-from dns_node.cluster.operations.record_notes import RecordNote, disabled_records
+from dns_node.cluster.operations.note_values import RecordNote
+from dns_node.cluster.operations.record_notes import disabled_records
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.integrations.powerdns.notes import ZoneNote
 from dns_node.interfaces import problems

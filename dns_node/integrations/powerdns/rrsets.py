@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final, Literal, TypeVar, cast
 
-from dns_node.cluster.operations.comments import COMMENTS_MAX, Comment
+from dns_node.cluster.operations.note_values import COMMENTS_MAX, Comment
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.record_line import TTL_S_MAX
 from dns_node.service.access.rights import PROBLEMS_MAX

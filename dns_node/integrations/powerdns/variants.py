@@ -8,7 +8,8 @@ from msgspec.structs import replace
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.key_values import DeleteKey
 from dns_node.cluster.operations.note_keys import record_key, zone_key
-from dns_node.cluster.operations.record_notes import RecordNote, write
+from dns_node.cluster.operations.note_values import RecordNote
+from dns_node.cluster.operations.record_notes import write
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.views.contents import empty_view, fill_view

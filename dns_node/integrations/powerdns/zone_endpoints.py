@@ -15,7 +15,8 @@ from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.key_values import DeleteKey
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.note_keys import need_of, record_key, variant_text, zone_key
-from dns_node.cluster.operations.record_notes import RecordNote, write
+from dns_node.cluster.operations.note_values import RecordNote
+from dns_node.cluster.operations.record_notes import write
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.diagnostics.refusal_codes import Code
