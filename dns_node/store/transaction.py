@@ -20,9 +20,8 @@ from dns_node.store import layout, rows
 from dns_node.store.history import HistoryRow, compose_history
 from dns_node.store.key_history import KeyHistory, compose_key_history, is_key_change
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
-from dns_node.store.summary import Summary
 from dns_node.store.tallies import Tallying
-from dns_node.store.write_buffer import TableRows, WriteBuffer
+from dns_node.store.write_buffer import Summary, TableRows, WriteBuffer
 from dns_node.store.zone_totals import KEY as TOTALS
 from dns_node.store.zone_totals import ZoneTotals, compose_totals, parse_totals
 from dns_node.wire.rrset import Node, WireName

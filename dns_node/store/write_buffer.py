@@ -5,11 +5,14 @@ from collections import defaultdict
 from typing import Any, Final
 
 import lmdb
+import msgspec
 
 from dns_node.diagnostics.errors import StoreError
+from dns_node.store.key_history import KeyHistory
 from dns_node.store.known_rows import ROW_OCTETS, KnownRows
 from dns_node.store.lmdb_snapshot import Tables
-from dns_node.store.summary import Summary
+from dns_node.store.rows import Meta
+from dns_node.store.zone_totals import ZoneTotals
 
 ROOM_OCTETS: Final = 1 << 20
 """Maximum size of the row cache; enough for a few thousand small changes."""
@@ -17,6 +20,21 @@ ROOM_OCTETS: Final = 1 << 20
 TableRows = list[tuple[Any, dict[bytes, bytes | None]]]
 """Rows to write, as (table handle, {key: value}) pairs; a value of None deletes the row."""
 _NO_ROWS: Final[dict[bytes, bytes | None]] = {}
+
+
+class Summary(msgspec.Struct, frozen=True):
+    """The cached rows of the table `meta`.
+
+    *recorded* is the number of operation outcomes ever recorded (None: not looked up yet).
+    *is_swept* means that garbage collection has nothing left to delete: no trimmed history, no
+    expired outcomes, and no contents of deleted or replaced zones.
+    """
+
+    meta: Meta
+    totals: ZoneTotals | None
+    key_history: KeyHistory
+    recorded: int | None = None
+    is_swept: bool = False
 
 
 class WriteBuffer(KnownRows):
