@@ -33,20 +33,20 @@ def test_the_loss_of_the_majority_is_logged_once_and_status_says_what_to_do(
     answer = cluster.say(0, "STATUS")
     assert answer.status == 1
     assert answer.lines[0] == (
-        "NO MAJORITY: 1 of 3 voters is connected. No change is taken; DNS is answered from this "
-        "node's store. Start the missing nodes (1, 2) or repair the network."
+        "NO MAJORITY: 1 of 3 voters is connected. No changes are accepted; DNS is answered from "
+        "this node's store. Start the missing nodes (1, 2) or repair the network."
     )
     assert "leader: none" in answer.lines
     cluster.wait_answer(0, "example.com", "SOA", None)
     for node in "12":
-        log.wait_for(f"ALARM: node {node} is not reachable at .* No change is taken", gone, 15)
+        log.wait_for(f"ALARM: node {node} is not reachable at .* No changes are accepted", gone, 15)
 
     back = log.position()
     for n in (1, 2):
         cluster.forget(n) if n in cluster.processes else None
         cluster.start(n)
     log.wait_for("the majority is back: . of 3 voters are connected", back, 30)
-    log.wait_for("leads the cluster: changes are taken", back, 30)
+    log.wait_for("leads the cluster: changes are accepted", back, 30)
     for node in "12":
         log.wait_for(f"node {node} is connected again: 3 of 3 voters", back, 30)
     eventually(lambda: cluster.say(0, "STATUS").status == 0, 10, "a healthy cluster")

@@ -13,7 +13,7 @@ ACCOUNT_FREE: Final = 20
 ACCOUNT_S_MAX: Final = 30.0
 """Maximum per-account delay, which bounds how long an attacker can delay the account's owner."""
 FORGOTTEN_S: Final = 3600.0
-KEPT_MAX: Final = 10_000
+ENTRIES_MAX: Final = 10_000
 """Maximum number of failure counters, and of known (account, network) pairs, kept in memory."""
 
 _IPV6_NETWORK = ~((1 << 64) - 1)
@@ -43,12 +43,12 @@ class LoginLimits:
         self._failures: OrderedDict[str, tuple[int, float]] = OrderedDict()
         """The number of failures and the time of the last one, by counter key."""
         self._known: OrderedDict[str, None] = OrderedDict()
-        """The (account, network) pairs with a successful login.  Only failures for that account
-        from that same network delay such logins, so that others can't lock the owner out."""
+        """The (account, network) pairs that have had a successful login. A pair is delayed only by
+        its own failures, so that clients elsewhere can't lock the account's owner out."""
 
     def is_known(self, address: str, account: str) -> bool:
         """Return whether the owner of *account* has logged in from the network of *address*."""
-        return _both(network_of(address), account) in self._known
+        return _pair_key(network_of(address), account) in self._known
 
     def wait_s(self, address: str, account: str, now_s: float) -> float:
         """Return the seconds until a login as *account* from *address* is allowed; 0 if it is
@@ -56,7 +56,7 @@ class LoginLimits:
         network = network_of(address)
         is_here = network.startswith(THIS_MACHINE)
         longest_s = ACCOUNT_S_MAX if is_here else NETWORK_S_MAX
-        wait_s = self._wait_s(_both(network, account), NETWORK_FREE, longest_s, now_s)
+        wait_s = self._wait_s(_pair_key(network, account), NETWORK_FREE, longest_s, now_s)
         if self.is_known(address, account):
             return wait_s
         wait_s = max(wait_s, self._wait_s(f"account {account}", ACCOUNT_FREE, ACCOUNT_S_MAX, now_s))
@@ -77,7 +77,7 @@ class LoginLimits:
         for key in _keys(address, account):
             count, last_s = self._failures.pop(key, (0, now_s))
             self._failures[key] = (1 if now_s - last_s > FORGOTTEN_S else count + 1, now_s)
-        while len(self._failures) > KEPT_MAX:
+        while len(self._failures) > ENTRIES_MAX:
             self._failures.popitem(last=False)
 
     def forgive(self, address: str, account: str) -> None:
@@ -93,17 +93,17 @@ class LoginLimits:
         """Record a successful login, and subtract the failure that was counted for it in advance.
         Earlier failures are kept, because they may be from another client in the network."""
         self.forgive(address, account)
-        known = _both(network_of(address), account)
+        known = _pair_key(network_of(address), account)
         self._known[known] = None
         self._known.move_to_end(known)
-        while len(self._known) > KEPT_MAX:
+        while len(self._known) > ENTRIES_MAX:
             self._known.popitem(last=False)
 
 
 def _keys(address: str, account: str) -> tuple[str, str, str]:
     network = network_of(address)
-    return f"network {network}", f"account {account}", _both(network, account)
+    return f"network {network}", f"account {account}", _pair_key(network, account)
 
 
-def _both(network: str, account: str) -> str:
+def _pair_key(network: str, account: str) -> str:
     return f"{account} from {network}"

@@ -9,7 +9,7 @@ PLACES: Final = 20
 """Maximum number of waiting logins in each of the two queues (known networks, and all others)."""
 
 
-class _Line:
+class _FairQueue:
     """A queue of waiting logins, served round-robin by client."""
 
     def __init__(self) -> None:
@@ -18,16 +18,16 @@ class _Line:
     def join(self, client: str) -> Deferred[bool]:
         """Enqueue *client*.  The Deferred fires with True when the login may proceed, or with False
         if it is evicted from a full queue."""
-        turn: Deferred[bool] = Deferred()
-        self._waiting.setdefault(client, deque()).append(turn)
+        waiter: Deferred[bool] = Deferred()
+        self._waiting.setdefault(client, deque()).append(waiter)
         if sum(map(len, self._waiting.values())) > PLACES:
             # Evict from the client with the most waiting logins; on a tie, from the newest client,
             # so that earlier ones make progress.
             most = max(reversed(self._waiting), key=lambda each: len(self._waiting[each]))
             self._take(most, is_newest=True).callback(False)
-        return turn
+        return waiter
 
-    def call_next(self) -> bool:
+    def wake_next(self) -> bool:
         """Wake the next waiting login; return False if the queue is empty."""
         if not self._waiting:
             return False
@@ -38,17 +38,17 @@ class _Line:
 
     def _take(self, client: str, *, is_newest: bool = False) -> Deferred[bool]:
         waiting = self._waiting[client]
-        turn = waiting.pop() if is_newest else waiting.popleft()
+        waiter = waiting.pop() if is_newest else waiting.popleft()
         if not waiting:
             del self._waiting[client]
-        return turn
+        return waiter
 
 
 class LoginQueue:
     """A lock that admits one login check at a time."""
 
     def __init__(self) -> None:
-        self._known, self._others = _Line(), _Line()
+        self._known, self._others = _FairQueue(), _FairQueue()
         self._is_busy = False
 
     async def enter(self, client: str, *, is_known: bool) -> bool:
@@ -62,4 +62,4 @@ class LoginQueue:
 
     def leave(self) -> None:
         """Release the lock to the next waiting login."""
-        self._is_busy = self._known.call_next() or self._others.call_next()
+        self._is_busy = self._known.wake_next() or self._others.wake_next()

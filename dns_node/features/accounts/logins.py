@@ -51,17 +51,17 @@ from dns_node.store.rows import AccountRow, LoginSession, totp_secret
 SESSION_S: Final = 12 * 3600
 LINK_S: Final = 600
 LINKS_MAX: Final = 100
-HERE_MAX: Final = 1000
-PROVEN_MAX: Final = 100
-"""Maximum number of verified program passwords that are cached."""
+LOCAL_SESSIONS_MAX: Final = 1000
+VERIFIED_MAX: Final = 100
+"""Size of the cache of verified passwords, for programs that send theirs with every request."""
 
 _log = logging.getLogger("dns_node.logins")
 
 
 @dataclass(frozen=True, slots=True)
 class OpenSession:
-    """A login of *account* until *until_ms* (Unix time): the page sends *key* with each request,
-    and the browser adds *cookie*."""
+    """A login session of *account*, valid until *until_ms* (Unix time). To authenticate a request,
+    the web page sends *key* in a header and the browser adds *cookie*."""
 
     account: str
     cookie: str
@@ -98,7 +98,7 @@ class _StaleError(Exception):
 
 
 class Logins:
-    """The logins of one node.  Use it on the reactor's thread only."""
+    """Authenticates users and manages their sessions. Use it on the reactor thread only."""
 
     def __init__(self, api: NodeApi):
         self._store = api.store
@@ -106,13 +106,13 @@ class Logins:
         self._limits = LoginLimits()
         self._checks = LoginQueue()
         self._links: dict[str, tuple[str, float, _Version]] = {}
-        self._here: dict[str, tuple[int, _Version]] = {}
+        self._local_sessions: dict[str, tuple[int, _Version]] = {}
         """Expiry time and account version of sessions that are valid only on this node, by hash.
         An expiry of 0 marks a session that was logged out here."""
         self._steps: dict[str, int] = {}
         self._programs: dict[str, DeferredLock] = {}
-        self._rng = os.urandom(32)
-        self._proven: dict[bytes, None] = {}
+        self._hmac_key = os.urandom(32)
+        self._verified: dict[bytes, None] = {}
 
     def find_actor(
         self, snapshot: LmdbReader, secret: str, interface: str, address: str
@@ -130,7 +130,7 @@ class Logins:
         if row is None:
             return False
         hashed, now_ms = hash_of(secret), self._store.now_ms()
-        until_ms, version = self._here.get(hashed, (0, None))
+        until_ms, version = self._local_sessions.get(hashed, (0, None))
         if version == _version(row):
             return until_ms > now_ms
         return any(
@@ -149,7 +149,7 @@ class Logins:
         if refusal is not None:
             return refusal
         assert row is not None
-        step = self._find_step(name, row, code) if row.has_totp else 0
+        step = self._verify_totp(name, row, code) if row.has_totp else 0
         if step is None:
             return self._refuse(name)
         try:
@@ -179,7 +179,7 @@ class Logins:
         is_known, client = self._limits.is_known(address, name), network_of(address)
         if not await self._checks.enter(f"{name} {client}" * is_known or client, is_known=is_known):
             self._limits.forgive(address, name)
-            return NoLogin("Too many people log in at the moment.", 1.0, name)
+            return NoLogin("Too many logins are in progress.", 1.0, name)
         try:
             is_right = await self.in_thread(is_password, password, hashed)
         finally:
@@ -189,7 +189,7 @@ class Logins:
     def _refuse(self, name: str) -> NoLogin:
         return NoLogin("The name, the password or the one-time password is wrong.", name=name)
 
-    def _find_step(self, name: str, row: AccountRow, code: str) -> int | None:
+    def _verify_totp(self, name: str, row: AccountRow, code: str) -> int | None:
         """Verify the one-time password *code* of the account *name*, mark it as used, and return
         its time step. Return None if the code is wrong or was used before, or if this node can't
         decrypt the account's secret."""
@@ -230,9 +230,9 @@ class Logins:
         if not isinstance(answer, Done):
             if password is not None:
                 why = " ".join(answer.reasons) if isinstance(answer, Refused) else answer.why
-                raise InputError([Problem("", f"the password stays as it was: {why}")])
-            self._here = dict(list(self._here.items())[-HERE_MAX:])
-            self._here[session.cookie_hash] = session.until_ms, version
+                raise InputError([Problem("", f"the password was not changed: {why}")])
+            self._local_sessions = dict(list(self._local_sessions.items())[-LOCAL_SESSIONS_MAX:])
+            self._local_sessions[session.cookie_hash] = session.until_ms, version
         half = len(secret) - SECRET_OCTETS
         return OpenSession(name, secret[:half], secret[half:], session.until_ms)
 
@@ -253,7 +253,7 @@ class Logins:
         row = self._find(name)
         if row is None:
             return True
-        self._here[hashed] = 0, _version(row)
+        self._local_sessions[hashed] = 0, _version(row)
         if edit(row) == row:
             return True
         answer = await change_account(self._store, Actor("http", name), name, edit)
@@ -267,11 +267,11 @@ class Logins:
         row = self._find(name)
         if row is None or row.has_totp:
             return False
-        return self._proof(row, password) in self._proven
+        return self._cache_key(row, password) in self._verified
 
     def may_check(self, name: str, address: str) -> bool:
-        """Return whether a program at *address* may attempt password authentication as *name*
-        now."""
+        """Return whether to try password authentication for the account *name*: the account has a
+        password and no TOTP, and the client at *address* is not rate limited."""
         row = self._find(name)
         if row is None or not row.password or row.has_totp:
             return False
@@ -289,16 +289,16 @@ class Logins:
         # it.
         client = f"{name} {network_of(address)}"
         if not self.is_proven(name, password):
-            turn = self._programs.setdefault(client, DeferredLock())
-            await turn.acquire()
+            lock = self._programs.setdefault(client, DeferredLock())
+            await lock.acquire()
             try:
                 if not self.is_proven(name, password):
                     refusal = await self._check_program(name, password, address)
                     if refusal is not None:
                         return refusal
             finally:
-                turn.release()
-                if not turn.locked:
+                lock.release()
+                if not lock.locked:
                     self._programs.pop(client, None)
         row = self._find(name)
         if row is None or not self.is_proven(name, password):  # It was changed a moment ago.
@@ -313,14 +313,14 @@ class Logins:
         if refusal is not None or usable is None:
             return refusal or self._refuse(name)
         self._limits.note_success(address, name)
-        self._proven = dict.fromkeys(list(self._proven)[1 - PROVEN_MAX :])
-        self._proven[self._proof(usable, password)] = None
+        self._verified = dict.fromkeys(list(self._verified)[1 - VERIFIED_MAX :])
+        self._verified[self._cache_key(usable, password)] = None
         return None
 
-    def _proof(self, row: AccountRow, password: str) -> bytes:
+    def _cache_key(self, row: AccountRow, password: str) -> bytes:
         """Return the cache key for *password*: an HMAC that also covers the account's version."""
         text = "\0".join((*_version(row), password)).encode(errors="replace")
-        return hmac.digest(self._rng, text, "sha256")
+        return hmac.digest(self._hmac_key, text, "sha256")
 
     # Links
 
@@ -378,7 +378,7 @@ class Logins:
         require_local(name, self._find(name))
         if _existing(name, self._find(name)).has_totp:
             what = "the account has one-time passwords already."
-            raise InputError([Problem("", what, "End these first.")])
+            raise InputError([Problem("", what, "Turn them off first.")])
         now_s = self._store.now_ms() // 1000
         step = find_totp_step(secret, code, now_s)
         if step is None:
@@ -406,7 +406,7 @@ class Logins:
         row, now_s = _existing(name, self._find(name)), time.monotonic()
         if wait_s := self._limits.wait_s(address, name, now_s):
             return NoLogin("There were too many wrong passwords.", wait_s, name)
-        if row.has_totp and self._find_step(name, row, code) is None:
+        if row.has_totp and self._verify_totp(name, row, code) is None:
             self._limits.note_failure(address, name, now_s)
             return self._refuse(name)
         return await change_account(

@@ -92,14 +92,15 @@ class TotpSecret(Struct):
 
 
 class TotpBegin(Struct, forbid_unknown_fields=True):
-    """The offered secret, and a one-time password generated from it as confirmation."""
+    """A request to enable one-time passwords: the secret that the node generated, and a code
+    computed from it as confirmation."""
 
     secret: Annotated[str, Meta(max_length=64)]
     code: OneTimeCode
 
 
 class TotpEnd(Struct, forbid_unknown_fields=True):
-    """A current one-time password, to confirm turning them off."""
+    """A request to disable one-time passwords, confirmed by a current code."""
 
     code: OneTimeCode = ""
 
@@ -146,9 +147,7 @@ def _session_only(call: Call) -> list[Need]:
     """Require a browser session, but no particular right.  Tokens are rejected, because a token
     must not be able to create a login that outlives it."""
     if not call.session:
-        raise ActionError.of(
-            Code.FORBIDDEN, "This is for people who have logged in, not for tokens."
-        )
+        raise ActionError.of(Code.FORBIDDEN, "This action requires a login session, not a token.")
     return []
 
 

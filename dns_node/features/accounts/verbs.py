@@ -31,9 +31,9 @@ from dns_node.wire.key_names import spell_key
 USAGE = "ACCOUNT [name [rules | token | tsig [secret] [rules] | delete]]"
 DETAILS = (
     "Without rules it lists the accounts. A new account gets a token, which is shown only once:\n"
-    "a program sends it to the HTTP interface. Other rules leave the token as it is; the word\n"
+    "a program sends it to the HTTP interface. Changing the rules keeps the token; the word\n"
     "token makes another, and the old one is refused from then on.\n"
-    "A TSIG key is for transfers and updates, and is called like its account. tsig makes a new\n"
+    "A TSIG key is for transfers and updates, and is named after its account. tsig makes a new\n"
     "one; with ALGORITHM:BASE64, as in dig -y, the account gets one that you have already:\n"
     "  ACCOUNT ns2 tsig allow transfer on example.com\n"
     "  ACCOUNT ns2 tsig hmac-sha256:c2VjcmV0IGJldHdlZW4gdXM= allow transfer\n"
@@ -108,8 +108,8 @@ def _render_saved(saved: actions.AccountSaved, call: Call) -> Iterator[str]:
 async def keep_account(
     api: NodeApi, logins: Logins, actor: Actor, name: str, password: str, rules: tuple[str, ...]
 ) -> VerbReply:
-    """Create the account *name* with a *password* that existing programs already use, without
-    checking its length.  Refused if the account exists with different rules."""
+    """Create the account *name* with a password carried over from another product, which is exempt
+    from the minimum length. Refuse if the account exists with different rules."""
     with api.store.snapshot() as snapshot:
         known = snapshot.account(name)
     if known is not None and known.rules != rules:

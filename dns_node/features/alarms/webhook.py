@@ -17,7 +17,7 @@ from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import never, task
 
 TASK: Final = "sending alarms to the webhook"
-UNTOLD: Final = (f"duty {TASK}", QUIET.name)
+NEVER_SENT: Final = (f"duty {TASK}", QUIET.name)
 """Alarms never sent to the webhook: the webhook's own failure, and quiet mode."""
 WAITING_MAX: Final = 100
 """Maximum number of queued messages; the oldest are dropped first."""
@@ -45,39 +45,39 @@ class AlarmWebhook:
         self._is_sending = False
         self._retry_s = RETRY_S_FIRST
         self._timer: Any = None
-        self._untold: set[str] = set()
+        self._unsent: set[str] = set()
         """The subjects of alarms that began while there was no URL."""
-        api.alarms.raised.add_listener(lambda alarm: self._tell(alarm, "firing", alarm.text))
-        api.alarms.cleared.add_listener(lambda alarm, text: self._tell(alarm, "resolved", text))
+        api.alarms.raised.add_listener(lambda alarm: self._enqueue(alarm, "firing", alarm.text))
+        api.alarms.cleared.add_listener(lambda alarm, text: self._enqueue(alarm, "resolved", text))
 
     @on(NodeEvent.STOP)
     def stop(self) -> None:
-        """Send nothing more."""
+        """Drop the queued notifications and cancel any retry."""
         self._waiting.clear()
-        if self._is_pausing():
+        if self._is_backing_off():
             self._timer.cancel()
 
     @task("looking for a webhook", interval_s=1.0, has_work=never)
     def look(self) -> None:
-        """Once a URL is available, send the unreported alarms that are still active."""
-        if self._untold and self._find_url() is not None:
-            untold, self._untold = self._untold, set()
+        """Once a webhook URL is configured, send the active alarms that were raised before."""
+        if self._unsent and self._url() is not None:
+            unsent, self._unsent = self._unsent, set()
             for alarm in self._alarms.listed():
-                if alarm.subject in untold:
-                    self._tell(alarm, "firing", alarm.text)
+                if alarm.subject in unsent:
+                    self._enqueue(alarm, "firing", alarm.text)
 
-    def _find_url(self) -> str | None:
+    def _url(self) -> str | None:
         return None if self._api.find_silence() else self._api.settings.alarms.webhook
 
-    def _tell(self, alarm: Alarm, state: str, text: str) -> None:
-        if alarm.subject in UNTOLD:
+    def _enqueue(self, alarm: Alarm, state: str, text: str) -> None:
+        if alarm.subject in NEVER_SENT:
             return
-        is_untold, is_firing = alarm.subject in self._untold, state == "firing"
-        self._untold.discard(alarm.subject)
-        if self._find_url() is None:
-            self._untold |= {alarm.subject} if is_firing else set()
+        is_unsent, is_firing = alarm.subject in self._unsent, state == "firing"
+        self._unsent.discard(alarm.subject)
+        if self._url() is None:
+            self._unsent |= {alarm.subject} if is_firing else set()
             return
-        if is_untold and not is_firing:
+        if is_unsent and not is_firing:
             return
         message = {
             "node": self._api.node_id,
@@ -90,15 +90,15 @@ class AlarmWebhook:
         self._send()
 
     def _send(self) -> None:
-        url = self._find_url()
+        url = self._url()
         if url is None:
             self._waiting.clear()
             self._alarms.note_task(TASK, None)
-        elif self._waiting and not self._is_sending and not self._is_pausing():
+        elif self._waiting and not self._is_sending and not self._is_backing_off():
             self._is_sending = True
             ensureDeferred(self._deliver(url, self._waiting[0])).addBoth(self._sent)
 
-    def _is_pausing(self) -> bool:
+    def _is_backing_off(self) -> bool:
         return self._timer is not None and bool(self._timer.active())
 
     async def _deliver(self, url: str, body: bytes) -> None:

@@ -15,11 +15,12 @@ REVISIONS_MAX: Final = 1000
 """If the index is more than this many revisions behind the store, it is rebuilt from all zones
 instead of being updated from the history."""
 QUICK_REVISIONS: Final = 4
-"""Maximum number of revisions read on the reactor (a few ms); each may create hundreds of zones."""
+"""Maximum number of revisions indexed on the reactor thread; a larger update runs in another
+thread."""
 QUICK_NAMES: Final = 5000
-"""Maximum number of names searched on the reactor, which takes a few milliseconds."""
+"""Maximum number of names scanned for ALIAS records on the reactor thread."""
 QUICK_ZONES: Final = 200
-"""Maximum number of new zones searched on the reactor, which takes a few milliseconds."""
+"""Maximum number of new zones scanned for ALIAS records on the reactor thread."""
 
 _ROWS_AT_ONCE: Final = 1000
 _OCTETS: Final = ALIAS.to_bytes(2, "big")
@@ -33,7 +34,7 @@ class AliasIndex:
         self._revision = -1
 
     def is_quick(self, snapshot: LmdbReader) -> bool:
-        """Return whether `follow` will be fast enough to run on the reactor."""
+        """Return whether the pending index update is small enough to run on the reactor thread."""
         revision = snapshot.revision()
         if self._is_behind(snapshot) or revision - self._revision > QUICK_REVISIONS:
             return False

@@ -30,7 +30,7 @@ TASK: Final = "following ALIAS records"
 LEAST_S: Final = 30.0
 """Minimum interval between lookups of a target, regardless of its TTL."""
 IN_ROUND_MAX: Final = 48
-AT_ONCE: Final = 4
+CONCURRENCY: Final = 4
 """Number of targets resolved concurrently, because some never answer."""
 PAUSE_S_MAX: Final = 600.0
 """Maximum backoff between lookups of a target that has no addresses."""
@@ -114,8 +114,8 @@ class AliasRefresher:
         if not self._index.owners or not self._api.launch.node.query_loc:
             return
         due = self._find_due()[:IN_ROUND_MAX]
-        for at in range(0, len(due), AT_ONCE):
-            part = due[at : at + AT_ONCE]
+        for at in range(0, len(due), CONCURRENCY):
+            part = due[at : at + CONCURRENCY]
             asked = [
                 ensureDeferred(resolve_in_no_view(name_text(target), self._api))
                 for *_, target in part
@@ -149,9 +149,9 @@ class AliasRefresher:
         return [
             (owner, apex, target)
             for _, _, apex, owner, target in sorted(
-                (turn, at_s, apex, owner, target)
+                (rank, at_s, apex, owner, target)
                 for apex, found in due.items()
-                for turn, (at_s, owner, target) in enumerate(sorted(found))
+                for rank, (at_s, owner, target) in enumerate(sorted(found))
             )
         ]
 
@@ -199,8 +199,8 @@ class AliasRefresher:
         now_s = self._seconds()
         return {
             f"alias {name_text(owner)}": (
-                f"the ALIAS record at {name_text(owner)} can't be followed: {why}. The last "
-                "addresses stay."
+                f"the ALIAS record at {name_text(owner)} can't be followed: {why}. The last known "
+                "addresses are still served."
             )
             for owner, (since_s, why) in self._failing_s.items()
             if now_s - since_s > ALARM_S

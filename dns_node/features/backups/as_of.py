@@ -29,7 +29,7 @@ def parse_moment(text: str, where: str) -> int | datetime:
         at = datetime.fromisoformat(text)
     except ValueError:
         what = f'"{text}" is neither a revision nor a time.'
-        hint = "A time is written 2026-11-21T04:30:00Z; without a zone it is UTC."
+        hint = "Write a time as 2026-11-21T04:30:00Z; the default time zone is UTC."
         raise InputError([Problem(where, what, hint)]) from None
     return at if at.tzinfo else at.replace(tzinfo=UTC)
 

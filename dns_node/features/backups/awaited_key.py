@@ -1,5 +1,4 @@
-"""Retries work that needs the cluster key, which a newly started or joined voter receives
-shortly."""
+"""Retries an operation until a newly started or joined voter has received the cluster key."""
 
 import time
 from collections.abc import Callable
@@ -9,13 +8,13 @@ from dns_node.diagnostics.errors import InputError
 
 KEY_S: Final = 10.0
 """Time within which a newly started or joined voter receives the cluster key."""
-LOOK_S: Final = 0.2
+RETRY_S: Final = 0.2
 
 Made = TypeVar("Made")
 
 
 class NoKeyYetError(InputError):
-    """The node does not have the key yet, but will soon."""
+    """The node has not received the cluster key yet."""
 
 
 def with_key(work: Callable[[], Made]) -> Made:
@@ -28,4 +27,4 @@ def with_key(work: Callable[[], Made]) -> Made:
         except NoKeyYetError:
             if time.monotonic() > until_s:
                 raise
-            time.sleep(LOOK_S)
+            time.sleep(RETRY_S)

@@ -83,7 +83,7 @@ def verify(file: str, keys: Mapping[str, bytes] | None) -> list[str]:
     tail = read_tail(path)
     manifest = tail.manifest
     copy_out(path, manifest, None)
-    origin = _unjudged(manifest) if keys is None else evaluate_origin(file, tail, keys)
+    origin = _unchecked_origin(manifest) if keys is None else evaluate_origin(file, tail, keys)
     found = summary_of(path, file)
     stated = (manifest.cluster_uuid, manifest.revision, manifest.applied_index, manifest.digest)
     if (found.cluster_uuid, found.revision, found.applied_index, found.digest) != stated:
@@ -99,7 +99,7 @@ def verify(file: str, keys: Mapping[str, bytes] | None) -> list[str]:
     ]
 
 
-def _unjudged(manifest: BackupManifest) -> tuple[str, ...]:
+def _unchecked_origin(manifest: BackupManifest) -> tuple[str, ...]:
     if not manifest.key:
         return (f"NOT AUTHENTICATED: anybody may have made it. {WITHOUT_KEY}",)
     return ("authentication not checked: add --key FILE, or run this on a voter",)
@@ -122,7 +122,7 @@ def evaluate_origin(file: str, tail: Tail, keys: Mapping[str, bytes]) -> tuple[s
         raise InputError([Problem(file, what, "Use another backup.")])
     if key_id != list(keys)[-1]:
         return (
-            f"authentic, but by an earlier key, {key_id}, which members removed since also had: "
+            f"authentic, but by an earlier key, {key_id}, which former members also had: "
             "make sure that you know where the file comes from",
         )
     return (f"authentic: made by a voter with key {key_id}",)

@@ -23,7 +23,7 @@ from dns_node.store.backup_file import read_tail
 from dns_node.store.private_files import make_directory
 from dns_node.system.process import end_text, start_helper
 
-LOOK_S: Final = 0.2
+POLL_S: Final = 0.2
 CHUNK_OCTETS: Final = 256 * 1024
 RESERVE_SHARE_MAX: Final = 10
 """A backup must leave `limits.disk_reserve_mib` free, or the disk size divided by this number if
@@ -45,7 +45,7 @@ class KeptBackup:
 
 
 class KeptBackups:
-    """Manages the backup directory of the node of *api*."""
+    """Creates, lists, reads and deletes the files in this node's backup directory."""
 
     def __init__(self, api: NodeApi):
         self._api = api
@@ -139,7 +139,7 @@ class KeptBackups:
         role = roles.get(self._api.node_id)
         if role != "voter":
             voters = ", ".join(node for node, role in roles.items() if role == "voter")
-            what = f"is no voter, and only voters have the key for backups (its role is {role})."
+            what = f"is not a voter, and only voters have the key for backups (its role is {role})."
             hint = f"Ask a voter: {voters}."
             raise InputError([Problem(f"node {self._api.node_id}", what, hint)])
 
@@ -157,7 +157,7 @@ class KeptBackups:
         if free < needed + reserve:
             what = (
                 f"there is no space for a backup: {free >> 20} MiB are free, and it needs "
-                f"{needed >> 20} MiB beside a reserve of {reserve >> 20} MiB."
+                f"{needed >> 20} MiB plus a reserve of {reserve >> 20} MiB."
             )
             raise StoreError(f"{directory}: {what} Free some space, or change backups.directory.")
         at_s = time.time()
@@ -189,7 +189,7 @@ class KeptBackups:
         assert process.stderr is not None
         with process.stderr:
             while process.poll() is None:
-                await deferLater(reactor, LOOK_S)
+                await deferLater(reactor, POLL_S)
                 note(await self._in_thread(self._written_octets))
             why = process.stderr.read().decode(errors="replace").strip()
         if process.returncode:

@@ -54,7 +54,7 @@ from dns_node.system.privileges import acting_as, service_user
 
 BUT_SIGNED = "but zones that were signed elsewhere keep theirs"
 
-MAY_BE_THERE = {"lock", "lost+found"}
+IGNORED_FILES = {"lock", "lost+found"}
 """Files that an "empty" data directory may contain."""
 
 
@@ -89,15 +89,15 @@ def restore(
     path = Path(file).absolute()
     tail = read_tail(path)
     manifest, origin = tail.manifest, () if keys is None else evaluate_origin(file, tail, keys)
-    with _held(place) as directory:
-        left = sorted(set(os.listdir(directory)) - MAY_BE_THERE)
+    with _locked_directory(place) as directory:
+        left = sorted(set(os.listdir(directory)) - IGNORED_FILES)
         if left:
             what = f"is not empty: it holds {', '.join(left[:5])}."
             hint = ("A restore makes a new cluster in an empty data directory: name another. "
                     "On a running cluster UNDO reverses single revisions.")  # fmt: skip
             raise InputError([Problem(place.data_dir, what, hint)])
         try:
-            with _told(directory):
+            with _as_store_error(directory):
                 return [*origin, *_restore(path, manifest, directory, place, as_of, keys)]
         except BaseException:
             for name in ("store", JOURNAL, "journal.new"):
@@ -138,7 +138,7 @@ def _restore(
         *done.notes,
         *([f"export the new cluster key: dns-node key export FILE{place.options}"] if keys else []),
         f"every serial is {seed.serial_gap} above the last one that the backup knows, {BUT_SIGNED}",
-        _others_text(place),
+        _join_hint(place),
         "QUIET: the new cluster sends nothing to other servers, since the old one may still run. "
         "When it replaces the old one, run while the node runs: "
         f"dns-node ctl{place.options} SETTINGS {QUIET.name} false",
@@ -166,11 +166,11 @@ def recover(place: FirstNode, is_agreed: bool) -> tuple[list[str], bool]:
     _check_gap(place)
     if not data_directory.has_store(place.data_dir):
         raise InputError([Problem(place.data_dir, "holds no store; there is nothing to recover.")])
-    with _held(place) as directory, _told(directory):
+    with _locked_directory(place) as directory, _as_store_error(directory):
         open_identity(directory, place.node)
         warning = _warning(directory, place)
         if not is_agreed:
-            return [*warning, "Nothing was done. The same command with --yes does it."], False
+            return [*warning, "Nothing was done. Repeat the command with --yes to proceed."], False
         return [*warning, *_recover(directory, place)], True
 
 
@@ -198,11 +198,11 @@ def _recover(directory: Path, place: FirstNode) -> list[str]:
     replace_identity(directory, NodeIdentity(seed.cluster_uuid, place.node))
     begin_journal(directory, place.node, index, max(term, journal_term, 1))
     return [
-        f"node {place.node} is the one member of the new cluster {seed.cluster_uuid}, at revision "
+        f"node {place.node} is the only member of the new cluster {seed.cluster_uuid}, at revision "
         f"{revision}; every serial was raised by {seed.serial_gap}, {BUT_SIGNED}",
         *notes,
         f"the old journal is kept in {aside}; remove it when all is well",
-        _others_text(place),
+        _join_hint(place),
     ]
 
 
@@ -220,11 +220,12 @@ def _warning(directory: Path, place: FirstNode) -> list[str]:
     return [
         "WARNING: the last resort, for when a majority of the voters is lost for good.",
         f"  Node {place.node} is at revision {meta.revision} (entry {meta.applied_index}) of "
-        f"cluster {meta.cluster_uuid}; its journal has {tail} entries more, which are applied.",
+        f"cluster {meta.cluster_uuid}; its journal has {tail} further entries, which will be "
+        "applied.",
         "  Changes that others acknowledged and this node never received are LOST.",
         f"  The other members ({others}) must never run again on their data directories: they "
-        "would go on as the old cluster, beside the new one.",
-        "  The new cluster takes the place of the old one at once, also towards secondary servers "
+        "would keep the old cluster running alongside the new one.",
+        "  The new cluster replaces the old one at once, including for secondary servers "
         "and backends. To practise, restore a backup instead.",
         *_key_warning(directory, keyring),
         *damages,
@@ -240,7 +241,7 @@ def _key_warning(directory: Path, keyring: Keyring | None) -> list[str]:
     ]
 
 
-def _others_text(place: FirstNode) -> str:
+def _join_hint(place: FirstNode) -> str:
     return (
         f"start node {place.node} now; the others join it with EMPTY data directories: those on "
         "this machine by themselves, others with --join and a token (JOIN-TOKEN)"
@@ -259,7 +260,7 @@ def _new_seed(
 
 def _check_gap(place: FirstNode) -> None:
     if place.serial_gap is not None and not 1 <= place.serial_gap <= GAP_MAX:
-        raise InputError([Problem("--serial-gap", f"is a number from 1 to {GAP_MAX}.")])
+        raise InputError([Problem("--serial-gap", f"must be a number from 1 to {GAP_MAX}.")])
 
 
 def _last_written_ms(directory: Path) -> int:
@@ -271,16 +272,16 @@ def _last_written_ms(directory: Path) -> int:
 
 
 @contextmanager
-def _told(directory: Path) -> Iterator[None]:
+def _as_store_error(directory: Path) -> Iterator[None]:
     """Turn errors of the disk or LMDB into a StoreError."""
     try:
         yield
     except (OSError, lmdb.Error) as error:
-        raise StoreError(f"cannot go on in {directory}: {error}.") from error
+        raise StoreError(f"storage error in {directory}: {error}.") from error
 
 
 @contextmanager
-def _held(place: FirstNode) -> Iterator[Path]:
+def _locked_directory(place: FirstNode) -> Iterator[Path]:
     """Hold the lock of the data directory, with the rights of the node's user; create the directory
     if necessary.  Raises InputError when a node is running on it."""
     user = service_user(place.data_dir, place.user)

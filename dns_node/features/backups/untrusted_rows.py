@@ -42,8 +42,8 @@ class ZoneRows(msgspec.Struct, frozen=True, array_like=True, tag="rows"):
 
 
 class OverlayRows(msgspec.Struct, frozen=True, array_like=True, tag="layer"):
-    """The rows of one overlay of the current zone: the user-*edited* rows and, if the zone is
-    signed, the signed rows that are *published*."""
+    """The records of a view, or the pools, of the preceding `Zone`. *edited* has the rows as users
+    entered them, and *published* the rows as served (None unless the zone is signed)."""
 
     name: str
     edited: ZoneRows
@@ -78,7 +78,7 @@ class Trouble(msgspec.Struct, frozen=True, array_like=True, tag="trouble"):
 
 
 class End(msgspec.Struct, frozen=True, array_like=True, tag="end"):
-    """The end of the rows, which are those of *revision*."""
+    """Marks the successful end of the stream. *revision* is the store revision that was read."""
 
     revision: int
 

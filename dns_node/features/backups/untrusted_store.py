@@ -50,7 +50,7 @@ VALUES_PER_CHANGE = 1000
 ROWS_PER_FILE_MAX = 4
 """Maximum ratio of the reader's output size to the file size. The typical ratio is about one,
 unless many names share long suffixes."""
-ENDING_S = 2.0
+EXIT_TIMEOUT_S = 2.0
 _ADDRESS_OCTETS = {A: 4, AAAA: 16}
 """RDATA sizes of the address types. They make up most records, and only need a size check."""
 _MODULE = "dns_node.features.backups.untrusted_reader"
@@ -82,7 +82,7 @@ def import_rows(
     store of *writer*. The file may be modified. Raises InputError, located at *where*, if any of
     the data is invalid."""
     imported = Imported()
-    importing = _Importing(where, now_ms)
+    importing = _Importer(where, now_ms)
     with open(path, "r+b") as file:
         messages = _messages(file.fileno(), where, "rows", *([as_of] if as_of else []))
         with writer.begin() as transaction:
@@ -111,7 +111,7 @@ def import_rows(
     return imported
 
 
-class _Importing:
+class _Importer:
     """Imports zones one at a time. As for a large zone file, the rows are first written in parts to
     a staging area, and then become the zone in one step."""
 
@@ -131,7 +131,7 @@ class _Importing:
         self.do(transaction, StageRows.of(self._stage, message.rows))
 
     def publish(self, transaction: WriteTransaction) -> None:
-        """Turn the staged rows, if there are any, into the zone."""
+        """Create the current zone, if there is one, from the rows collected by `stage`."""
         if self.apex is not None:
             published = PublishRows(self._stage, self.apex, "new", b"")
             self.do(transaction, published, *self._put_overlays(self.apex))
@@ -208,7 +208,7 @@ def _messages(descriptor: int, where: str, *words: str) -> Iterator[RowMessage]:
 
 def _end(process: "subprocess.Popen[bytes]") -> str:
     try:
-        return f"ended with {end_text(process.wait(ENDING_S))}"
+        return f"ended with {end_text(process.wait(EXIT_TIMEOUT_S))}"
     except subprocess.TimeoutExpired:
         return "did not end"
 

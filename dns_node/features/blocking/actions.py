@@ -113,11 +113,13 @@ class BlockLists:
         if is_first and settings.recursion.policy.block_lists:
             made.notes.append(
                 f"The view {view_name} has block lists of its own now: a copy of {SETTING}, and "
-                "this one. Later changes of that setting don't reach it."
+                "this one. Later changes to that setting don't affect the view."
             )
         if view_name is None and is_in_file(settings, SETTING):
             why = f"the configuration file of this node has {SETTING}"
-            made.notes.append(f"warning: {why}, so this node follows the list only if it is there")
+            made.notes.append(
+                f"warning: {why}, so this node uses the list only if that file names it"
+            )
         return made
 
     async def _load(
@@ -151,7 +153,10 @@ def _require_in_file(settings: Settings, apex: WireName, view_name: str) -> None
     file."""
     lists = next((one.block_lists for one in settings.views if one.name == view_name), None)
     if not _is_among(apex, lists or ()):
-        what = "The configuration file of this node has the views, and an upload can't change it."
+        what = (
+            "The views are defined in the configuration file of this node, which an upload can't "
+            "change."
+        )
         hint = f"Add {name_text(apex)[:-1]} to the block_lists of the view {view_name[:63]} there."
         raise ActionError.of(Code.CONFLICT, what, hint)
 

@@ -31,5 +31,5 @@ class PolicyFeeds:
 
     @on(NodeEvent.STOP)
     def stop(self) -> None:
-        """End the process."""
+        """Stop the process that loads block lists."""
         self._process.stop()

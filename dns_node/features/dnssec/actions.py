@@ -222,9 +222,9 @@ def _read_private(word: str) -> SigningKey:
     except binascii.Error:
         raise bad_line("the private key is not in Base64.") from None
     except (ValueError, TypeError, UnsupportedAlgorithm):
-        raise bad_line(f"the private key is no key of {name.upper()}.") from None
+        raise bad_line(f"the private key is not a valid {name.upper()} key.") from None
 
 
 def usage_error() -> InputError:
     """Return the usage error for the DNSSEC command."""
-    return bad_line(f"usage: {USAGE}.", "HELP DNSSEC says more.")
+    return bad_line(f"usage: {USAGE}.", "See HELP DNSSEC.")

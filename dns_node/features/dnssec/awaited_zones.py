@@ -20,17 +20,19 @@ from dns_node.wire.rrset import WireName
 
 
 def is_awaited(snapshot: LmdbReader, apex: WireName) -> bool:
-    """Return whether the zone at *apex* is to be signed when it arrives."""
+    """Return whether signing was requested for the zone at *apex* before the zone existed, and is
+    still pending."""
     return snapshot.value(signing_key(apex)) == AWAITED
 
 
 def has_arrived(snapshot: LmdbReader, apex: WireName) -> bool:
-    """Return whether the zone at *apex* is marked as awaited and now exists."""
+    """Return whether the zone at *apex* now exists and has a pending request to sign it."""
     return is_awaited(snapshot, apex) and snapshot.zone(apex) is not None
 
 
 def forget_note(snapshot: LmdbReader, apex: WireName) -> tuple[DeleteKey, ...]:
-    """Return the operation that deletes the signing marker for *apex*, or () if there is none."""
+    """Return the operation that deletes the stored request to sign the zone at *apex* whenever it
+    is loaded, or () if there is no such request."""
     key = signing_key(apex)
     return () if snapshot.value(key) is None else (DeleteKey(key),)
 
@@ -38,7 +40,8 @@ def forget_note(snapshot: LmdbReader, apex: WireName) -> tuple[DeleteKey, ...]:
 def plan_awaiting(
     snapshot: LmdbReader, apex: WireName, zone_keys: ZoneKeys, keys: Mapping[str, bytes]
 ) -> Edits:
-    """Return the edits that store *zone_keys* and mark the future zone at *apex* as awaited."""
+    """Return the edits that store *zone_keys* for a zone that does not exist yet, and request that
+    it be signed once it is created."""
     name, secret = name_text(apex), secret_name(apex)
     conditions = ZoneIs(apex, None), SecretIs(secret, snapshot.secret(secret))
     operations = PutKey(signing_key(apex), AWAITED), put_keys(snapshot, apex, zone_keys, keys)

@@ -63,11 +63,11 @@ def find_places(
         found = public.enclosing_zone(owner)
         if found is None or find_keys(snapshot, found[0], keys) is None:
             continue
-        if _has_room(snapshot, found[0], found[1].zone_id, server, owner):
+        if _can_host_signal(snapshot, found[0], found[1].zone_id, server, owner):
             yield owner, found[0]
 
 
-def _has_room(
+def _can_host_signal(
     snapshot: LmdbReader, apex: WireName, zone_id: int, server: WireName, owner: WireName
 ) -> bool:
     """Return whether the zone at *apex* can host a signal at *owner* for the name server *server*.

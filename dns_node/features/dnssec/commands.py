@@ -44,7 +44,7 @@ ORDERS = (
 )  # fmt: skip
 WARNINGS_MAX: Final = 20
 DS_TTL_S: Final = 86_400
-"""The TTL assumed for the parent's DS record when the operator confirms that record by force."""
+"""The TTL assumed for the parent's DS record when a forced rollover step skips the DS query."""
 
 
 async def change_signing(
@@ -84,7 +84,7 @@ async def change_signing(
             return Refused.because(
                 Code.CONFLICT,
                 f"these members must come back or be removed first: {', '.join(outdated)}; they "
-                "answer with the keys of a step before",
+                "still serve the keys of an earlier step",
             )
         above = await _find_parent_set(api, apex, is_forced=options.is_forced)
         plan = partial(plan_ordered_step, apex=apex, keys=keys, now_s=now_s, parent=above)

@@ -50,8 +50,8 @@ def plan_delegation(
     now_s: int,
     parent: ParentDs | None,
 ) -> Edits | None:
-    """Return the edits for the next delegation step of the zone at *apex*, or None if none is due.
-    *parent* is None if the parent's DS records are unknown."""
+    """Return the edits for the next step in getting the zone's DS record added to or removed from
+    its parent, or None if no step is due. *parent* is None if the DS records are unknown."""
     before, name = find_keys(snapshot, apex, keys), name_text(apex)
     if before is None or not knows_delegations(snapshot):
         return None

@@ -35,7 +35,7 @@ _MASK: Final = (1 << 32) - 1
 
 
 class RowsSnapshot(Protocol):
-    """The part of a store snapshot that is used here."""
+    """The methods of a store snapshot that the scan for expiring signatures needs."""
 
     def revision(self) -> int:
         """Return the number of the last change."""
@@ -86,7 +86,7 @@ class SignatureWatch:
                 self._read_owner(snapshot, now_s)
             elif not self._read_zone(snapshot, now_s):
                 self._is_looking, self._ends_s = False, self._found
-                self._tell(now_s)
+                self._update_alarms(now_s)
                 return
 
     def _read_zone(self, snapshot: RowsSnapshot, now_s: int) -> bool:
@@ -111,7 +111,7 @@ class SignatureWatch:
         row = next(snapshot.rows_of("names", self._owner_key), None)
         if row is not None and row[0].startswith(layout.zone_id_prefix(header.zone_id)):
             self._owner_key = row[0] + b"\0"
-            end_s = _first_end_s(node_row.parse_node(row[1]), now_s)
+            end_s = _first_expiry_s(node_row.parse_node(row[1]), now_s)
             self._end_s = self._end_s if end_s is None else min(self._end_s, end_s)
             return
         self._zone = None
@@ -120,18 +120,19 @@ class SignatureWatch:
         if current is not None and current.digest == header.digest:
             self._found[apex] = header.digest, self._end_s
 
-    def _tell(self, now_s: int) -> None:
+    def _update_alarms(self, now_s: int) -> None:
         ending = sorted(
             (end_s, apex) for apex, (_, end_s) in self._ends_s.items() if end_s - now_s < WARNING_S
         )
         texts = {name_text(apex): _text(apex, end_s, now_s) for end_s, apex in ending[:NAMED_MAX]}
         if len(ending) > NAMED_MAX:
-            more = f"{len(ending) - NAMED_MAX} more zones end within 3 days. Sign them again"
+            more = f"{len(ending) - NAMED_MAX} more zones expire within 3 days. Sign them again"
             texts["others"] = AlarmText(
-                f"SIGNATURES END: those of {more}, then RELOAD.", f"The signatures of {more}."
+                f"SIGNATURES END: the signatures of {more}, then RELOAD.",
+                f"The signatures of {more}.",
             )
         for name in self._raised - set(texts):
-            ended = f"the signatures of {name} don't end soon any more"
+            ended = f"the signatures of {name} are no longer about to expire"
             self._alarms.note(f"signatures {name}", "", ended)
         for name, text in texts.items():
             self._alarms.note(f"signatures {name}", text)
@@ -151,7 +152,7 @@ def _text(apex: WireName, end_s: int, now_s: int) -> str:
     )
 
 
-def _first_end_s(node: Node, now_s: int) -> int | None:
+def _first_expiry_s(node: Node, now_s: int) -> int | None:
     """Return the earliest Unix time, possibly in the past, at which an RRset of *node* has no valid
     signature left. Returns None if *node* is unsigned."""
     ends = [
@@ -170,7 +171,7 @@ def _end_s(signature: bytes, now_s: int) -> int:
 
 
 class SignatureExpiry:
-    """Runs a `SignatureWatch` over the store of this node."""
+    """Background task that scans this node's store for signatures that expire soon."""
 
     def __init__(self, api: NodeApi, member: LocalMember):
         self._api, self._member, self._watch = api, member, SignatureWatch(api.alarms)

@@ -53,7 +53,7 @@ ROUND_S: Final = 6 * 3600.0
 """Interval between renewal scans of a zone. Signatures are renewed with at least a week left."""
 
 _Zone = tuple[WireName, str, bool]
-"""A zone's apex, its encrypted keys, and whether it was awaited and now exists."""
+"""A zone's apex, its encrypted keys, and whether it is waiting to be signed for the first time."""
 
 
 class SignatureRenewer:
@@ -65,8 +65,8 @@ class SignatureRenewer:
         """The time of the next check of each zone. A zone whose keys changed, or that has just
         appeared, is checked soon."""
         self._offer_ms: dict[_Zone, int] = {}
-        """The cluster time at which each zone may offer its first DS record. The operator was given
-        this time, so the zone is checked promptly then."""
+        """The cluster time at which each newly signed zone may first publish CDS records. The
+        operator was told this time, so the zone is checked promptly then."""
         self._is_busy = False
         self._signals = SignalPublisher(seconds, api, is_leading)
 
@@ -85,7 +85,7 @@ class SignatureRenewer:
                 ]
         now_s = self._seconds()
         for apex in {zone[0] for zone in self._next_s} - {zone[0] for zone in zones}:
-            self._tell(apex)  # This node no longer renews the zone, so clear its alarms.
+            self._update_alarms(apex)  # This node no longer renews the zone, so clear its alarms.
         self._next_s = {zone: self._next_s.get(zone, 0.0) for zone in zones}
         for early, offer_ms in list(self._offer_ms.items()):
             if early not in self._next_s:
@@ -135,7 +135,7 @@ class SignatureRenewer:
             pass
         await self._renew_signatures(apex, actor)
         self._schedule(zone, zone_keys, now_s * 1000)
-        return "" if zone_keys is None else _find_alarm(apex, zone_keys, now_s * 1000, found)
+        return "" if zone_keys is None else _alarm_text(apex, zone_keys, now_s * 1000, found)
 
     def _schedule(self, zone: _Zone, zone_keys: ZoneKeys | None, now_ms: int) -> None:
         """Schedule the next check of *zone*. *zone_keys* is None unless this cluster signs it."""
@@ -171,9 +171,9 @@ class SignatureRenewer:
         if isinstance(result, Failure):
             self._api.alarms.note_task(f"{TASK} of {name_text(apex)}", result.value)
         else:
-            self._tell(apex, result)
+            self._update_alarms(apex, result)
 
-    def _tell(self, apex: WireName, waiting: str = "") -> None:
+    def _update_alarms(self, apex: WireName, waiting: str = "") -> None:
         """Clear the alarms for the zone at *apex*, and raise a rollover alarm if *waiting* has a
         text."""
         name = name_text(apex)
@@ -204,7 +204,7 @@ def _depends_on_parent(
     )
 
 
-def _find_alarm(apex: WireName, zone_keys: ZoneKeys, now_ms: int, parent: ParentDs | None) -> str:
+def _alarm_text(apex: WireName, zone_keys: ZoneKeys, now_ms: int, parent: ParentDs | None) -> str:
     """Return the alarm text for a step that has waited too long for the operator or the *parent*,
     or '' if there is none."""
     problem = "" if parent is None else parent.problem
@@ -212,9 +212,9 @@ def _find_alarm(apex: WireName, zone_keys: ZoneKeys, now_ms: int, parent: Parent
     is_stuck = needs_operator(zone_keys, now_ms) or (is_ending and problem)
     if not is_stuck or now_ms - zone_keys.since_ms <= TIMEOUT_S * 1000:
         return ""
-    what = f"the end of the signatures of {name}" if is_ending else f"the new key of {name}"
+    what = f"removing the signatures of {name}" if is_ending else f"the new key of {name}"
     cause = f" The DS records can't be checked: {problem}." if problem else ""
     return AlarmText(
-        f"ROLLOVER WAITS: {what} needs you; DNSSEC {name} says for what.{cause}",
+        f"ROLLOVER WAITS: {what} needs your action; DNSSEC {name} shows the next step.{cause}",
         f"{what} has been waiting for you to take the next step.{cause}",
     )

@@ -66,7 +66,7 @@ from dns_node.wire.soa import is_later
 
 RENEWED_MAX: Final = 500
 """Maximum number of names whose signatures are renewed in one change."""
-LOOKED_AT_MAX: Final = 20_000
+SCANNED_MAX: Final = 20_000
 """Maximum number of names scanned for one renewal change, since other work waits for the scan."""
 
 
@@ -74,7 +74,9 @@ def find_zone(snapshot: LmdbReader, apex: WireName) -> ZoneHeader:
     """Return the header of the zone at *apex*; InputError when there is none."""
     header = snapshot.zone(apex)
     if header is None:
-        raise InputError([Problem(name_text(apex), "is no zone here.", "ZONES lists them.")])
+        raise InputError(
+            [Problem(name_text(apex), "is not a zone on this server.", "ZONES lists them.")]
+        )
     return header
 
 
@@ -103,7 +105,7 @@ def plan_signing(
         reason = f"{name_text(apex)} stays signed"
         kept = with_delegation(had, OFFERED)
         return plan_keys(snapshot, apex, kept, keys, now_s, reason, is_whole=False)
-    wish = _find_known(snapshot, apex, header, keys) if wish == ANY_KEYS else wish
+    wish = _reusable_keys(snapshot, apex, header, keys) if wish == ANY_KEYS else wish
     _check_signable(snapshot, apex, header, keys, is_known=bool(wish.given) or is_forced)
     published = _published(snapshot, apex, header)
     is_known = not {key.dnskey[2:] for key in wish.given}.isdisjoint(key[2:] for key in published)
@@ -124,7 +126,7 @@ def plan_signing(
     return replace(edits, operations=(*edits.operations, *note))
 
 
-def _find_known(
+def _reusable_keys(
     snapshot: LmdbReader, apex: WireName, header: ZoneHeader, keys: Mapping[str, bytes]
 ) -> KeyWish:
     """If another signer has signed the zone at *apex* with keys that this cluster still stores from
@@ -145,7 +147,7 @@ def _choose_keys(
 ) -> ZoneKeys:
     """Return the keys given in *wish*, or else the zone's previous keys, or else new ones."""
     if len(wish.given) > 1:
-        what = "is not signed, so it can't be known which key is for what."
+        what = "is not signed, so the roles of the keys can't be determined."
         raise InputError([Problem(name_text(apex), what, "Load the signed zone first.")])
     if wish.given:
         return active_keys(wish.given)
@@ -160,7 +162,8 @@ def _choose_keys(
 def plan_arrived(
     snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes], now_s: int
 ) -> Edits | None:
-    """Return the edits that sign the zone at *apex* if it was awaited and now exists, else None."""
+    """Return the edits that sign a new zone whose signing was requested before it existed, or None
+    for any other zone."""
     if not has_arrived(snapshot, apex):
         return None
     header = find_zone(snapshot, apex)
@@ -192,12 +195,12 @@ def plan_keys(
     header = find_zone(snapshot, apex)
     name = secret_name(apex)
     if header.names > SIGNED_AT_ONCE and is_whole:
-        return _plan_ahead(snapshot, apex, zone_keys, now_s, reason)
+        return _plan_large(snapshot, apex, zone_keys, now_s, reason)
     kept = put_keys(snapshot, apex, zone_keys, keys)
     if is_whole:
         nodes = {owner: dict(node) for owner, node in snapshot.walk(header.zone_id)}
         if concerns_many(snapshot, apex, header.zone_id, zone_keys, nodes):
-            return _plan_ahead(snapshot, apex, zone_keys, now_s, reason)
+            return _plan_large(snapshot, apex, zone_keys, now_s, reason)
     else:
         nodes = {apex: dict(snapshot.node(header.zone_id, apex) or {})}
     nodes[apex][SOA] = next_soa(nodes[apex][SOA])
@@ -212,7 +215,7 @@ def plan_keys(
     return Edits(operations, conditions, reason)
 
 
-def _plan_ahead(
+def _plan_large(
     snapshot: LmdbReader, apex: WireName, zone_keys: ZoneKeys | None, now_s: int, reason: str
 ) -> Edits:
     """Return the edits that sign a large zone with *zone_keys*, or unsign it if that is None."""
@@ -261,7 +264,9 @@ def plan_rollover(
 def _check_not_ending(apex: WireName, zone_keys: ZoneKeys, now_s: int) -> None:
     if zone_keys.delegation == ENDING:
         name = name_text(apex)
-        what = f"its signatures are about to end: {describe_ending(zone_keys, now_s * 1000)}."
+        what = (
+            f"its signatures are about to be removed: {describe_ending(zone_keys, now_s * 1000)}."
+        )
         raise InputError([Problem(name, what, f"DNSSEC {name} on keeps them.")])
 
 
@@ -397,7 +402,7 @@ def plan_end(snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes]) ->
         raise InputError([Problem(name_text(apex), "is not signed here.")])
     reason = f"{name_text(apex)} is no longer signed"
     if header.names > SIGNED_AT_ONCE:
-        edits = _plan_ahead(snapshot, apex, None, 0, reason)
+        edits = _plan_large(snapshot, apex, None, 0, reason)
         return replace(edits, operations=(*edits.operations, *note))
     nodes = {owner: without_signing(node) for owner, node in snapshot.walk(header.zone_id)}
     nodes[apex][SOA] = next_soa(nodes[apex][SOA])
@@ -422,12 +427,11 @@ def plan_renewal(
     now_s: int,
     after: WireName | None = None,
 ) -> tuple[Edits | None, WireName | None]:
-    """Scan the zone's names after the name *after* and renew up to `RENEWED_MAX` that are due.
+    """Plan the next batch of signature renewals: up to `RENEWED_MAX` names following *after*.
 
     Returns the edits (None if nothing is due) and the last name scanned (None at the end of the
     zone). With NSEC3, the ancestors of a name count toward the limit, because their NSEC3 records
-    are checked too.
-    """
+    are checked too."""
     header = snapshot.zone(apex)
     if header is None or not is_ours(snapshot, apex, header, keys):
         return None, None
@@ -435,12 +439,12 @@ def plan_renewal(
     last, concerned = None, 0
     apex_node = dict(snapshot.node(header.zone_id, apex) or {})
     is_hashed, lifetime = NSEC3PARAM in apex_node, lifetime_for(apex_node[SOA])
-    for looked_at, (owner, node) in enumerate(snapshot.walk(header.zone_id, after), 1):
+    for scanned, (owner, node) in enumerate(snapshot.walk(header.zone_id, after), 1):
         if is_due(node, lifetime, now_s):
             due[owner] = dict(node)
             above = len(labels(owner)) - len(labels(apex)) if is_hashed else 1
             concerned += max(1, above)
-        if concerned >= RENEWED_MAX or looked_at == LOOKED_AT_MAX:
+        if concerned >= RENEWED_MAX or scanned == SCANNED_MAX:
             last = owner
             break
     # After a restore, the retired serial is later than the zone's.

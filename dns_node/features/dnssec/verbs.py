@@ -20,7 +20,7 @@ _ORDERS = "|".join(order for order in ORDERS if order != "no-zonemd")
 _KEYS = "|".join((*ALGORITHMS, "separate", "combined", KSK, ZSK))
 PLACES = f"zone {_ORDERS} {_KEYS} {_KEYS}"
 DETAILS = (
-    "Without more words it says whether the zone is signed, and the DS record for its parent.\n"
+    "With only a zone, shows whether the zone is signed, and the DS record for its parent.\n"
     "on signs the zone with a new key; from then on, every change is signed as it is made. Give\n"
     "the DS record that it prints to the registrar, or add it to the parent zone, but not before\n"
     "the time that it names: until then, resolvers may have cached answers without signatures.\n"
@@ -31,9 +31,9 @@ DETAILS = (
     "roll replaces the key, step by step, so that no resolver notices. DNSSEC zone says what it\n"
     "waits for; once, you have to replace the DS record in the parent zone. That is not needed if\n"
     "only the ZSK is replaced. The algorithm stays unless you name another.\n"
-    "manual has each step wait for DNSSEC zone step; automatic ends that. step force also says\n"
+    "manual makes each step wait for DNSSEC zone step; automatic ends that. step force also says\n"
     "that the parent zone has the new DS record, if this node can't find out.\n"
-    "nsec3 hides the names of the zone from those who would list them; nsec shows them again, and\n"
+    "nsec3 prevents listing the names of the zone (zone walking); nsec allows it again, and\n"
     "makes smaller answers. opt-out is nsec3 without records for delegations that have no DS.\n"
     "zonemd adds a digest of the whole zone (RFC 8976): other servers check their copies with it.\n"
     "zonemd off removes it.\n"
@@ -114,10 +114,17 @@ def _describe(report: actions.SigningReport, call: Call) -> VerbReply:
 
 def _introduce_ds(state: SigningState) -> str:
     if state.is_ending:
-        return "The signatures end when neither the parent zone nor a cache has this DS record:"
+        return (
+            "The signatures are removed when neither the parent zone nor a cache has this DS "
+            "record:"
+        )
     if not state.is_early:
         return "The parent zone needs this DS record:"
     # The next whole minute: the time must not be too early.
-    until = time_text(state.ds_from_ms + 59_999) if state.ds_from_ms else "a time that voters know"
+    until = (
+        time_text(state.ds_from_ms + 59_999)
+        if state.ds_from_ms
+        else "the time that this command shows on a voter"
+    )
     wait = f"Wait until {until}, when no cache has unsigned answers."
     return f"{wait} Then the parent zone needs this DS record:"

@@ -1,4 +1,4 @@
-"""Requests about the history: the changes of the cluster, of a zone, or of a name."""
+"""API actions that list and undo the changes to the cluster, a zone or a name."""
 
 import re
 from collections.abc import Iterator
@@ -82,7 +82,7 @@ async def list_history(call: Call, *, may_be_name: bool = False) -> Revisions:
         return found
     name = read_parameter("name", parse_name, query.name or None)
     wanted = HistoryFilter(apex, name, query.automatic, may_be_name)
-    is_bounded, looked_at = name is not None or not query.automatic, 0
+    is_bounded, scanned = name is not None or not query.automatic, 0
     may_read = call.actor.zone_reader(call.api.store.now_ms())
     with call.api.store.snapshot() as snapshot:
         for step in search_history(snapshot, wanted, query.before, may_read):
@@ -94,8 +94,8 @@ async def list_history(call: Call, *, may_be_name: bool = False) -> Revisions:
                     found.next = found.revisions[-1].revision
                     break
                 found.revisions.append(_describe(snapshot, step.row, step.part, query.lines))
-            looked_at += 1
-            if is_bounded and looked_at == REVISIONS_MAX:
+            scanned += 1
+            if is_bounded and scanned == REVISIONS_MAX:
                 found.next = step.revision
                 break
     return found
@@ -113,8 +113,8 @@ def revision_of(row: HistoryRow, lines_max: int | None = None) -> Revision:
 def _describe(
     snapshot: StoreSnapshot, row: HistoryRow, part: HistoryRow, lines_max: int | None
 ) -> Revision:
-    """Return the API representation of the requested *part* of *row*, including the fields that
-    only listings have (description, partial, undoable)."""
+    """Return the entry for *row* in a history listing. *part* is the portion of *row* that matches
+    the request's filter."""
     found = revision_of(part, lines_max)
     found.zones = [name_text(apex) for apex in zones_of(row)]
     found.description = list(islice(map(display_text, _in_words(part)), lines_max))
@@ -189,7 +189,7 @@ def _zone_in_words(zone: ZoneDiff) -> str:
 def _note_in_words(key: KeyDiff) -> str:
     if key.key.startswith(SIGNING):
         return f"Changed the DNSSEC plan for {key.key.removeprefix(SIGNING)}"
-    return f"Changed what the PowerDNS API keeps about {key.key.removeprefix(PREFIX)}"
+    return f"Changed the PowerDNS API metadata of {key.key.removeprefix(PREFIX)}"
 
 
 def _other_in_words(text: str) -> str:
@@ -202,7 +202,7 @@ def _other_in_words(text: str) -> str:
             file = "an uploaded file" if _UPLOAD.fullmatch(path) else f"the file {path}"
             if mode == "forgotten":
                 return f"Detached {zone} from {file}"
-            verb = "Took back the import of" if mode == "undo" else "Imported"
+            verb = "Reverted the import of" if mode == "undo" else "Imported"
             return f"{verb} {zone} from {file}"
     return text[:1].upper() + text[1:]
 

@@ -142,9 +142,10 @@ class _NameHistory:
         )
 
     def rewind(self, row: HistoryRow) -> Iterator[None]:
-        """If *row* creates, replaces or deletes a zone enclosing the name, reverse all later
-        revisions in memory, yielding after each."""
-        if not any(map(self._is_exchanged, row.zones)):
+        """Reconstruct the name's records as of *row* by reversing all later revisions in memory.
+        Does nothing unless *row* creates, replaces or deletes an enclosing zone. Yields to allow
+        pauses."""
+        if not any(map(self._is_replaced, row.zones)):
             return
         for value in self._snapshot.stored_histories(self._rewound):
             if parse_outline(value).revision <= row.revision:
@@ -169,7 +170,7 @@ class _NameHistory:
 
     def _part_of_zone(self, zone: ZoneDiff) -> ZoneDiff | None:
         diff = zone.diff
-        if self._is_exchanged(zone):
+        if self._is_replaced(zone):
             before, after = self._node(zone.zone_id_before), self._node(zone.zone_id_after)
             diff = rrset_diffs({self._name: after}, {self._name: before})
         overlays = (replace(each, edited=self._at_name(each.edited)) for each in zone.overlays)
@@ -185,7 +186,7 @@ class _NameHistory:
         subject = parse_key(key.key)
         return subject is not None and subject[1] == self._name and zone_of(key) is not None
 
-    def _is_exchanged(self, zone: ZoneDiff) -> bool:
+    def _is_replaced(self, zone: ZoneDiff) -> bool:
         return zone.zone_id_before != zone.zone_id_after and is_subdomain(self._name, zone.apex)
 
     def _node(self, zone_id: int) -> Node:

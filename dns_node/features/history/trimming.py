@@ -72,7 +72,8 @@ class StageWatch:
     def find_abandoned(
         self, stages: Iterable[tuple[bytes, StageHeader]], now_s: float
     ) -> list[bytes]:
-        """Return the names of the *stages* that are not used any more."""
+        """Return the names of the partial uploads in *stages* that have been idle for over
+        `STAGE_S`."""
         before, self._since_s = self._since_s, {}
         for each in stages:
             self._since_s[each] = before.get(each, now_s)

@@ -63,7 +63,7 @@ def read_history(text: str, default_ttl_s: int) -> Invocation:
     if words and words[-1].isascii() and words[-1].isdigit():
         limit = int(words.pop()[:9])
         if not 1 <= limit <= HISTORY_ROWS_MAX:
-            raise bad_line(f"the count is a number from 1 to {HISTORY_ROWS_MAX}.")
+            raise bad_line(f"the count must be a number from 1 to {HISTORY_ROWS_MAX}.")
     if len(words) > 1:
         raise bad_line(f"HISTORY takes a zone or a name, and a count: {HISTORY_USAGE}.")
     name = read_name(options["name"]) if "name" in options else None
@@ -131,7 +131,7 @@ async def list_wanted(call: Call) -> messages.Revisions:
 def read_undo(text: str, default_ttl_s: int) -> Invocation:
     """Parse the arguments of UNDO: either a revision, or a zone followed by a revision or time."""
     if any(word.lower().startswith(f"{VIEW}=") for word in text.split()):
-        what = "UNDO takes no view: it takes a zone back with all its views."
+        what = "UNDO takes no view: it reverts a zone with all its views."
         raise bad_line(what, "To reverse one change of a view, name only its revision in HISTORY.")
     word, *moment = read_words(text, 1, 4, UNDO_USAGE)
     if moment and word.isdigit():
@@ -150,9 +150,9 @@ def read_undo(text: str, default_ttl_s: int) -> Invocation:
     verb=Verb(
         UNDO_USAGE,
         "reverse a change, or bring a zone back to an earlier time",
-        "A revision is refused, with the conflicts, if what it touched has changed since. A zone\n"
+        "Undoing a revision is refused, with the conflicts, if its data changed since. A zone\n"
         "becomes what it was at a revision or time, such as 2026-11-21 04:30:00 (UTC); dry-run\n"
-        "shows what goes and comes.",
+        "shows what would be removed and added.",
         rank=280,
         read=read_undo,
         is_write=True,

@@ -1,4 +1,4 @@
-"""Requests about the past of zones: earlier contents, differences, deleted zones."""
+"""API actions that export, compare and restore earlier versions of zones, and deleted zones."""
 
 from collections.abc import AsyncGenerator, Iterator
 from tempfile import SpooledTemporaryFile
@@ -49,17 +49,20 @@ PART_OCTETS = 64 * 1024
 
 
 class FileQuery(Struct, forbid_unknown_fields=True):
-    """*at* selects the version of the zone by revision or time (RFC 3339); the default is the
-    current version. *view* exports the zone as that view sees it; past versions of a view have no
-    signatures."""
+    """Parameters for exporting a zone file.
+
+    *at* selects a version by revision or time (RFC 3339); the default is the current one. *view*
+    exports the zone as that view sees it; past versions of a view have no signatures."""
 
     at: str | None = None
     view: ViewName | None = None
 
 
 class DifferenceQuery(Struct, forbid_unknown_fields=True):
-    """`from` and `to` are the revisions or times (RFC 3339) to compare; `to` defaults to now. The
-    page begins after the name *after*. With *view*, the records of that view are compared."""
+    """Parameters for comparing two versions of a zone, or of one *view* of it.
+
+    `from` and `to` are revisions or times (RFC 3339); `to` defaults to now. The page begins after
+    the name *after*."""
 
     start: str = field(name="from")
     to: str | None = None
@@ -69,8 +72,8 @@ class DifferenceQuery(Struct, forbid_unknown_fields=True):
 
 
 class RestoreQuery(ChangeOptions, kw_only=True):
-    """*at* selects the version to restore, by revision or time (RFC 3339). By default, the zone is
-    restored as it was when it was deleted."""
+    """Parameters for restoring a zone. *at* selects the version by revision or time (RFC 3339); the
+    default is the last version before the zone was deleted."""
 
     at: str | None = None
 

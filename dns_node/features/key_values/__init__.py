@@ -1,1 +1,1 @@
-"""The key-value store, and fair shares of its space."""
+"""The key-value store and its quotas."""

@@ -21,12 +21,12 @@ class KeySpaceWatch:
     def __init__(self, api: NodeApi):
         self._api = api
         self._measured: tuple[int, int] | None = None
-        """The size and the limit for which the alarm is up to date."""
+        """The used size and the size limit of the key-value store at the last check."""
         self._is_busy = False
 
     @task("watching the key space", interval_s=2.0, has_work=never)
     def look(self) -> None:
-        """Raise or clear the alarm."""
+        """Measure the key-value store if its size or limit has changed, and update the alarm."""
         settings = self._api.settings
         with self._api.store.snapshot() as snapshot:
             state = snapshot.key_octets(), settings.kv.size_max_mib

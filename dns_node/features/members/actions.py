@@ -150,5 +150,6 @@ async def revoke_join_tokens(call: Call) -> Answer:
 
 @action(right=Access.BY_CHANGE)
 async def note_key_export(call: Call) -> Answer:
-    """Record that the cluster key with the given id was exported."""
+    """Record that the cluster key with the given id was exported, which ends the reminder to do
+    so."""
     return await submit(call, Edits((NoteExport(call.path["id"]),)))

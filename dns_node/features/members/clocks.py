@@ -24,14 +24,14 @@ class ClockWatch:
 
     def __init__(self, node: str, note: Callable[[str, str, str], None]):
         self._node, self._note = node, note
-        self._looks: dict[str, int] = {}
+        self._streaks: dict[str, int] = {}
         self._wrong: set[str] = set()
 
     def look(self, shown: Mapping[str, int], now_ms: int, members: Mapping[str, str]) -> None:
-        """Compare the clock readings in *shown* with the cluster time *now_ms*. Any of the
-        *members* without a reading keeps its previous state."""
-        for node in self._looks.keys() - members.keys():
-            del self._looks[node]
+        """Update the alarms by comparing each member's clock reading in *shown* with the cluster
+        time *now_ms*. A member without a reading keeps its previous alarm state."""
+        for node in self._streaks.keys() - members.keys():
+            del self._streaks[node]
             self._wrong.discard(node)
             self._note(f"clock {node}", "", f"node {node} is no longer a member")
         for node in members:
@@ -41,9 +41,9 @@ class ClockWatch:
     def _evaluate(self, node: str, ahead_ms: int) -> None:
         is_known = node in self._wrong
         is_wrong = abs(ahead_ms) > (RIGHT_MS if is_known else WRONG_MS)
-        looks = self._looks[node] = 0 if is_wrong == is_known else self._looks.get(node, 0) + 1
-        if looks >= LOOKS:
-            self._looks[node] = 0
+        streak = self._streaks[node] = 0 if is_wrong == is_known else self._streaks.get(node, 0) + 1
+        if streak >= LOOKS:
+            self._streaks[node] = 0
             (self._wrong.add if is_wrong else self._wrong.discard)(node)
         text = self._text(node, ahead_ms) if node in self._wrong else ""
         self._note(f"clock {node}", text, f"the clock of node {node} is right again")
@@ -52,8 +52,8 @@ class ClockWatch:
         whose = "this node" if node == self._node else "the node"
         return (
             f"the clock of node {node} is {span_text(abs(ahead_ms) / 1000)} "
-            f"{'ahead of' if ahead_ms > 0 else 'behind'} the time of the cluster. Set it, and see "
-            f"that {whose} synchronizes it (timedatectl, chronyc tracking)."
+            f"{'ahead of' if ahead_ms > 0 else 'behind'} the time of the cluster. Correct it, and "
+            f"make sure that {whose} synchronizes it (timedatectl, chronyc tracking)."
         )
 
 

@@ -24,7 +24,7 @@ from dns_node.service.changes.request import Actor, Edits
 from dns_node.store.rows import Keyring
 
 LOST = (
-    "CLUSTER KEY MISSING: no member can open the cluster's secrets. Import the exported key: "
+    "CLUSTER KEY MISSING: no member can decrypt the cluster's secrets. Import the exported key: "
     "dns-node key import FILE"
 )
 
@@ -52,7 +52,7 @@ class KeyKeeper:
         self._exchange, self._is_leading = exchange, is_leading
         self._rewrites = rewrites
         self.alarm = ""
-        self._told = ""
+        self._last_logged = ""
         self._made: tuple[Keyring | None, FreshKeys] | None = None
         """The keyring being renewed and its new keys. Another member removal requires fresh
         keys."""
@@ -98,21 +98,23 @@ class KeyKeeper:
         fresh = self._made[1]
         change = renew_keyring(keyring, secrets, self._exchange.keys, fresh, self._rewrites)
         self._exchange.keep(*(key for key in (fresh.members, fresh.voters) if key is not None))
-        if fresh.voters is not None and not await self._is_held(fresh.voters):
-            self._tell("the cluster keys are renewed once a majority of the voters is connected")
+        if fresh.voters is not None and not await self._replicate_key(fresh.voters):
+            self._log_once(
+                "the cluster keys are renewed once a majority of the voters is connected"
+            )
             return False
         answer = await self._store.change(Actor.of_node("keys", self._node), Edits((change,)))
         if isinstance(answer, Done):
-            self._tell("the cluster keys were renewed" if keyring else "")
+            self._log_once("the cluster keys were renewed" if keyring else "")
             return True
         return False
 
-    async def _is_held(self, key: bytes) -> bool:
+    async def _replicate_key(self, key: bytes) -> bool:
         with self._store.snapshot() as snapshot:
             voters = sum(member.role == "voter" for member in snapshot.members())
         return (1 + await self._exchange.offer(key)) * 2 > voters
 
-    def _tell(self, text: str) -> None:
-        if text and text != self._told:
+    def _log_once(self, text: str) -> None:
+        if text and text != self._last_logged:
             _log.info("%s", text)
-        self._told = text
+        self._last_logged = text

@@ -25,7 +25,7 @@ class EdgeReturn:
         member.members.removed.add_listener(self.begin)
 
     @on(NodeEvent.STOPPING)
-    def stay_out(self) -> None:
+    def disable_rejoin(self) -> None:
         """Disable rejoining when the node shuts down. A stopping node may remove itself from the
         cluster on purpose."""
         self._join = None

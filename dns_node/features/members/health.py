@@ -94,8 +94,9 @@ class HealthMonitor:
             found["disk"] = replica.progress.disk_alarm
         if status.why and not is_waiting_for_space:
             found["replication"] = (
-                f"REPLICATION STOPPED: {status.why} This node takes no changes and answers DNS "
-                "from its store. It tries again by itself; correct the cause if it lasts."
+                f"REPLICATION STOPPED: {status.why} This node accepts no changes and answers DNS "
+                "from its store. It retries automatically; correct the cause if the failure "
+                "persists."
             )
         found |= self._checks.run()
         after = settle(before, found, now_s)

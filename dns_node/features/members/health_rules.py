@@ -50,7 +50,7 @@ class ClusterState:
 
     @property
     def has_majority(self) -> bool:
-        """Whether changes can be made."""
+        """Whether a majority of the voters is connected."""
         return self.reachable * 2 > self.voters
 
     @property
@@ -86,16 +86,16 @@ def find_conditions(state: ClusterState) -> dict[str, str]:
     found = {}
     if not state.has_majority:
         voters = [node for node in state.missing if state.members.get(node) not in FOLLOWING]
-        facts = f"NO MAJORITY: {state.count}. No change is taken; {ANSWERS}"
+        facts = f"NO MAJORITY: {state.count}. No changes are accepted; {ANSWERS}"
         if voters:
             hint = f"Start the missing nodes ({', '.join(voters)}) or repair the network."
             found["majority"] = f"{facts} {hint}"
         else:  # Their connections have not ended yet.
-            facts += " The other voters hang, or the network does"
+            facts += " The other voters or the network are not responding"
             found["majority"] = AlarmText(f"{facts}: see MEMBERS.", facts)
     elif state.leader is None:
         found["leader"] = (
-            f"NO LEADER, although {state.count}. No change is taken; {ANSWERS} "
+            f"NO LEADER, although {state.count}. No changes are accepted; {ANSWERS} "
             "See the logs of the other nodes."
         )
     for node, locations in state.missing.items():
@@ -113,7 +113,7 @@ def find_conditions(state: ClusterState) -> dict[str, str]:
                 text, console=f"for good: REMOVE-MEMBER {node}", page="for good, remove it."
             )
         else:
-            text += f"No change is taken: {state.count}."
+            text += f"No changes are accepted: {state.count}."
         found[f"member {node}"] = text
     return found
 
@@ -139,7 +139,7 @@ def describe_absent(
     if set(absent) <= set(starting):
         why = f"Still starting after {serving_s:.0f} s: the machine may be too busy; see the log."
     else:
-        why = "They are started again and again; the log says how they end."
+        why = "The workers keep being restarted; the log says why they exit."
     if len(absent) == workers:
         return f"NO ANSWERS: no worker runs, so DNS is not answered. {why}"
     numbers = ", ".join(map(str, absent))
@@ -162,10 +162,10 @@ def describe_end(subject: str, state: ClusterState) -> str:
     """Return the message to log when the alarm *subject* is cleared."""
     match subject.split(" "):
         case ["majority"]:
-            then = "changes are taken again" if state.leader else "a leader is being elected"
+            then = "changes are accepted again" if state.leader else "a leader is being elected"
             return f"the majority is back: {state.count}; {then}"
         case ["leader"]:
-            return "there is a leader again: changes are taken"
+            return "there is a leader again: changes are accepted"
         case ["member", node] if node not in state.members:
             return f"node {node} is not a member any more: {state.count}"
         case ["member", node]:
@@ -177,7 +177,7 @@ def describe_end(subject: str, state: ClusterState) -> str:
         case ["fork"]:
             return "this node has the data of the cluster again"
         case ["disk", "of", node]:
-            return f"the disk of node {node}, which had gone back in time, is in order"
+            return f"the disk of node {node}, which had been rolled back, is up to date again"
         case ["changes", "of", node]:
             return f"the backup with lost changes on node {node} is gone"
         case ["lag"]:
@@ -185,21 +185,24 @@ def describe_end(subject: str, state: ClusterState) -> str:
         case ["keys"]:
             return "this node has the cluster key again"
         case ["replication"]:
-            return "replication goes on: this node takes part in the cluster again"
+            return "replication has resumed: this node takes part in the cluster again"
         case ["workers"]:
             return "all workers answer again"
         case ["resolver", *_]:
             return f"{subject}: names are resolved again, or nobody has asked for 15 minutes"
         case ["trust", "anchors"]:
-            return "no trust anchor is unusable any more"
+            return "all trust anchors are usable again"
         case ["node", node, *_]:
-            return f"node {node.rstrip(',')} says so no more, or this node knows it by itself"
+            return (
+                f"node {node.rstrip(',')} no longer reports this alarm, or this node has raised "
+                "it too"
+            )
         case ["pool", "limits"]:
             return "pools can have more checks again"
         case ["pool", name, kind]:
             return f"pool {name}: {ENDS[kind]}"
         case ["disk"]:
-            return "there is space on the disk again: this node takes changes"
+            return "there is space on the disk again: this node accepts changes"
     return ""
 
 
@@ -246,10 +249,13 @@ def follow_leader(
         since_s = now_s if before.leaderless_s is None else before.leaderless_s
         if now_s - since_s < MAJORITY_S:
             return replace(before, leaderless_s=since_s), ""
-        text = f"node {before.leader} leads no more: no change is taken until there is a leader"
+        text = (
+            f"node {before.leader} is no longer the leader: no changes are accepted until there "
+            "is a leader"
+        )
     else:
         who = "this node" if state.leader == state.node else f"node {state.leader}"
-        text = f"{who} leads the cluster: changes are taken"
+        text = f"{who} leads the cluster: changes are accepted"
         if before.leader is not None:
             text += f" (node {before.leader} led before)"
     return replace(before, leader=state.leader, leaderless_s=None), text

@@ -41,14 +41,15 @@ class LeaderHandover:
         self._pause_s = SETTLED_S
 
     def has_work(self) -> bool:
-        """Return whether this node leads, and another one may be the better leader."""
+        """Return whether this node is the leader and may have to step down: it is a witness, or
+        preferred leaders are configured."""
         return self._member.log.is_leading() and bool(
             self._api.launch.node.is_witness or self._api.settings.members.preferred_leaders
         )
 
     @task("looking for a better leader", interval_s=0.25, has_work=has_work)
     def look(self) -> None:
-        """Let the better leader take over, if there has been one for long enough."""
+        """Transfer leadership if another voter has been more suitable for long enough."""
         if not self._member.log.is_leading():
             self._better = None
             return

@@ -32,13 +32,14 @@ _log = logging.getLogger("dns_node.cluster")
 
 
 class LostChanges:
-    """Backs up the store of *member* before the cluster's diverging state replaces it."""
+    """Saves this node's store before a Raft snapshot overwrites changes that the rest of the
+    cluster has lost, and replays those changes if possible."""
 
     def __init__(self, reactor: Any, api: NodeApi, member: LocalMember, backups: KeptBackups):
         self._reactor = reactor
         self._backups, self._member = backups, member
         self._directory = Path(api.launch.node.data_dir).absolute() / DIRECTORY
-        self._again: list[Command] = []
+        self._to_replay: list[Command] = []
         self._file = self._directory
         self._is_busy = False
         member.add_loss_listener(self.set_aside)
@@ -62,12 +63,12 @@ class LostChanges:
             # disk.
             await deferLater(self._reactor, RETRY_S)
             raise
-        self._again, self._file = self._find_commands(first, last), path
+        self._to_replay, self._file = self._find_commands(first, last), path
         self.look()
 
     def has_work(self) -> bool:
         """Return whether there are lost changes to replay or report."""
-        return bool(self._again or self._member.replica.losses)
+        return bool(self._to_replay or self._member.replica.losses)
 
     @task("looking for lost changes", interval_s=1.0, has_work=has_work)
     def look(self) -> None:
@@ -82,14 +83,15 @@ class LostChanges:
             tuple(
                 LostRevisions(int(found[1]), int(found[2]), str(self._directory / name))
                 for name in names
-                if (found := _NAME.fullmatch(name)) and name != (self._again and self._file.name)
+                if (found := _NAME.fullmatch(name))
+                and name != (self._to_replay and self._file.name)
             )
         )
         replica = self._member.replica
         is_ready = not replica.is_forked and replica.status().leader is not None
-        if self._again and is_ready and not self._is_busy:
+        if self._to_replay and is_ready and not self._is_busy:
             self._is_busy = True
-            Deferred.fromCoroutine(self._make_again()).addBoth(self._ended)
+            Deferred.fromCoroutine(self._replay()).addBoth(self._ended)
 
     def _find_commands(self, first: int, last: int) -> list[Command]:
         machine, journal = self._member.machine, self._member.replica.journal
@@ -98,21 +100,21 @@ class LostChanges:
         entries = journal[0 : machine.applied()[0] - journal.first_index + 1]
         return list(find_repeatable(entries, machine.find_outcome, first, last))
 
-    async def _make_again(self) -> None:
-        count = len(self._again)
-        while self._again:
-            answer = await self._member.replica.propose(self._again[0])
+    async def _replay(self) -> None:
+        count = len(self._to_replay)
+        while self._to_replay:
+            answer = await self._member.replica.propose(self._to_replay[0])
             if isinstance(answer, NotTaken | Unknown):
                 return  # Retried at the next check; operations are deduplicated.
             if not isinstance(answer, Applied):
-                self._again.clear()
+                self._to_replay.clear()
                 return
-            del self._again[0]
-        _log.info("changes that the cluster had lost were made again: %d", count)
+            del self._to_replay[0]
+        _log.info("changes that the cluster had lost were replayed: %d", count)
         self._file.unlink(missing_ok=True)
 
     def _ended(self, result: Any) -> None:
         self._is_busy = False
         if result is not None:
-            self._again.clear()
-            _log.error("lost changes can't be made again", exc_info=result.value)
+            self._to_replay.clear()
+            _log.error("lost changes can't be replayed", exc_info=result.value)

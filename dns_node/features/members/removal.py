@@ -30,7 +30,7 @@ class Removal:
             self._alarms.note(REMOVAL, self._path.read_text(encoding="utf-8"))
 
     def begin(self, text: str) -> None:
-        """Raise the alarm *text*."""
+        """Raise the removal alarm with the message *text*, and save it to disk."""
         self._alarms.note(REMOVAL, text)
         with suppress(DnsNodeError):  # The disk alarm reports this failure.
             save_file(self._path, text.encode())

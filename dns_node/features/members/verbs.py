@@ -1,4 +1,4 @@
-"""The verbs about the members of the cluster, join tokens and the cluster key."""
+"""Console commands for cluster members, join tokens and the cluster key."""
 
 import time
 from collections.abc import Iterator

@@ -22,7 +22,7 @@ from dns_node.system.process import PACKAGE_ROOT
 ROWS: Final = 40
 TRACED_OCTETS_MAX: Final = 16 << 20
 """A memory profile ends early at this traced size, because reading it briefly blocks the node."""
-LOOK_S: Final = 0.1
+POLL_S: Final = 0.1
 
 _profiling = DeferredLock()
 """Held during a profile: Python can make only one at a time."""
@@ -81,7 +81,7 @@ async def _profile_memory(seconds: int) -> str:
         while (elapsed_s := time.monotonic() - began_s) < seconds:
             if tracemalloc.get_traced_memory()[0] > TRACED_OCTETS_MAX:
                 break
-            await _wait(LOOK_S)
+            await _wait(POLL_S)
         snapshot = tracemalloc.take_snapshot()
     finally:
         tracemalloc.stop()

@@ -52,7 +52,7 @@ def find_alarm(space: Space, path: str, reserve_mib: int, is_alarmed: bool) -> s
     return (
         f"DISK LOW: {space.free >> 20} MiB are free at {path}, the reserve is {reserve >> 20} MiB "
         f"(limits.disk_reserve_mib {reserve_mib}, at most a tenth of {space.total >> 20} MiB). "
-        "Free some space: until then this node takes no changes."
+        "Free some space: until then this node accepts no changes."
     )
 
 
@@ -60,7 +60,7 @@ def describe_full(space: Space, path: str) -> str:
     """Return the alarm of a node whose replication has stopped on a full disk."""
     return (
         f"DISK LOW: the disk is full ({space.free >> 10} KiB are free at {path}), so replication "
-        "has stopped. Free some space: until then this node takes no changes, and answers from "
+        "has stopped. Free some space: until then this node accepts no changes, and answers from "
         "the data that it has."
     )
 
@@ -88,7 +88,7 @@ class DiskReserve:
         try:
             space = self._space(self._path)
         except OSError as error:
-            why = f"how much of {self._path} is free is not known: {error.strerror}."
+            why = f"cannot determine the free space in {self._path}: {error.strerror}."
             raise StoreError(why) from error
         reserve_mib = self._api.settings.limits.disk_reserve_mib
         if space.free < (reserve_mib << 20) * CLEARED_AT:  # Otherwise the store does not matter.

@@ -18,8 +18,10 @@ _TABLES: Final = ("/proc/self/net/udp", "/proc/self/net/udp6")
 
 @dataclass(frozen=True, slots=True)
 class HostReadings:
-    """*udp_drops* counts, by DNS address, the datagrams that the kernel dropped because the sockets
-    were full.  The sizes are those of the file system with the data directory; None: unknown."""
+    """Kernel statistics about a node's sockets and disk.
+
+    *udp_drops* counts the datagrams dropped because of full socket buffers, by listening address.
+    The sizes refer to the data directory's file system, and are None if unknown."""
 
     udp_drops: Mapping[str, int] = field(default_factory=dict)
     disk_size_octets: int | None = None
@@ -44,7 +46,7 @@ def _parse_host(digits: str) -> str:
 
 
 def read_host(node: NodeSettings) -> HostReadings:
-    """Return the readings for *node*; those that this system does not offer are left out."""
+    """Read the UDP drop counters and the disk space of *node*, omitting unavailable values."""
     drops: Counter[Address] = Counter()
     for table in _TABLES:
         with contextlib.suppress(OSError):

@@ -106,7 +106,7 @@ def _families(
     yield info("data_path", "How queries are answered", {"data_path": status.data_path})
     yield single("uptime_seconds", "Time since the node process started", status.uptime_s)
     yield single("healthy", "Whether STATUS says healthy", not status.alarms)
-    yield by_label("alarm", "Alarms that are on", "subject", dict.fromkeys(alarms, 1))
+    yield by_label("alarm", "Active alarms", "subject", dict.fromkeys(alarms, 1))
     yield from _cluster_families(status)
     yield from _member_families(status.members)
     yield single("store_open", "Whether the store is open", status.store is not None)
@@ -136,7 +136,7 @@ def _cluster_families(status: NodeStatus) -> Iterator[Metric]:
          replica.has_majority),
         ("voters", "Voters of the cluster", replica.voters),
         ("voters_reachable", "Voters that the node or the leader can reach", replica.reachable),
-        ("raft_term", "Term of Raft", replica.term),
+        ("raft_term", "Current Raft term", replica.term),
         ("raft_commit_index", "Last log entry known to be committed", replica.commit_index),
         ("raft_applied_index", "Last log entry applied to the store", replica.applied_index),
         ("raft_durable_index", "Last log entry whose effect is on disk",
@@ -157,7 +157,9 @@ def _member_families(members: Collection[MemberStatus]) -> Iterator[Metric]:
     silences = {member.node: member.silence_s for member in members}
     yield by_label("member_silence_seconds", "Time since the last message", "member", silences)
     connected = {member.node: member.is_connected for member in members}
-    yield by_label("member_connected", "Whether this node is connected to it", "member", connected)
+    yield by_label(
+        "member_connected", "Whether this node is connected to a member", "member", connected
+    )
 
 
 def _store_families(store: StoreStatus) -> Iterator[Metric]:
@@ -187,7 +189,7 @@ def _process_families(status: NodeStatus) -> Iterator[Metric]:
             ("pause_recent_cpu_seconds", "CPU time that the node process used in such a pause",
              pauses["recent own ms"] / 1000),
             ("pauses_total", "Pauses of the node process over 50 ms", pauses["over 50 ms"]),
-            ("pauses_busy_total", "Those in which it used the CPU for over 50 ms",
+            ("pauses_busy_total", "Pauses in which the node process used the CPU for over 50 ms",
              pauses["own over 50 ms"]),
         ):  # fmt: skip
             yield single(name, documentation, number)
@@ -199,7 +201,7 @@ def _backend_families(backends: Collection[BackendState]) -> Iterator[Metric]:
         ("backend_zones", "Zones that a backend has", lambda one: one.zones),
         ("backend_pending_zones", "Zones of a backend that are not up to date",
          lambda one: one.pending),
-        ("backend_refused_zones", "Those that it refuses", lambda one: one.refused),
+        ("backend_refused_zones", "Zones that a backend refuses", lambda one: one.refused),
         ("backend_lag_seconds", "For how long a backend has been behind",
          lambda one: one.lag_s(now_ms)),
         ("backend_written_zones_total", "Zones written to a backend", lambda one: one.written),

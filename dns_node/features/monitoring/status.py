@@ -45,7 +45,7 @@ class FullStatus(Status, kw_only=True):
 
 @dataclass(frozen=True, slots=True)
 class StatusReport(Result):
-    """The *state* of a node that answers DNS at the addresses *dns*."""
+    """The result of the status action: the node's *state* and its DNS listening addresses."""
 
     state: NodeStatus
     dns: list[str]
@@ -76,7 +76,7 @@ class StatusReport(Result):
 def _read_status(text: str, default_ttl_s: int) -> Invocation:
     words = read_words(text, 0, 1, "STATUS [full]")
     if words and words[0].lower() != "full":
-        raise bad_line("STATUS takes nothing, or the word full.")
+        raise bad_line("usage: STATUS [full].")
     return Invocation(body=bool(words))
 
 

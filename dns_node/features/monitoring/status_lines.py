@@ -1,4 +1,4 @@
-"""The state of a node as ``key: value`` lines."""
+"""Formats the output of the console command STATUS."""
 
 import time
 from collections.abc import Iterator, Mapping, Sequence

@@ -25,7 +25,7 @@ from dns_node.wire.names import parse_name
 
 
 class PoolsQuery(Struct, forbid_unknown_fields=True):
-    """With *zone*, only the pools of that zone are listed."""
+    """Filter for listing pools: *zone* limits the list to one zone."""
 
     zone: str | None = None
 

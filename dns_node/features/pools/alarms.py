@@ -1,4 +1,4 @@
-"""Alarm messages about pools."""
+"""Builds the alarm texts for pools with failing members, checks or address updates."""
 
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
@@ -12,8 +12,8 @@ NAMED_MAX: Final = 5
 ENDS: Final = {
     "down": "no checked member is down",
     "all-down": "its members are no longer all down",
-    "checks": "this node has no check that it can't run",
-    "records": "nothing keeps it from its records any more",
+    "checks": "this node can run all checks again",
+    "records": "its addresses can be published again",
 }
 """The message logged when an alarm clears, keyed by the last word of the alarm's subject."""
 
@@ -24,11 +24,15 @@ def find_alarms(
     opinions: Mapping[str, Opinion],
     failure: str,
 ) -> Iterator[tuple[str, str]]:
-    """Yield subject and text of the alarms about one pool.  *opinions* are those of this node;
-    *failure* is why the addresses could not be published, or ''."""
+    """Yield (subject, text) for each alarm about the pool *stored*.
+
+    *verdicts* are the majority's health results and *opinions* this node's own. *failure* says why
+    the last address update was rejected, or is ''."""
     name, pool = stored.name, stored.pool
     if why := stored.obstacle or failure:
-        what = f"the pool {name} can't have its addresses: {why} Correct that, or remove the pool"
+        what = (
+            f"the pool {name} can't publish its addresses: {why} Correct that, or remove the pool"
+        )
         yield f"pool {name} records", AlarmText(f"{what}: POOL {name} remove", what)
     evaluated = verdicts_on(name, pool, verdicts)
     if down := _listed(
@@ -37,7 +41,7 @@ def find_alarms(
         what = f"the pool {name} has members down: {down}."
         yield f"pool {name} down", AlarmText.with_hints(what, console=f"See POOL {name}")
     if dead := " and ".join(find_dead_families(pool, evaluated)):
-        what = f"all {dead} members of the pool {name} are down, so all of them are answered."
+        what = f"all {dead} members of the pool {name} are down, so all of them are served."
         if any(member.view for member in pool.members):
             what += " Members for a view count only for its clients."
         yield f"pool {name} all-down", what

@@ -1,4 +1,4 @@
-"""Queries other cluster members about pools, with bounded concurrency and a short timeout."""
+"""Requests health check reports from other nodes, with bounded concurrency and a short timeout."""
 
 from collections import Counter
 from collections.abc import Awaitable, Callable, Sequence
@@ -13,12 +13,12 @@ from dns_node.features.pools.votes import Question, Report, parse_report
 from dns_node.features.statistics.cluster_statistics import ASKED_AT_ONCE, NO_ANSWER, WAIT_S
 
 OPEN_MAX: Final = 3
-"""Maximum number of unanswered questions per member."""
+"""Maximum number of outstanding requests per node."""
 
 
 class PoolQuestions:
-    """Sends pool questions to cluster members.  *ask(node, octets)* returns a member's reply, or
-    raises ChannelClosedError."""
+    """Requests health check reports from other nodes. *ask(node, octets)* sends one request and
+    returns the reply, or raises ChannelClosedError."""
 
     def __init__(self, reactor: Any, ask: Callable[[str, bytes], Awaitable[bytes]]):
         self._reactor, self._ask = reactor, ask

@@ -1,5 +1,4 @@
-"""Schedules this node's health checks at a bounded rate, and tracks its opinion of each pool
-member."""
+"""Schedules this node's health checks at a bounded rate, and tracks each pool member's results."""
 
 import logging
 from collections.abc import Callable, Mapping, Sequence
@@ -68,7 +67,7 @@ class Checking:
         '' if none does; see `Ruling`. A target is not checked until it appears here."""
 
     def follow(self, pools: Sequence[StoredPool]) -> None:
-        """Check the members of *pools* from now on, and no others."""
+        """Replace the set of monitored pools, keeping the results of unchanged health checks."""
         if pools is self._pools:
             return
         self._pools = pools
@@ -91,7 +90,8 @@ class Checking:
             self._timer = None
 
     def opinions(self) -> dict[str, Opinion]:
-        """Return this node's opinion of each member, keyed by `key_of`."""
+        """Return the health of each pool member according to this node's checks, keyed by
+        `key_of`."""
         now_s, now_ms = self._reactor.seconds(), self._now_ms()
         return {
             key: expire(each.opinion, now_s - each.checked_s, each.check.interval_s, now_ms)
@@ -120,8 +120,8 @@ class Checking:
         before = member.opinion
         if isinstance(result, Failure):
             if before.state != "unable":
-                _log.error("a fault in the program", exc_info=result.value)
-            result = Result("unable", "a fault in the program")
+                _log.error("internal error", exc_info=result.value)
+            result = Result("unable", "internal error")
         member.is_running, member.checked_s = False, self._reactor.seconds()
         member.opinion = after = note_result(before, result, self._now_ms())
         self._counts[result.state] = self._counts.get(result.state, 0) + 1

@@ -134,17 +134,17 @@ async def _plan(
     if apex is None:
         raise _error(f"{name_text(owner)} lies in no zone of this cluster.", "Create the zone.")
     if pool is None:
-        operations, notes = (put_pool(apex, owner, None),), list(_tell_of_end(stored))
+        operations, notes = (put_pool(apex, owner, None),), list(_removal_notes(stored))
     elif before is not None and pool == replace(before, paused=True):
         operations, notes = (put_pool(apex, owner, pool),), []
     else:
         if obstacle:
-            raise _error(f"no pool can stand here: {obstacle}")
+            raise _error(f"this name can't have a pool: {obstacle}")
         pool = _complete(api, before, validate_pool(pool))
         if adds_checks(before, pool):
             if not actor.may(Need(CHECKS, plain(apex), plain(owner)), api.store.now_ms()):
                 what = f"{actor.name} has no right to make the nodes check addresses."
-                return _forbidden(what, f"It takes: allow {CHECKS} on {plain(apex)}")
+                return _forbidden(what, f"Required rule: allow {CHECKS} on {plain(apex)}")
             await _check_targets(find_owners, pool)
         health = health_of(verdicts_on(name_text(owner), pool, pools.verdicts))
         answered = stored.answered if stored else ()
@@ -155,8 +155,8 @@ async def _plan(
         operations = put_pool(apex, owner, pool), *published
         if stored and not options.is_forced and (risk := _risk(stored, pool, pools.verdicts)):
             return Refused(Code.NEEDS_FORCE, (risk,))
-        notes = list(_tell_of_change(before, pool) if before else _tell_of_start(pool, node))
-        notes += _tell_of_views(pool, before, view_nodes)
+        notes = list(_change_notes(before, pool) if before else _creation_notes(pool, node))
+        notes += _view_warnings(pool, before, view_nodes)
     condition = OverlayHas(apex, POOLS, owner, POOL, stored.rrset if stored else None)
     return Edits(operations, (condition,), notes=tuple(notes))
 
@@ -172,9 +172,9 @@ def _risk(stored: StoredPool, pool: Pool, verdicts: Mapping[str, Verdict]) -> Pr
     if not left:
         return None
     if all(address in new for address in left):
-        what = f"only members that are down would be left, and answered: {', '.join(left)}."
-        return Problem("", what, "Add force if that is meant.")
-    what = f"only members that have not passed the check yet would be answered: {', '.join(left)}."
+        what = f"only members that are down would be left to serve: {', '.join(left)}."
+        return Problem("", what, "Add force if that is intended.")
+    what = f"only members that have not passed the check yet would be served: {', '.join(left)}."
     hint = f"Keep a working member until POOL {stored.name} shows another one up, or add force."
     return Problem("", what, hint)
 
@@ -185,7 +185,9 @@ def _complete(api: "NodeApi", before: Pool | None, pool: Pool) -> Pool:
     known = {each.name for each in api.settings.views}
     known |= {each.view for each in before.members} if before else set()
     if lost := sorted({each.view for each in pool.members if each.view} - known):
-        raise _error(f"there is no view {', '.join(lost)}.", "The setting views names them.")
+        raise _error(
+            f"there is no view {', '.join(lost)}.", "Views are defined in the setting views."
+        )
     if not any(each.locate and each.location is None for each in pool.members):
         return pool
     geo = GeoCopy(Path(api.launch.node.data_dir))
@@ -204,19 +206,19 @@ async def _check_targets(find_owners: FindOwners, pool: Pool) -> None:
         raise InputError([Problem(at, f"{describe_owned(node)}.") for at, node in owners.items()])
 
 
-def _tell_of_start(pool: Pool, node: Node) -> Iterator[str]:
+def _creation_notes(pool: Pool, node: Node) -> Iterator[str]:
     if gone := [each for each in addresses_at(node) if pool.member(each) is None]:
-        yield f"the pool takes the place of the addresses here; these go: {', '.join(gone)}"
+        yield f"the pool replaces the addresses at this name; removed: {', '.join(gone)}"
 
 
-def _tell_of_change(before: Pool, pool: Pool) -> Iterator[str]:
+def _change_notes(before: Pool, pool: Pool) -> Iterator[str]:
     if gone := [each.address for each in before.members if pool.member(each.address) is None]:
         yield f"these are no longer members: {', '.join(gone)}"
     if pool == before and (paused := [each.address for each in pool.members if each.paused]):
         yield f"these members stay paused until they are resumed by address: {', '.join(paused)}"
 
 
-def _tell_of_views(pool: Pool, before: Pool | None, view_nodes: ViewNodes) -> Iterator[str]:
+def _view_warnings(pool: Pool, before: Pool | None, view_nodes: ViewNodes) -> Iterator[str]:
     """Yield warnings about view-restricted members that may not have the expected effect."""
     pools = (pool,) if before is None else (pool, before)
     for family, rrtype in (("IPv4", A), ("IPv6", AAAA)):
@@ -234,7 +236,7 @@ def _tell_of_views(pool: Pool, before: Pool | None, view_nodes: ViewNodes) -> It
                 )
 
 
-def _tell_of_end(stored: StoredPool | None) -> Iterator[str]:
+def _removal_notes(stored: StoredPool | None) -> Iterator[str]:
     if stored is None:
         yield "not there: a pool at this name"
     elif stored.answered:

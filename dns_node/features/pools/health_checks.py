@@ -53,13 +53,13 @@ from dns_node.wire.rrset import WireName
 
 TASK: Final = "looking after pools"
 STALE_S: Final = 5.0
-"""Reports older than this are ignored."""
+"""Maximum age of a voter's health check report that still counts."""
 OWNERS_S: Final = 30.0
 """Interval at which all cluster members are asked whether a check target is one of their own
 ports."""
 UNHEARD_S: Final = 15.0
 """An alarm is raised when no majority of voters has reported for this long."""
-AGAIN_S: Final = 10.0
+RETRY_S: Final = 10.0
 """Delay before retrying after an update of a pool's addresses was rejected."""
 PUBLISHING_S: Final = 1.0
 """Time budget for one round of publishing; the remaining changes wait for fresh reports."""
@@ -107,7 +107,7 @@ class PoolMonitor:
 
     @on(NodeEvent.STOP)
     def stop(self) -> None:
-        """Start no more checks."""
+        """Stop scheduling health checks."""
         self._is_stopped = True
         self._checking.follow(())
 
@@ -159,7 +159,7 @@ class PoolMonitor:
     def _answer(self, node: str, octets: bytes) -> bytes:
         question = parse_question(octets)
         if question.ruling is not None and node == self._log.leader():
-            self._take_verdicts(question.ruling.verdicts)
+            self._set_verdicts(question.ruling.verdicts)
             self._checking.owners = question.ruling.owners
             self._heard_s = self._reactor.seconds()
         return msgspec.msgpack.encode(self._report(question.targets))
@@ -190,7 +190,7 @@ class PoolMonitor:
         known = find_known_owners(targets, self._api.settings, self._log.members().values())
         return known | settle_owners(targets, self._checking.owners, reports)
 
-    def _take_verdicts(self, verdicts: Mapping[str, Verdict]) -> None:
+    def _set_verdicts(self, verdicts: Mapping[str, Verdict]) -> None:
         for key, verdict in verdicts.items():
             before = self._states.verdicts.get(key)
             if verdict.is_up != (before is None or before.is_up):
@@ -227,7 +227,7 @@ class PoolMonitor:
         if self._log.is_leading():
             keys = [key_of(each.name, each.pool, address) for each, address in members]
             now_ms = self._api.store.now_ms()
-            self._take_verdicts(
+            self._set_verdicts(
                 evaluate_all(keys, self._states.verdicts, fresh, len(voters), now_ms)
             )
 
@@ -240,14 +240,14 @@ class PoolMonitor:
         settled, self._settled = self._settled, {}
         for stored in pools:
             place, state = (stored.apex, stored.owner), (stored, self._health_of(stored))
-            edits = None if settled.get(place) == state else self._find_edits(stored)
+            edits = None if settled.get(place) == state else self._plan_edits(stored)
             if edits is None:
                 self._settled[place] = state
                 continue
             if failure := failures.get(stored.name):
                 self._failures[stored.name] = failure
             now_s = self._reactor.seconds()
-            if now_s - began_s < PUBLISHING_S and not (failure and now_s - failure[0] < AGAIN_S):
+            if now_s - began_s < PUBLISHING_S and not (failure and now_s - failure[0] < RETRY_S):
                 await self._publish(stored, edits)
         self._all_settled = (pools, health) if len(self._settled) == len(pools) else None
 
@@ -256,8 +256,9 @@ class PoolMonitor:
             return NOT_EVALUATED
         return health_of(verdicts_on(stored.name, stored.pool, self._states.verdicts))
 
-    def _find_edits(self, stored: StoredPool) -> Edits | None:
-        """Return the change that gives a pool the addresses that it should have, if any."""
+    def _plan_edits(self, stored: StoredPool) -> Edits | None:
+        """Return the edits that bring a pool's address records in line with its members' health, or
+        None if nothing is to change."""
         pool, in_base = stored.pool, addresses_at(stored.node)
         # Earlier releases published view-restricted members in the base zone. Move them even if the
         # pool is paused.

@@ -47,7 +47,7 @@ class Load:
 
     @classmethod
     def of(cls, pools: Iterable[Pool | None]) -> "Load":
-        """Return the load of *pools* together."""
+        """Return the total health check load of *pools*."""
         found = [
             (len(each.members), each.check.interval_s) for each in pools if each and each.check
         ]
@@ -81,7 +81,7 @@ def check_pools(change: PendingChange) -> None:
     for place, pool in changed.items():
         name = name_text(place[1])
         if pool is None and written[place] is not None:
-            problems.append(Problem(name, "this is no valid pool."))
+            problems.append(Problem(name, "this is not a valid pool."))
         elif pool and pool.check and adds_checks(before[place], pool):
             targets = [target_of(pool, member.address) for member in pool.members]
             owners = find_known_owners(targets, change.settings, snapshot.members())
@@ -108,7 +108,7 @@ def _find_full_zones(snapshot: LmdbSnapshot, before: Pools, after: Pools) -> Ite
     for apex, count in (+growth).items():
         overlay = _overlay_of(snapshot, apex)
         if count + (overlay.edited.names if overlay else 0) > POOLS_OF_ZONE_MAX:
-            what = f"a zone may have {POOLS_OF_ZONE_MAX:,} pools."
+            what = f"a zone may have at most {POOLS_OF_ZONE_MAX:,} pools."
             yield Problem(name_text(apex), what, _FEWER_MEMBERS)
 
 

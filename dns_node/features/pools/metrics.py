@@ -1,4 +1,4 @@
-"""The metrics of pools; a node without pools has none."""
+"""Prometheus metrics for pools and their health checks."""
 
 from collections.abc import Iterator
 
@@ -26,8 +26,8 @@ def pool_families(states: PoolStates) -> Iterator[Metric]:
     yield family("pool_member_up", "Whether a majority says that a member is up", up, _LABELS)
     members = [(each, answered, one) for each, answered in pools for one in each.pool.members]
     series = [((p.name, one.address), one.address in answered) for p, answered, one in members]
-    yield family("pool_member_answered", "Whether the zone has its address", series, _LABELS)
+    yield family("pool_member_answered", "Whether a member is being served", series, _LABELS)
     series = [((p.name, one.address), one.paused or p.pool.paused) for p, _, one in members]
-    yield family("pool_member_paused", "Whether it or its pool is paused", series, _LABELS)
+    yield family("pool_member_paused", "Whether a member or its pool is paused", series, _LABELS)
     counts = {result: states.checks.get(result, 0) for result in ("up", "down", "unable")}
     yield by_label("pool_checks_total", "Checks that this node has made", "result", counts)

@@ -56,8 +56,8 @@ def find_known_owners(
 def settle_owners(
     targets: Collection[str], before: Mapping[str, str], reports: Mapping[str, Report | str]
 ) -> dict[str, str]:
-    """Map each of *targets* that is a cluster port to its node, according to the members'
-    *reports*.  A member that did not report keeps its entries from *before*."""
+    """Return the health check *targets* that are the cluster's own ports, each mapped to the node
+    that reported listening there. A node that did not report keeps its entries from *before*."""
     wanted = set(targets)
     kept = {at: n for at, n in before.items() if at in wanted and isinstance(reports.get(n), str)}
     told = ((node, each.own) for node, each in reports.items() if isinstance(each, Report))
@@ -84,7 +84,7 @@ def find_own(node: NodeSettings, targets: Iterable[str]) -> tuple[str, ...]:
 
 
 def is_of_this_machine(address: str) -> bool:
-    """Return whether this machine has *address*.  Nothing is sent."""
+    """Return whether *address* is a local IP address. The test sends no packets."""
     family = socket.AF_INET6 if ip_address(address).version == 6 else socket.AF_INET
     with suppress(OSError), socket.socket(family, socket.SOCK_DGRAM) as probe:
         probe.bind((address, 0))
@@ -95,5 +95,5 @@ def is_of_this_machine(address: str) -> bool:
 
 
 def describe_owned(node: str) -> str:
-    """Return why a target at which *node* listens is not checked."""
+    """Return the error message for a health check aimed at a port of the cluster node *node*."""
     return f"that is a port of node {node}, and checks never go to the cluster itself"

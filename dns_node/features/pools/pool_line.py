@@ -38,7 +38,7 @@ class PoolLine:
 
     @property
     def is_question(self) -> bool:
-        """Whether the line only asks to show the pool."""
+        """Whether the command only shows the pool and changes nothing."""
         return self == PoolLine(self.owner)
 
 
@@ -54,7 +54,7 @@ def read_pool(text: str) -> PoolLine:
     """Parse the arguments of POOL. Raises InputError if they are malformed."""
     words = list(_WORD.finditer(text))
     if not words or words[0][4] is None:
-        raise bad_line(f"usage: {USAGE}.", "HELP POOL says more; POOLS lists the pools.")
+        raise bad_line(f"usage: {USAGE}.", "See HELP POOL; POOLS lists the pools.")
     owner, order = read_owner(words.pop(0)[4]), ""
     if words and words[0][0].lower() in ORDERS:
         order = words.pop(0)[0].lower()
@@ -71,7 +71,7 @@ def read_pool(text: str) -> PoolLine:
         if key in OF_MEMBER and members:
             members[next(reversed(members))] |= _read_member_field(key, value)
         elif key in OF_MEMBER:
-            raise bad_line(f"{key} stands after the address that it is for.")
+            raise bad_line(f"{key} must follow the address that it applies to.")
         elif key not in OF_POOL:
             raise bad_line(f"{key[:40]} is unknown.", f"Use {', '.join(OF_MEMBER + OF_POOL)}.")
         elif given.setdefault(key, value) != value:
@@ -103,7 +103,7 @@ def _read_member_field(key: str, value: str) -> dict[str, Any]:
         return {key: 0}
     if key == "weight" and not _read_number(key, value):
         hint = "To give a member no traffic, pause it; weight=none removes its weight."
-        raise bad_line("a weight is 1 or more.", hint)
+        raise bad_line("a weight must be at least 1.", hint)
     if key != "place":
         return {key: _read_number(key, value)}
     nowhere: dict[str, Any] = {"view": "", "location": None, "locate": False}
@@ -121,7 +121,7 @@ def _read_check(given: Mapping[str, str]) -> dict[str, Any] | None:
     kind = given.get("check")
     if kind is not None and kind.lower() == "none":
         if len(given) > 1:
-            raise bad_line("check=none takes neither status, text, interval nor timeout.")
+            raise bad_line("check=none can't be combined with status, text, interval or timeout.")
         return None
     if kind is not None:
         fields = read_target(kind)
@@ -176,5 +176,5 @@ def remove_members(line: PoolLine, before: Pool | None) -> Pool | None:
         raise bad_line(f"the pool has no member {', '.join(unknown)}.")
     kept = tuple(each for each in before.members if each.address not in line.members)
     if not kept:
-        raise bad_line("a pool needs a member.", "Without addresses, remove ends the pool.")
+        raise bad_line("a pool needs a member.", "Without addresses, remove deletes the pool.")
     return replace(before, members=kept)

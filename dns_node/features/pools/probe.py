@@ -1,5 +1,5 @@
-"""One check of one member: a single connection to its address.  No name is looked up, no proxy is
-used, and no redirect is followed."""
+"""Runs one health check, as a single connection to a pool member's address. It resolves no names,
+uses no proxy and follows no redirects."""
 
 import socket
 from functools import cache
@@ -54,8 +54,8 @@ async def _check(reactor: Any, address: str, check: PoolCheck, sources: Sources)
 
 
 def _check_route(local: tuple[str, int], address: str, port: int) -> None:
-    """Raise OSError if this machine can't even try to connect.  That says nothing about the member:
-    the machine may have no IPv6, or no free file descriptor.  Nothing is sent."""
+    """Raise OSError if a local problem, such as a missing IPv6 route, prevents connecting to
+    *address*. Such a failure must not count against the pool member. Sends no packets."""
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     with socket.socket(family, socket.SOCK_DGRAM) as probe:
         probe.bind(local)

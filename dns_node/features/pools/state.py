@@ -16,12 +16,11 @@ Reports = Mapping[str, Report | str]
 
 
 class NodeOpinion(Struct, frozen=True):
-    """One *node*'s opinion of a member since *since_ms* (Unix time), and the *reason* if its checks
-    fail.
+    """The health of a pool member according to one *node*, unchanged since *since_ms* (Unix time).
+    *reason* says why its checks fail.
 
-    `unknown`: the node has run too few checks.  `unable`: it can't run the check.  `silent`: it has
-    not reported.  Nodes in the last two states don't vote.
-    """
+    `unknown`: the node has run too few checks. `unable`: it can't run the check. `silent`: it has
+    not reported. Nodes in the last two states don't vote."""
 
     node: str
     state: State | Literal["silent"]
@@ -84,7 +83,8 @@ def describe_pools(pools: Sequence[StoredPool], reports: Reports) -> list[PoolSt
 def describe_pool(
     stored: StoredPool, verdicts: Mapping[str, Verdict], reports: Reports
 ) -> PoolState:
-    """Return the state of a pool."""
+    """Return the API representation of a pool, with each member's health according to the majority
+    (*verdicts*) and to each node (*reports*)."""
     pool, answered = stored.pool, stored.answered
     evaluated = verdicts_on(stored.name, pool, verdicts)
 

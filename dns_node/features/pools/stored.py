@@ -50,7 +50,7 @@ class StoredPool:
 
     @property
     def name(self) -> str:
-        """The name, with the final dot."""
+        """The pool's fully qualified domain name."""
         return name_text(self.owner)
 
     @property
@@ -94,11 +94,11 @@ def find_obstacle(
     *apex*, or '' if it can."""
     name, node = name_text(owner), snapshot.node(header.zone_id, owner) or {}
     if is_secondary(header):
-        return f"{name_text(apex)} is copied from another server, which alone changes it."
+        return f"{name_text(apex)} is a secondary zone, which only its primary server can change."
     if CNAME in node:
         return f"{name} has a CNAME record, which must stand alone (RFC 1034 section 3.6.2)."
     if ALIAS in node:
-        return f"{name} has an ALIAS record, which decides on its addresses."
+        return f"{name} has an ALIAS record, which determines its addresses."
     if (closest := _find_hiding_zone(snapshot, apex, owner)) is not None:
         return f"{name} belongs to the zone {name_text(closest)}, not to {name_text(apex)}"
     above = owner
@@ -167,7 +167,7 @@ def _with_pools(rows: Iterable[tuple[bytes, bytes]]) -> Iterator[WireName]:
 
 
 def all_pools(snapshot: LmdbSnapshot) -> list[StoredPool]:
-    """Return the pools of all zones.  It takes long if there are many zones."""
+    """Return the pools of all zones. This scans every zone, so it can be slow."""
     apexes = list(_with_pools(snapshot.rows_of("zones")))
     return [each for apex in apexes for each in pools_of_zone(snapshot, apex)]
 
@@ -189,8 +189,8 @@ def checked_pools(snapshot: LmdbSnapshot) -> Iterator[tuple[WireName, Pool]]:
 
 
 class PoolIndex:
-    """The *pools* of a store, as of the last call of `follow`.  The tuple is replaced whenever
-    something about them changes; a pool that has not changed remains the same object."""
+    """An in-memory index of the store's pools, updated by `follow`. The tuple *pools* and its items
+    are replaced only when they change, so callers can compare them by identity."""
 
     def __init__(self) -> None:
         self.pools: tuple[StoredPool, ...] = ()
@@ -201,8 +201,8 @@ class PoolIndex:
         self._private: frozenset[WireName] = frozenset()
 
     def follow_quickly(self, snapshot: LmdbSnapshot) -> bool:
-        """Do the work of `follow` if that is trivial; return whether the index is now up to
-        date."""
+        """Fast path of `follow` for a store that is unchanged, or is small and has no pools. Return
+        whether the index is now up to date."""
         if snapshot.revision() == self._revision:
             return True
         if self._zones:

@@ -1,4 +1,4 @@
-"""POOL and POOLS: make, change and watch pools."""
+"""The console commands POOL and POOLS, which create, change and show pools."""
 
 import time
 from collections.abc import Iterator
@@ -36,7 +36,7 @@ each node sees it. Whatever a line does not mention stays as it is.
   POOL www.example.com remove 192.0.2.1                    without an address: the whole pool
 After an address:
   weight=N       each answer has one address, drawn by weight
-  priority=N     of the members that are up, those with the lowest are answered (default 1)
+  priority=N     of the members that are up, those with the lowest are served (default 1)
   place=…        a view, latitude,longitude, auto (from geo_database) or none
 For the pool:
   check=…        tcp:PORT, an http:// or https:// URL, or none
@@ -98,7 +98,7 @@ def _render_pools(found: actions.PoolStates, call: Call) -> list[str]:
 def _summary(state: PoolState) -> str:
     states = [each.state for each in state.members]
     counts = ", ".join(f"{states.count(each)} {each}" for each in dict.fromkeys(states))
-    notes = ["paused"] * state.pool.paused + ["can't have its addresses"] * bool(state.problem)
+    notes = ["paused"] * state.pool.paused + ["can't publish its addresses"] * bool(state.problem)
     return "; ".join([*notes, counts, f"answers {' '.join(state.answered) or 'nothing'}"])
 
 

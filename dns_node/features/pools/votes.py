@@ -36,8 +36,10 @@ REASON_MAX: Final = 500
 
 
 class Opinion(Struct, frozen=True, array_like=True):
-    """One node's opinion of a member since *since_ms*, and the reason for the last failed check.
-    *streak* counts consecutive successes if positive, and consecutive failures if negative."""
+    """The health of a pool member according to one node's checks, unchanged since *since_ms*.
+
+    *reason* says why the last failed check failed. *streak* counts consecutive successes if
+    positive, and consecutive failures if negative."""
 
     state: State = "unknown"
     reason: str = ""
@@ -46,7 +48,7 @@ class Opinion(Struct, frozen=True, array_like=True):
 
 
 class Verdict(Struct, frozen=True, array_like=True):
-    """The majority's verdict on a member since *since_ms*."""
+    """Whether a majority of the checking nodes considers a pool member up, why, and since when."""
 
     is_up: bool
     reason: str
@@ -71,8 +73,10 @@ class Question(Struct, frozen=True):
 
 
 class Report(Struct, frozen=True):
-    """The reply to a `Question`: the targets that are the node's *own* ports, its *opinions* keyed
-    by `key_of` (None if it runs no checks) and, from the leader, the *verdicts*."""
+    """A node's health check report, sent in reply to a `Question`.
+
+    *own* lists the queried targets that are this node's ports. *opinions* has its check results,
+    keyed by `key_of` (None if it runs no checks). Only the leader sets *verdicts*."""
 
     own: tuple[str, ...] = ()
     opinions: dict[str, Opinion] | None = None
@@ -109,7 +113,7 @@ def target_of(pool: Pool, address: str) -> str:
 
 
 def note_result(before: Opinion, result: Result, now_ms: int) -> Opinion:
-    """Return a node's opinion after one more check."""
+    """Return a member's health state *before*, updated with the *result* of one more check."""
     state: State = "unknown" if before.state == "unable" else before.state
     if result.state == "up":
         streak = min(max(before.streak, 0) + 1, SUCCESSES)
@@ -169,13 +173,13 @@ def evaluate_all(
 
 
 def verdicts_on(name: str, pool: Pool, verdicts: Mapping[str, Verdict]) -> dict[str, Verdict]:
-    """Return those of *verdicts* that are about the *pool* at *name*, by address."""
+    """Return the up/down verdict for each checked member of the *pool* at *name*, by address."""
     keys = {each.address: key_of(name, pool, each.address) for each in pool.checked}
     return {address: verdicts[key] for address, key in keys.items() if key in verdicts}
 
 
 def health_of(verdicts: Mapping[str, Verdict]) -> Health:
-    """Return whether members are up, from the *verdicts* by address."""
+    """Reduce *verdicts* to a mapping from member address to whether that member is up."""
     return {address: verdict.is_up for address, verdict in verdicts.items()}
 
 

@@ -1,4 +1,4 @@
-"""Requests that read records."""
+"""API actions that list and search records."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
@@ -131,7 +131,7 @@ def _parse_place(text: str) -> tuple[WireName, WireName]:
     """Parse the page cursor NAME@ZONE into (zone, name). An @ within a name is escaped."""
     owner, mark, apex = text.partition(".@")
     if not mark:
-        raise BadText(f'"{text[:80]}" is not what the last page gave as next')
+        raise BadText(f'"{text[:80]}" is not the next value of a previous page')
     return parse_name(apex), parse_name(f"{owner}.")
 
 

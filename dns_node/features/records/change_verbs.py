@@ -84,7 +84,7 @@ async def change_records(call: Call) -> Answer:
     )
 )
 def read_add(text: str, default_ttl_s: int) -> Invocation:
-    """Read ``[view=name] [zone=name] name [ttl] TYPE rdata`` of ADD."""
+    """Parse the arguments of ADD: ``[view=name] [zone=name] name [ttl] TYPE rdata``."""
     view_name, zone, text = read_scope(text)
     refuse_mistyped_view(text)
     record, rdata = read_whole_record(text, "ADD")
@@ -96,10 +96,10 @@ def read_add(text: str, default_ttl_s: int) -> Invocation:
     Verb(
         "REMOVE: name TYPE [data]",
         "remove one record, or a whole RRset",
-        "Without data all records of that type go; TYPE ANY means every type.\n"
+        "Without data all records of that type are removed; TYPE ANY means every type.\n"
         "Removing a record that does not exist changes nothing. A zone that ADD made vanishes\n"
         f"with its last record, unless an update or zone= has named it.\n{_ZONE_HELP}\n"
-        "With view=NAME, the view's own records go, and without data it ends a HIDE too.",
+        "With view=NAME, the view's own records are removed; without data, so is a HIDE.",
         rank=20,
         is_write=True,
         is_collected=True,
@@ -110,7 +110,7 @@ def read_add(text: str, default_ttl_s: int) -> Invocation:
     )
 )
 def read_remove(text: str, default_ttl_s: int) -> Invocation:
-    """Read ``[view=name] [zone=name] name TYPE [rdata]`` of REMOVE; a TTL is ignored."""
+    """Parse REMOVE's arguments, ``[view=name] [zone=name] name TYPE [rdata]``, ignoring a TTL."""
     view_name, zone, text = read_scope(text)
     record = read_record(text, "REMOVE: {name} A (or ANY, for all types)")
     rdatas = None if record.rdata is None else (record.rdata,)
@@ -136,7 +136,7 @@ def read_remove(text: str, default_ttl_s: int) -> Invocation:
     )
 )
 def read_replace(text: str, default_ttl_s: int) -> Invocation:
-    """Read ``[view=name] [zone=name] name [ttl] TYPE rdata`` of REPLACE."""
+    """Parse the arguments of REPLACE: ``[view=name] [zone=name] name [ttl] TYPE rdata``."""
     view_name, zone, text = read_scope(text)
     refuse_mistyped_view(text)
     record, rdata = read_whole_record(text, "REPLACE")
@@ -203,7 +203,7 @@ def _remind_of_parent(verb_name: str, call: Call) -> tuple[str, ...]:
     )
 )
 def read_hide(text: str, default_ttl_s: int) -> Invocation:
-    """Read ``view=name [zone=name] name [type]`` of HIDE."""
+    """Parse the arguments of HIDE: ``view=name [zone=name] name [type]``."""
     view_name, zone, text = read_scope(text)
     name, *kind = read_words(text, 1, 2, HIDE_USAGE)
     if not view_name:
@@ -218,7 +218,7 @@ def read_hide(text: str, default_ttl_s: int) -> Invocation:
         COMMENT_USAGE,
         "set or remove the comment on records",
         "Without a text, the comment is removed. SHOW and EXPORT print it; DNS clients never\n"
-        "see it. It goes when its records go. Put the text in quotes if it ends like an option.",
+        "see it. It is deleted with its records. Quote the text if it ends like an option.",
         rank=50,
         is_write=True,
         is_collected=True,
@@ -228,7 +228,7 @@ def read_hide(text: str, default_ttl_s: int) -> Invocation:
     )
 )
 def read_comment(text: str, default_ttl_s: int) -> Invocation:
-    """Read ``[zone=name] name type [text]`` of COMMENT; quotes around the text are left out."""
+    """Parse COMMENT's arguments, ``[zone=name] name type [text]``. The text may be quoted."""
     view_name, zone, text = read_scope(text)
     if view_name:
         raise bad_line("only records of the base zone take comments.")
@@ -246,7 +246,7 @@ def read_comment(text: str, default_ttl_s: int) -> Invocation:
         "DROP zone",
         "delete a whole zone",
         "UNDO of its revision brings it back. With view=NAME, the zone stays, and only the\n"
-        "differences of that view go; without a zone, those in all zones.",
+        "differences of that view are deleted; without a zone, those in all zones.",
         rank=150,
         is_write=True,
         is_collected=True,
@@ -256,7 +256,7 @@ def read_comment(text: str, default_ttl_s: int) -> Invocation:
     )
 )
 def read_drop(text: str, default_ttl_s: int) -> Invocation:
-    """Read ``zone``, or ``view=name [zone]``, of DROP."""
+    """Parse the arguments of DROP: ``zone``, or ``view=name [zone]``."""
     scope, text = split_scope(text, VIEW)
     words = read_words(text, 0 if scope else 1, 1, "DROP zone")
     if scope:

@@ -1,4 +1,4 @@
-"""Requests that change records, zones, keys and settings: one write path for all of them."""
+"""API actions that change records, zones, keys and settings."""
 
 from collections.abc import Iterable
 from functools import partial

@@ -19,7 +19,7 @@ class RecordValue(Struct):
 
 
 def describe_value(rrtype: int, rdata: bytes) -> RecordValue:
-    """Return all forms of *rdata*."""
+    """Return *rdata* as zone file text, as Unicode text for display, and as form fields."""
     display = display_rdata(rrtype, rdata)
     return RecordValue(rdata_text(rrtype, rdata), display, value_fields(rrtype, rdata, display))
 

@@ -188,7 +188,7 @@ class Replaced(Struct):
 
 
 class PlainValue(Struct, forbid_unknown_fields=True):
-    """The *data* of one record, as the node returned them."""
+    """One record's *type* and its *data* in zone file format."""
 
     type: Short
     data: str

@@ -1,5 +1,5 @@
-"""Looks up existing records, zone cuts and reverse zones for entered records, within the account's
-permissions."""
+"""Looks up existing records, zone cuts and reverse zones for records that a user is entering on the
+web page. Results are limited to what the account may see."""
 
 import ipaddress
 

@@ -60,7 +60,7 @@ class NameServerWatch:
 
     @reports(NodeStatus, "server_reminder")
     def report(self) -> str:
-        """Return the reminder for STATUS."""
+        """Return the warning about placeholder name servers that STATUS shows, or ''."""
         return self.reminder
 
     def _read_zones(self, snapshot: LmdbReader, settings: Settings) -> None:
@@ -69,7 +69,7 @@ class NameServerWatch:
                 return
             self._revision, self._first, self._count = snapshot.revision(), None, 0
             if not answers_beyond_loopback(snapshot, settings):
-                self._tell()
+                self._update_reminder()
                 return
         rows = list(islice(snapshot.rows_of("zones", self._key or b""), ZONES_PER_LOOK))
         for key, value in rows:
@@ -80,9 +80,9 @@ class NameServerWatch:
                 self._count += 1
         self._key = rows[-1][0] + b"\0" if len(rows) == ZONES_PER_LOOK else None
         if self._key is None:
-            self._tell()
+            self._update_reminder()
 
-    def _tell(self) -> None:
+    def _update_reminder(self) -> None:
         before = self.reminder
         self.reminder = "" if self._first is None else _text(*self._first, self._count)
         if self.reminder and not before:

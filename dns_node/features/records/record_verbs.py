@@ -65,7 +65,7 @@ SHOWN_OCTETS_MAX = 512 * 1024
 
 @dataclass(frozen=True, slots=True)
 class Show:
-    """SHOW name [type] [view=name] [zone=name] [differences]; *rrtype* None is every type."""
+    """The parsed arguments of SHOW. An *rrtype* of None selects all types."""
 
     owner: WireName
     rrtype: int | None
@@ -76,7 +76,7 @@ class Show:
 
 @dataclass(frozen=True, slots=True)
 class ExportZone:
-    """EXPORT zone [view=name]."""
+    """The parsed arguments of EXPORT."""
 
     apex: WireName
     view_name: str = ""
@@ -128,7 +128,7 @@ def find_shown(snapshot: LmdbReader, settings: Settings, wanted: Show) -> ZoneRe
 
 
 def read_show(text: str, default_ttl_s: int) -> Invocation:
-    """Read ``name [type] [differences]``, with ``view=name`` and ``zone=name`` anywhere."""
+    """Parse the arguments of SHOW: ``name [type] [differences] [view=name] [zone=name]``."""
     view_name, zone, text = read_scope(scope_first(text))
     words = read_words(text, 1, 3, SHOW_USAGE)
     is_differences_only = len(words) > 1 and words[-1].lower() == DIFFERENCES
@@ -255,7 +255,7 @@ def remark_on_disabled(zone: ZoneRecords) -> Iterator[str]:
 
 
 def read_export(text: str, default_ttl_s: int) -> Invocation:
-    """Read ``zone [view=name]`` of EXPORT."""
+    """Parse the arguments of EXPORT: ``zone [view=name]``."""
     scope, text = split_scope(scope_first(text), VIEW)
     apex = read_name(read_words(text, 1, 1, "EXPORT zone")[0])
     return Invocation(query=ExportZone(apex, scope.get(VIEW, "")))

@@ -26,7 +26,7 @@ def read_record(text: str, example: str) -> ParsedRecord:
     owner, rest = split_field(text)
     refuse_address(owner)
     if owner.startswith('"'):
-        raise bad_line("a name stands without quotes.")
+        raise bad_line("write the name without quotes.")
     if owner and not rest.strip():
         raise bad_line("the record type is missing.",
                        f"For example: {example.replace('{name}', owner)}")  # fmt: skip
@@ -37,10 +37,11 @@ def read_record(text: str, example: str) -> ParsedRecord:
 
 
 def read_whole_record(text: str, verb: str) -> tuple[ParsedRecord, bytes]:
-    """Return the record that *verb* writes, and its case-preserving rdata; raises InputError."""
+    """Parse the record given to *verb* (ADD or REPLACE), and return it with its case-preserving
+    rdata. Raises InputError if the record is invalid or has no data."""
     record = read_record(text, f"{verb}: {{name}} A 192.0.2.1")
     if record.written_rdata is None:
-        hint = " REMOVE: takes records away." if verb == "REPLACE" else ""
+        hint = " To delete records, use REMOVE." if verb == "REPLACE" else ""
         raise bad_line("the record has no data.", f"Usage: {verb}: name [ttl] TYPE data.{hint}")
     _refuse_address_as_target(record.owner, record.rrtype, record.written_rdata)
     return record, record.written_rdata

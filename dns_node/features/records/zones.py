@@ -1,4 +1,4 @@
-"""Requests about zones as a whole."""
+"""API actions that list and describe zones."""
 
 import unicodedata
 from collections.abc import Iterator

@@ -162,7 +162,7 @@ class PolicyZone(Struct):
 
 
 class Policy(Struct):
-    """The policy zones in their order."""
+    """The response policy zones, in order of precedence."""
 
     zones: list[PolicyZone]
 
@@ -172,7 +172,7 @@ class WorkersError(ActionError):
 
 
 class RecursionOffError(WorkersError):
-    """The workers have no resolver."""
+    """The request needs the resolver, but recursion is disabled on this node."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -313,11 +313,11 @@ async def explain(call: Call) -> Explanation:
         reply.get("view"),
         reply.get("view_reason"),
         reply.get("blocked_by"),
-        *(_in_words(*reply["failure"]) if reply.get("failure") else (None, None)),
+        *(_explain_failure(*reply["failure"]) if reply.get("failure") else (None, None)),
     )
 
 
-def _in_words(rcode: str, errors: list[tuple[int, str]]) -> tuple[str, str]:
+def _explain_failure(rcode: str, errors: list[tuple[int, str]]) -> tuple[str, str]:
     """Return (reason, suggested fix) for a query that failed with *rcode* and the Extended DNS
     Errors *errors*."""
     failure = failure_text(rcode, extended_error_text(*errors[0]) if errors else None)
@@ -389,7 +389,7 @@ async def _ask(
 
 
 class OrderActions:
-    """Actions that apply to the workers of all nodes."""
+    """Actions that flush caches and change negative trust anchors on all nodes."""
 
     def __init__(self, orders: ResolverOrders):
         self._orders = orders
@@ -424,8 +424,8 @@ class OrderActions:
         return AnchorRemoved(await call.api.ask_workers(ManageAnchors("list")), why_alone)
 
     async def _order(self, call: Call, order: Order) -> tuple[Replies, str]:
-        """Send *order* to the workers of all nodes. Return the local workers' replies, and the
-        reason if replication to other nodes failed."""
+        """Apply a cache flush or negative trust anchor change on all nodes. Return the local
+        workers' replies, and the reason if replication failed."""
         replies, why_alone = await self._orders.give(call.actor, order)
         return _checked(replies), why_alone
 
@@ -435,7 +435,7 @@ def _checked(replies: Replies) -> Replies:
         raise WorkersError.of(Code.UNAVAILABLE, "No worker has replied.")
     if all(reply.get("is_off") for reply in replies.values()):
         raise RecursionOffError.of(
-            Code.CONFLICT, "This node resolves no names: nobody is in access.recursion."
+            Code.CONFLICT, "This node resolves no names: access.recursion is empty."
         )
     if errors := sorted({reply["error"] for reply in replies.values() if "error" in reply}):
         raise WorkersError.of(Code.CONFLICT, f"{'; '.join(errors)}.")

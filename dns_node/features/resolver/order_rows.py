@@ -22,11 +22,11 @@ FLUSHES_MAX: Final = 32
 SUBJECT_OCTETS_MAX: Final = 200
 
 Order = FlushCache | ManageAnchors
-"""A request that the workers of all nodes carry out."""
+"""A cache flush or negative trust anchor change, applied by the workers of all nodes."""
 
 
 def row_name(order: Order) -> str:
-    """Return the name of the row for *order*."""
+    """Return the name of the hidden setting that stores a flush or negative trust anchor."""
     subject = order.name
     if len(subject) > SUBJECT_OCTETS_MAX:
         subject = sha256(subject.encode()).hexdigest()
@@ -36,15 +36,15 @@ def row_name(order: Order) -> str:
 
 
 def row_value(order: Order) -> str | None:
-    """Return the value of the row for *order*; None if the row is to be deleted."""
+    """Serialize *order* as a setting's value; None (delete the setting) for an anchor removal."""
     if order.what == "remove":
         return None
     return json.dumps(msgspec.to_builtins(order), separators=(",", ":"))
 
 
 def orders_in(rows: Iterable[tuple[str, str]]) -> dict[str, Order]:
-    """Return the orders among all settings, by the names of their rows.  Malformed ones, for
-    example from a forged backup, are left out."""
+    """Return the cache flushes and negative trust anchors in the settings *rows*, by setting name.
+    Malformed entries, for example from a forged backup, are skipped."""
     orders: dict[str, Order] = {}
     for name, value in rows:
         if name.startswith(ORDERS):
@@ -76,8 +76,8 @@ def find_outdated(orders: Mapping[str, Order], now_ms: int) -> Iterator[str]:
 
 
 def find_news(before: Mapping[str, Order], after: Mapping[str, Order]) -> Iterator[Order]:
-    """Yield the requests that workers must carry out when the orders change from *before* to
-    *after*."""
+    """Compare two versions of the stored cache flushes and negative trust anchors, and yield the
+    requests that bring the workers from *before* to *after*."""
     for name, order in after.items():
         if before.get(name) != order:
             yield order

@@ -40,8 +40,8 @@ class ResolverOrders:
         """Called when `flushed_ms` has changed, before the flush is sent to the workers."""
 
     async def give(self, actor: Actor, order: Order) -> tuple[Replies, str]:
-        """Apply *order* locally and replicate it. Return the local workers' replies, and the reason
-        if replication failed ('' otherwise)."""
+        """Apply a cache flush or negative trust anchor change locally, and replicate it. Return the
+        local workers' replies, and the reason if replication failed ('' otherwise)."""
         if isinstance(order, FlushCache):
             now_ms = self._store.now_ms()
             order = replace(order, at_ms=now_ms)
@@ -69,8 +69,8 @@ class ResolverOrders:
         return await self._store.change(actor, Edits(edits))
 
     def follow(self, rows: Iterable[tuple[str, str]]) -> None:
-        """Send the workers any new orders in the settings *rows*. The first call sends nothing,
-        because the workers applied those orders before this process started."""
+        """Send the workers any new cache flushes and negative trust anchor changes in the settings
+        *rows*. The first call only records the current state."""
         after = orders_in(rows)
         before, self._orders = self._orders, after
         self._note_flush(max(flush_times_ms(after).values(), default=0))
@@ -79,8 +79,7 @@ class ResolverOrders:
                 self._tell(order)
 
     def greeting(self) -> list[Order]:
-        """Return the orders to send to a newly started worker: the active negative trust
-        anchors."""
+        """Return the requests that install the negative trust anchors in a newly started worker."""
         return [one for one in (self._orders or {}).values() if isinstance(one, ManageAnchors)]
 
     def _note_flush(self, at_ms: int) -> None:

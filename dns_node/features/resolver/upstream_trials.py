@@ -22,7 +22,7 @@ SERVERS_MAX: Final = 32
 
 
 class Trial(Struct, forbid_unknown_fields=True):
-    """Candidate values for the `recursion` settings of the same names."""
+    """Upstream settings to test before saving. Each field is like its namesake in `recursion`."""
 
     upstreams: list[str] = []
     upstream_tls: bool = False
@@ -41,7 +41,7 @@ class TriedServer(Struct):
 
 
 class TriedServers(Struct):
-    """The results from this *node*; other nodes may reach other servers."""
+    """The results of testing upstream servers from *node*. Results may differ on other nodes."""
 
     node: str
     servers: list[TriedServer]

@@ -38,19 +38,19 @@ def _explain(name: str, error: Exception, call: Call) -> VerbReply | None:
         return VerbReply((f"UNKNOWN {name}: no worker has replied; try again.",), UNKNOWN)
     why = error.problems[0].detail
     if isinstance(error, actions.RecursionOffError):
-        why = "recursion is off: nobody is in access.recursion."
+        why = "recursion is off: access.recursion is empty."
     return VerbReply((f"REFUSED {name}: {why}",), REFUSED)
 
 
 @verb(Verb(
     WHY_USAGE, "explain how a query is answered",
-    "Our zones or the cache, the servers that are asked, validation, policy, and what of the\n"
-    "limits it costs. With fresh, what the cache holds for the question itself is not used.\n"
+    "Shows the zone or cache used, the servers queried, validation, policy, and the use of\n"
+    "limits. With fresh, a cached answer to the query itself is ignored.\n"
     "With from= or view=, it is the answer for that client; else for one that is in no view.",
     rank=290, explain=partial(_explain, "WHY"), asks_workers=True, places="name type fresh",
 ))  # fmt: skip
 def read_why(text: str, default_ttl_s: int) -> Invocation:
-    """Read ``name [type] [fresh] [from=ADDRESS|view=NAME]``."""
+    """Parse the arguments of WHY: ``name [type] [fresh] [from=ADDRESS or view=NAME]``."""
     options = [word for word in text.split() if word.lower().startswith(("from=", "view="))]
     words = [word for word in text.split() if word not in options]
     is_fresh = len(words) > 1 and words[-1].lower() == "fresh"
@@ -111,7 +111,7 @@ def _render_flush(flushed: actions.Flushed, call: Call) -> Iterator[str]:
     places="dump|load",
 ))  # fmt: skip
 def read_cache(text: str, default_ttl_s: int) -> Invocation:
-    """Read ``[dump|load]``."""
+    """Parse the arguments of CACHE: ``dump``, ``load`` or nothing."""
     match text.lower().split():
         case []:
             return Invocation(actions.show_cache, render=_render_cache)
@@ -122,7 +122,7 @@ def read_cache(text: str, default_ttl_s: int) -> Invocation:
                 is_text_only=True,
             )
         case ["load"]:
-            line = "OK the workers take up what their files hold"
+            line = "OK the workers are loading their cache files"
             return Invocation(actions.load_cache, render=lambda *_: [line], is_text_only=True)
     raise bad_line(f"usage: {CACHE_USAGE}.")
 
@@ -135,12 +135,12 @@ def _render_cache(report: actions.CacheReport, call: Call) -> Iterator[str]:
 
 @verb(Verb(
     NTA_USAGE, "list, add or remove negative trust anchors (RFC 7646)",
-    "At and below such a name no node validates, for a day unless a time is given (7d at\n"
-    "most). For good: the configuration.",
+    "Disables DNSSEC validation at and below a name, for a day unless a time is given (7d at\n"
+    "most). For a permanent anchor, set recursion.negative_trust_anchors.",
     rank=320, explain=partial(_explain, "NTA"), asks_workers=True, places="add|remove name",
 ))  # fmt: skip
 def read_nta(text: str, default_ttl_s: int) -> Invocation:
-    """Read ``[add name [ttl] | remove name]``."""
+    """Parse the arguments of NTA: ``add name [ttl]``, ``remove name`` or nothing."""
     first, *rest = text.split() or ["list"]
     match first.lower(), rest:
         case "list", []:
@@ -164,7 +164,7 @@ def _read_validity_s(text: str) -> int:
     except BadText as error:
         raise bad_line(f"{error}.") from None
     if not 1 <= valid_s <= actions.NTA_TTL_S_MAX:
-        raise bad_line("a negative trust anchor holds for at most a week (7d).")
+        raise bad_line("a negative trust anchor can last at most a week (7d).")
     return valid_s
 
 

@@ -13,14 +13,14 @@ from dns_node.service.changes.answer import Answer
 def _read_roll_cookies(text: str, default_ttl_s: int) -> Invocation:
     words = read_words(text, 0, 1, "ROLL-COOKIES [now]")
     if words and words[0].lower() != "now":
-        raise bad_line("ROLL-COOKIES takes nothing, or the word now.")
+        raise bad_line("usage: ROLL-COOKIES [now].")
     return Invocation(body=bool(words))
 
 
 _ROLL_COOKIES = Verb(
     "ROLL-COOKIES [now]", "renew the secret for DNS cookies",
     "The new secret is used after ten minutes; the old one stays valid until its last cookie\n"
-    "expires. With now the old one ends at once, for example after a leak: clients get new\n"
+    "expires. With now the old one expires at once, for example after a leak: clients get new\n"
     "cookies.",
     rank=230, read=_read_roll_cookies, is_write=True, places="now",
 )  # fmt: skip

@@ -44,10 +44,10 @@ def parse_secrets(octets: bytes) -> tuple[TimedSecret, ...]:
     """Parse the output of `compose_secrets`; raises ValueError on other input."""
     rows = json.loads(octets)
     if not isinstance(rows, list) or len(rows) > SECRETS_MAX:
-        raise ValueError("no list of secrets")
+        raise ValueError("not a list of secrets")
     found = tuple(TimedSecret(int(a), int(b), bytes.fromhex(text)) for a, b, text in rows)
     if any(len(one.secret) != SECRET_SIZE_OCTETS for one in found):
-        raise ValueError("a secret of another size")
+        raise ValueError("a secret has the wrong size")
     return found
 
 
@@ -132,7 +132,7 @@ class CookieSecretKeeper:
 
     async def _step(self) -> bool:
         """Make one attempt; return whether the secrets are usable and up to date."""
-        sealed, key = self._look()
+        sealed, key = self._read_sealed()
         if key is None:
             return False
         is_open = sealed is not None and self._open(sealed)
@@ -143,7 +143,7 @@ class CookieSecretKeeper:
             return isinstance(answer, Done)
         return is_open
 
-    def _look(self) -> tuple[str | None, bytes | None]:
+    def _read_sealed(self) -> tuple[str | None, bytes | None]:
         """Return the sealed secrets from the store, and the sealing key if this node has it."""
         with self._store.snapshot() as snapshot:
             sealed, keyring = snapshot.secret(NAME), snapshot.keyring()
@@ -165,7 +165,7 @@ class CookieSecretKeeper:
 
     async def roll(self, is_at_once: bool) -> Answer:
         """Start a rollover; with *is_at_once*, also revoke all older secrets immediately."""
-        sealed, key = self._look()
+        sealed, key = self._read_sealed()
         if key is None or (sealed is not None and not self._open(sealed)):
             why = "this node can't read the secrets in force yet; try again, or on another node"
             return Refused.because(Code.CONFLICT, why)
@@ -181,7 +181,7 @@ class CookieSecretKeeper:
         following = rolled(secrets, self._now_s(), os.urandom(SECRET_SIZE_OCTETS), is_at_once)
         if following is None:
             return Refused.because(
-                Code.CONFLICT, "a roll-over is under way; `now` does not wait for it"
+                Code.CONFLICT, "a roll-over is under way; add `now` to replace the secret anyway"
             )
         fresh = seal(compose_secrets(following), NAME, key, os.urandom(NONCE_SIZE_OCTETS))
         edits = Edits((PutSecret(NAME, fresh),), (SecretIs(NAME, sealed),))

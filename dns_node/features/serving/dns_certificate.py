@@ -59,7 +59,7 @@ def evaluate(certificate: x509.Certificate, name: str | None, now: datetime) -> 
     """Return why clients refuse *certificate* for *name*, or soon will; '' if they don't."""
     end = certificate.not_valid_after_utc
     if end - now < WARNING:
-        return f"the certificate for encrypted DNS ends on {end:%Y-%m-%d}. Renew it."
+        return f"the certificate for encrypted DNS expires on {end:%Y-%m-%d}. Renew it."
     try:
         found = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
         names = found.get_values_for_type(x509.DNSName)

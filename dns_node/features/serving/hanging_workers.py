@@ -51,7 +51,7 @@ class HangingWorkers:
             if worker is not None and now_s - since_s > PINNED_S_MAX:
                 self._replace(worker, f"it has pinned a revision for {now_s - since_s:.0f} s")
 
-    def _may_hear_news(self) -> bool:
+    def _needs_silence_check(self) -> bool:
         is_mute = self._member.is_mute(self._api.node_id)
         return self._workers.has_open_pings() or self._has_worker_alarm() or is_mute
 
@@ -59,7 +59,7 @@ class HangingWorkers:
         return self._api.alarms.is_on(HANGING) or self._api.alarms.is_on("workers")
 
     # Declared before the ping task, so that it stays idle if the workers answer promptly.
-    @task("listening to the workers", interval_s=1.0, has_work=_may_hear_news)
+    @task("listening to the workers", interval_s=1.0, has_work=_needs_silence_check)
     def check_silence(self) -> None:
         """Raise an alarm if workers have not answered a ping for several seconds, and notify the
         other members if no worker responds."""

@@ -63,29 +63,29 @@ class NoticeLog:
         self._rings, self._prefixes, self._say = rings, prefixes, say
         # Notices from before this process started were logged then, or are outdated.
         self._seen = [rings.notices(worker, 0)[0] for worker in range(rings.workers)]
-        self._said: set[Notice] = set()
-        self._unsaid = 0
+        self._logged: set[Notice] = set()
+        self._suppressed = 0
         self._window_end_s = 0.0
 
     def step(self, now_s: float) -> None:
         """Log new notices; *now_s* must be monotonic."""
         if now_s >= self._window_end_s:
-            if self._unsaid:
-                self._say(f"limits: {self._unsaid} more since then; STATUS has the counts")
-            self._said.clear()
-            self._unsaid, self._window_end_s = 0, now_s + WINDOW_S
+            if self._suppressed:
+                self._say(f"limits: {self._suppressed} more since then; STATUS has the counts")
+            self._logged.clear()
+            self._suppressed, self._window_end_s = 0, now_s + WINDOW_S
         for worker, since in enumerate(self._seen):
             last, notices = self._rings.notices(worker, since)
             self._seen[worker] = last
-            self._unsaid += last - since - len(notices)
+            self._suppressed += last - since - len(notices)
             for notice in notices:
-                self._tell(notice)
+                self._log_notice(notice)
 
-    def _tell(self, notice: Notice) -> None:
-        if notice in self._said:
+    def _log_notice(self, notice: Notice) -> None:
+        if notice in self._logged:
             return  # Reported by several workers, or limited again in this window.
-        if len(self._said) >= LINES_MAX:
-            self._unsaid += 1
+        if len(self._logged) >= LINES_MAX:
+            self._suppressed += 1
             return
-        self._said.add(notice)
+        self._logged.add(notice)
         self._say(notice_text(notice, *self._prefixes()))

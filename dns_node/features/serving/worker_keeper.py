@@ -56,7 +56,7 @@ class WorkerKeeper:
         return f"takes a restart: {number} workers; until then, {self._workers.room} run"
 
     def replace(self, worker: int, why: str) -> None:
-        """Have a worker killed and started again."""
+        """Ask the supervisor to kill and restart a worker."""
         self._supervisor.send({"replace": worker, "why": why})
 
     @alarm_check(may_begin=lambda self: self._workers.absent() or self._workers.unapplied)
@@ -71,7 +71,7 @@ class WorkerKeeper:
         names = "; ".join(self._workers.unapplied)
         return AlarmText.with_hints(
             f"the workers fail to apply these settings: {names}. All others are in force. The log "
-            "has the reason; undo the last change of them",
+            "has the reason; undo the last change to them",
             console="(HISTORY).",
         )
 

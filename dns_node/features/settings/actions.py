@@ -63,8 +63,8 @@ class NewValue(Struct, forbid_unknown_fields=True):
 
 @dataclass(frozen=True, slots=True)
 class Selection:
-    """The setting *name*.  Without a name: all settings, or with *is_changed_only* those that were
-    changed."""
+    """Selects the settings to list: the one called *name*, or all if *name* is None.
+    *is_changed_only* omits settings that have their default value."""
 
     name: str | None = None
     is_changed_only: bool = False

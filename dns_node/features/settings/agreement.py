@@ -60,7 +60,7 @@ def describe_differences(
 
 
 class SettingsAgreement:
-    """Compares the checksums of this node with those of its peers."""
+    """Detects settings that must match on all members but differ, by comparing checksums."""
 
     def __init__(self, api: NodeApi, member: LocalMember):
         self._api, self._member = api, member
@@ -83,7 +83,7 @@ class SettingsAgreement:
 
     @alarm_check(may_begin=lambda self: self.has_news)
     def problems(self) -> dict[str, str]:
-        """Return the alarms by subject."""
+        """Return an alarm, by subject, for each locally configured key that differs on a peer."""
         if not self._configured:
             return {}
         peers = self._member.links.peers()
@@ -93,6 +93,5 @@ class SettingsAgreement:
 
     @property
     def has_news(self) -> bool:
-        """Whether there are `problems`.  A peer's hello message can cause one without any change to
-        the store."""
+        """Whether a setting differs from a peer's, which can happen without a store change."""
         return bool(self.problems())

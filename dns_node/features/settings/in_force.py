@@ -87,7 +87,7 @@ class SettingsKeeper:
         try:
             save_file(Path(before.node.data_dir) / FILE_NAME, compose_copy(shared))
         except DnsNodeError as error:
-            _log.warning("after a restart, older settings hold for a moment: %s", error)
+            _log.warning("after a restart, older settings will apply briefly: %s", error)
         left = self._apply(with_shared(before, shared))
         for change in plan(before.settings, self._api.launch.settings, before.node.id).live:
             _log.info("set for the cluster: %s", change)
@@ -137,7 +137,7 @@ class SettingsKeeper:
             if warning not in self._warnings:
                 _log.warning("%s", printable(str(warning)))
         self._warnings = found
-        self._api.alarms.note("ineffective settings", text, "all settings have their effect")
+        self._api.alarms.note("ineffective settings", text, "all settings are effective")
 
     def _apply(self, launch: Launch) -> str:
         """Apply the settings of *launch*.  Return a message about those that need a restart, or

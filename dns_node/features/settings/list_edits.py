@@ -27,7 +27,7 @@ _EDIT: Final = re.compile(r"(add|remove)(?:\s+(.+))?", re.DOTALL | re.IGNORECASE
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class EditList:
-    """Add *items* to the list *name*, or remove them; its other items stay."""
+    """An edit that adds *items* to the list setting *name*, or removes them from it."""
 
     name: str
     items: tuple[Any, ...]
@@ -61,7 +61,7 @@ def read_view_edit(path: str, text: str) -> EditView:
     view_name, _, key = path.lower().removeprefix(f"{VIEWS}.").partition(".")
     if key not in _SHAPES:
         hint = f"Write views.NAME.KEY, with one of: {', '.join(_SHAPES)}."
-        raise bad_line(f"{path[:80]} is no key of a view.", hint)
+        raise bad_line(f"{path[:80]} is not a key of a view.", hint)
     if text.lower() == "default":
         return EditView(view_name, key, None)
     edit = read_list_edit(key, _SHAPES[key], text)
@@ -72,14 +72,14 @@ def edit_list(items: Sequence[Any], edit: EditList) -> list[Any]:
     """Return *items* after *edit*.  Raises InputError if an item to remove is not in the list."""
     if not edit.is_added:
         edit = dataclasses.replace(edit, items=tuple(_entry(items, each) for each in edit.items))
-    known = {_plain(item) for item in items}
-    unknown = [item for item in edit.items if _plain(item) not in known]
+    known = {_normalized(item) for item in items}
+    unknown = [item for item in edit.items if _normalized(item) not in known]
     if edit.is_added:
         return [*items, *unknown]
     if unknown:
-        raise bad_line(f"It has no item {shown_json(unknown[0])}.")
-    gone = {_plain(item) for item in edit.items}
-    return [item for item in items if _plain(item) not in gone]
+        raise bad_line(f"The list has no item {shown_json(unknown[0])}.")
+    gone = {_normalized(item) for item in edit.items}
+    return [item for item in items if _normalized(item) not in gone]
 
 
 def _entry(items: Sequence[Any], wanted: Any) -> Any:
@@ -88,7 +88,9 @@ def _entry(items: Sequence[Any], wanted: Any) -> Any:
         item
         for item in items
         if isinstance(item, dict)
-        and any(_plain(item[key]) == _plain(wanted) for key in _NAMING_KEYS if key in item)
+        and any(
+            _normalized(item[key]) == _normalized(wanted) for key in _NAMING_KEYS if key in item
+        )
     ]
     return named[0] if len(named) == 1 else wanted
 
@@ -150,7 +152,7 @@ def _placed(views: list[Any], number: int) -> Edited:
     return [*views[:place], views[number], *views[place:number], *views[number + 1 :]], [note]
 
 
-def _plain(item: Any) -> str:
+def _normalized(item: Any) -> str:
     """Return a normalized form of *item* for comparison, so that different spellings of a name are
     equal."""
     if not isinstance(item, str) or "/" in item:

@@ -35,7 +35,7 @@ class SettingInForce(Struct):
 
 
 class SettingTopic(Struct):
-    """A group of settings that relate to one task."""
+    """A titled group of related settings."""
 
     title: str
     settings: list[SettingInForce]

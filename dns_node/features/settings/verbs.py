@@ -40,7 +40,7 @@ def is_guarded(text: str) -> bool:
     "Without a name it lists those that were changed. That is also an export: give its\n"
     "lines to the console of this or another cluster. Nearly all keys of the configuration\n"
     "that change live can be set, and apply on every node at once; HISTORY shows it, UNDO\n"
-    "reverses it. On a node whose file has the key, the file counts. A change of views\n"
+    "reverses it. On a node whose file has the key, the file wins. A change of views\n"
     "that makes a private zone public, or moves a key that may update, needs force.\n"
     "For one view: SETTINGS views remove NAME, or SETTINGS views.NAME.KEY and a value.",
     rank=360, is_write=True, options=(*NAMES, FORCE), may_force=is_guarded, is_collected=True,
@@ -57,7 +57,7 @@ def read_settings(text: str, default_ttl_s: int) -> Invocation:
         return _show(actions.Selection(is_changed_only=not text))
     match = _LINE.fullmatch(text)
     if match is None:
-        raise bad_line(f"it is written: {USAGE}.")
+        raise bad_line(f"usage: {USAGE}.")
     is_of_view = match[1].lower().startswith(f"{VIEWS}.")
     setting = find_setting(VIEWS if is_of_view else match[1])
     if not match[2]:
@@ -101,7 +101,7 @@ def _render_change(answer: Answer, call: Call) -> VerbReply:
     reply = reply_to(answer, f"setting {name}", options_of(call))
     if reply.exit_status != DONE or not is_in_file(call.api.settings, name):
         return reply
-    what = f"warning: the configuration file of this node has {name} too, and counts here"
+    what = f"warning: the configuration file of this node has {name} too, and takes precedence here"
     return replace(reply, lines=(what, *reply.lines))
 
 
@@ -111,7 +111,7 @@ def _lines(state: SettingState) -> Iterator[str]:
     yield f"# {setting.document}"
     yield f"# Expected: {setting.shape.expected}. Default: {default}."
     if state.is_in_file:
-        yield "# This node's configuration file has the key too, and counts here."
+        yield "# This node's configuration file has the key too, and takes precedence here."
     yield _line(state)
 
 

@@ -21,8 +21,10 @@ NOT_CONNECTED = "the node that was asked is not connected to it"
 
 
 class Figures(Struct):
-    """*counters* are totals since the workers started. *rates* (per second), latencies and CPU
-    usage cover the last ten seconds; 100 percent is one core."""
+    """The statistics of one node or of the whole cluster.
+
+    *counters* are totals since the workers started. *rates* (per second), latencies and CPU usage
+    cover the last ten seconds; 100 percent is one core."""
 
     counters: dict[str, int]
     rates: dict[str, float]
@@ -82,7 +84,7 @@ class AlarmList(Struct):
 
 
 class StatisticsActions:
-    """Collects the figures of all members."""
+    """API actions that collect statistics from all members."""
 
     def __init__(self, readings: MemberReadings, traffic: TrafficStatistics):
         self._readings = readings

@@ -98,7 +98,7 @@ class MemberStatistics(Generic[_Found]):
 
 
 class MemberReadings:
-    """Exchanges `Readings` with the other members. Some fields are supplied by *features*."""
+    """Exchanges current statistics with the other members. *features* supply some of the fields."""
 
     def __init__(self, reactor: Any, member: LocalMember, own: OwnStatistics, features: Features):
         self._own, self._reported = own, ReportedFields(features, Readings)

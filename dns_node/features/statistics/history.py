@@ -75,7 +75,7 @@ class Top(Struct):
     took_us: _Numbers = {}
 
     def without_names(self) -> "Top":
-        """Return only the figures of upstream servers."""
+        """Return a copy with the upstream server statistics only, without clients or names."""
         return Top(asked=self.asked, answered=self.answered, took_us=self.took_us)
 
 
@@ -149,7 +149,7 @@ class Ranked(Struct):
         return has_changed
 
     def forget_names(self) -> None:
-        """Drop all clients and names."""
+        """Erase client addresses and query names from all top lists."""
         for tops in self.tops.values():
             _change(tops, Top.without_names)
 

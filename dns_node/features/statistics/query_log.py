@@ -1,4 +1,4 @@
-"""Requests about the queries that clients send."""
+"""The API action that samples live DNS queries or searches the query log."""
 
 import ipaddress
 from datetime import datetime
@@ -97,7 +97,7 @@ async def _search(call: Call, search: Search) -> Queries:
     # Like the caches, the log files reveal past client queries, so the same right applies.
     call.require(Need("resolver"))
     path = call.api.settings.logging.query_log
-    hint = "To look back in time, set logging.query_log to a file in its configuration."
+    hint = "To search past queries, set logging.query_log to a file in its configuration."
     if not path:
         raise ActionError.of(Code.CONFLICT, f"Node {search.node} keeps no past queries.", hint)
     try:

@@ -64,7 +64,7 @@ class Readings(Struct, frozen=True):
     """Alarms about tasks that this node performs for the whole cluster, by subject."""
 
     summaries: Annotated[dict[_Subject, _Text], Meta(max_length=64)] = {}
-    """The summaries of these alarms; older releases send none."""
+    """The texts of `alarms` without console commands, by subject. Older releases send none."""
 
     def latency_us(self, quantile: float) -> int | None:
         """Return the given *quantile* of the recent reply latencies; None if there were no
@@ -132,7 +132,7 @@ class _Sample(Struct, frozen=True):
     at_s: float
     counters: Mapping[str, int]
     cpu_s: Mapping[int, float | None]
-    """By process id."""
+    """CPU time used, by process id."""
 
 
 class OwnStatistics:

@@ -73,7 +73,7 @@ class Recorder:
         self._keeps_names = is_on
 
     def is_due(self) -> bool:
-        """Return whether it is time to `record`."""
+        """Return whether `RECORD_S` seconds have passed since the last call of `record`."""
         return self._steady_s() - self._ranked_s >= RECORD_S
 
     async def record(self, *, is_answering: bool = True) -> None:
@@ -84,11 +84,11 @@ class Recorder:
         self._count(is_answering=is_answering)
         tops = []
         queries = self._before["queries_udp"] + self._before["queries_tcp"]
-        if self._keeps_names and self._has_moved("top", queries):
+        if self._keeps_names and self._has_changed("top", queries):
             replies = await self._ask(TakeTop())
             tops += [msgspec.convert(reply, Top) for reply in replies.values()]
         is_time = self._ranked_s - self._servers_s >= SERVERS_S
-        if is_time and self._has_moved("upstreams", self._before["upstream_queries"]):
+        if is_time and self._has_changed("upstreams", self._before["upstream_queries"]):
             self._servers_s = self._ranked_s
             tops.append(self._compare_servers(await self._ask(ListUpstreams())))
         top = add_tops(tops, GROWING_ENTRIES)
@@ -96,7 +96,7 @@ class Recorder:
         top = top if self._keeps_names else top.without_names()
         self._has_new_top |= self._ranked.add(self._now_s(), top)
 
-    def _has_moved(self, verb: str, number: int) -> bool:
+    def _has_changed(self, verb: str, number: int) -> bool:
         before, self._asked_at[verb] = self._asked_at[verb], number
         return number != before
 
@@ -141,13 +141,13 @@ class Recorder:
         return make_report(self._counted, self._ranked, span, now_s, has_names=has_names)
 
     def is_save_due(self) -> bool:
-        """Return whether it is time to `prepare_save`."""
+        """Return whether the traffic history is due to be saved to disk."""
         wait_s = SAVE_S if self._has_traffic or self._has_new_top else IDLE_SAVE_S
         return self._steady_s() - self._saved_s >= wait_s
 
     def prepare_save(self) -> Callable[[], None]:
-        """Return a function that writes the history as it is now, in any thread.  If it raises,
-        call `note_unsaved`."""
+        """Serialize the history, and return a function that writes it to disk from any thread. If
+        that function raises, call `note_unsaved`."""
         contents = compose_files(self._counted, self._ranked if self._has_new_top else None)
         write = partial(self._files.write, contents, is_forgetting=self._is_forgetting)
         self._has_traffic = self._has_new_top = self._is_forgetting = False

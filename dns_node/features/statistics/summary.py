@@ -1,4 +1,4 @@
-"""Merges the reports of several nodes into one point per step, a total, and top lists."""
+"""Merges the traffic histories of several nodes into one time series, totals and top lists."""
 
 from collections import Counter
 from collections.abc import Mapping
@@ -22,8 +22,8 @@ from dns_node.features.statistics.history import (
 SHOWN: Final = 10
 """Number of entries shown in each top list."""
 UNSEEN_S_MAX: Final = 30
-"""A node counts as absent from a step if it missed more than this. The margin is needed because a
-node's latest figures are always a few seconds old."""
+"""A node is reported as missing from a time step if it lacks more than this many seconds of data.
+The margin is needed because a node's latest figures are always a few seconds old."""
 UNANSWERED_MS: Final = 1000
 """When servers are ranked, a query without an answer counts as having taken this long."""
 

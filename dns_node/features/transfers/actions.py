@@ -87,7 +87,7 @@ def _explain_retransfer(error: Exception, call: Call) -> VerbReply | None:
 
 _RETRANSFER: Verb = Verb(
     "RETRANSFER zone", "copy a zone from its primary server again",
-    "Also if the serial there is lower than the one here.",
+    "Works even if the primary's serial is lower than the local one.",
     rank=160, read=_read_retransfer, render=_render_retransfer, explain=_explain_retransfer,
     is_write=True, places="zone",
 )  # fmt: skip

@@ -60,7 +60,8 @@ def find_edits(
 
 
 class CatalogUpdater:
-    """Keeps the catalog zone equal to the list of zones, while this node leads."""
+    """Background task on the leader that keeps the catalog zone in sync with the cluster's
+    zones."""
 
     def __init__(self, api: NodeApi, is_leading: Callable[[], bool]):
         self._api, self._is_leading = api, is_leading
@@ -89,16 +90,16 @@ class CatalogUpdater:
                 return
         self._seen, self._is_busy = (wanted, revision), True
         hidden = frozenset(parse_name(one.zone) for one in settings.secondaries if one.is_list)
-        ensureDeferred(self._keep(parse_name(settings.catalog), hidden)).addBoth(self._kept)
+        ensureDeferred(self._update(parse_name(settings.catalog), hidden)).addBoth(self._on_updated)
 
-    def _kept(self, result: Any) -> None:
+    def _on_updated(self, result: Any) -> None:
         self._is_busy = False
         error = result.value if isinstance(result, Failure) else None
         if error is not None or result:
             self._seen = None  # There is more to do.
         self._api.alarms.note_task("keeping the catalog zone", error)
 
-    async def _keep(self, catalog: WireName, hidden: frozenset[WireName]) -> bool:
+    async def _update(self, catalog: WireName, hidden: frozenset[WireName]) -> bool:
         """Update *catalog* to list all zones except the *hidden* ones, creating it if necessary.
         Return True if the edits did not fit into one change, so that another call is needed."""
         members, slices = [], Slices()

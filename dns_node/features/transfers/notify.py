@@ -16,8 +16,7 @@ from dns_node.transfers.secondary_state import SERVERS_SHOWN, SecondaryState, de
 
 
 class NotifiedServers:
-    """Supplies the NOTIFY targets to the leader's exchange process, and stores their reported
-    states."""
+    """Tells the helper process which secondary servers to NOTIFY, and stores their states."""
 
     def __init__(self, api: NodeApi, member: LocalMember):
         self._api, self._member = api, member

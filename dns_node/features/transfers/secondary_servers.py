@@ -18,7 +18,7 @@ class SecondaryList(Struct):
 
 
 class SecondaryServerActions:
-    """Shows the secondary servers, whichever node notifies them."""
+    """The API action that lists secondary servers and how up to date they are."""
 
     def __init__(self, servers: NotifiedServers, readings: MemberReadings):
         self._servers = servers

@@ -90,7 +90,8 @@ class CopyLog:
         return answer
 
     async def give(self, zones: dict[WireName, tuple[Secondary, Owner]]) -> None:
-        """Reassign *zones*, each mapped to (old owner, new owner). Raises StoreError on failure."""
+        """Change which source (settings, catalog or none) manages *zones*, given as {apex: (old
+        owner, new owner)}. Raises StoreError on failure."""
         await self._together(zones, lambda apex, new: (hand_over(apex, new),))
 
     async def remove(self, zones: dict[WireName, tuple[Secondary, Owner]]) -> None:

@@ -36,7 +36,7 @@ TLS_PORT: Final = 853
 LABELS_SCHEMA: Final = 2
 """The first store schema in which a secondary zone's owner records its member label in the catalog.
 Earlier releases refuse to update a zone that has such a label."""
-AGAIN_S: Final = 5.0
+RECHECK_S: Final = 5.0
 """Interval for comparing catalogs with the store while zones are being created or deleted."""
 NAMES_MAX: Final = 20
 _MARK: Final = SECONDARY.encode()
@@ -133,11 +133,11 @@ class CopyLists:
         self._revision, self._next_s = 0, 0.0
         self._ignored: set[tuple[WireName, WireName]] = set()
         self.listed: tuple[ListedCopy, ...] | None = None
-        """The zones to transfer; None until the first review has finished."""
+        """The secondary zones to transfer; None until the list has been computed once."""
         self.problems: dict[str, str] = {}
 
     def look(self, *, is_leading: bool) -> None:
-        """Recompute the list if the settings or catalogs have changed."""
+        """Recompute the list of secondary zones if the settings or catalogs have changed."""
         settings = self._api.settings
         secondaries, percent = settings.transfers.secondaries, settings.limits.mass_delete_percent
         with self._api.store.snapshot() as snapshot:
@@ -151,7 +151,7 @@ class CopyLists:
                 # dropped.
                 if not has_same_zones(snapshot, self._revision, snapshot.revision()):
                     self._seen = None
-                self._revision, self._next_s = snapshot.revision(), now_s + AGAIN_S
+                self._revision, self._next_s = snapshot.revision(), now_s + RECHECK_S
         is_quiet = bool(self._api.find_silence())
         seen = secondaries, percent, catalogs, is_leading, is_quiet, schema
         if seen != self._seen and not self._is_busy:
@@ -190,19 +190,19 @@ class CopyLists:
             for name, why in problems.items()
         } | {
             f"catalog {name}": (
-                f"the catalog {name} has removed zones or changed their labels: {why}. They stay; "
-                "if it is right, raise limits.mass_delete_percent for a moment."
+                f"the catalog {name} has removed zones or changed their labels: {why}. The zones "
+                "are kept; if this is intended, raise limits.mass_delete_percent temporarily."
             )
             for name, why in found.problems.items()
         }
         try:
             if is_leading:
-                await self._carry_out(found)
+                await self._apply_plan(found)
         finally:
             # Publish the list last; an earlier refresh check would see the zones' former owners.
             self.listed = tuple(_listed(*each, entries) for each in found.listed.items())
 
-    async def _carry_out(self, found: CopyPlan) -> None:
+    async def _apply_plan(self, found: CopyPlan) -> None:
         """Reassign and remove zones as planned; raises StoreError on failure."""
         ignored, self._ignored = found.ignored - self._ignored, found.ignored
         for catalog in {catalog for _, catalog in ignored}:

@@ -25,7 +25,7 @@ ITEMS_NAMED = 20
 
 
 class DifferingZone(Struct):
-    """A zone in which the view has differences, and the number of *names* that differ."""
+    """A zone in which a view overrides or hides records, and the number of *names* affected."""
 
     name: str
     names: int
@@ -57,14 +57,15 @@ class Views(Struct):
 
 
 class ClearQuery(ChangeOptions, kw_only=True):
-    """The *zone* from which to remove the view's differences; all zones if omitted."""
+    """Parameters for deleting a view's records. *zone* limits the deletion to one zone."""
 
     zone: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class ViewList(Result):
-    """All views, and the part of them that the account may see."""
+    """The result of listing views: *summaries* of all views for the console, and the API
+    representation of those *visible* to the account."""
 
     summaries: Sequence[ViewSummary]
     visible: Views
@@ -76,7 +77,7 @@ class ViewList(Result):
 
 def _render_views(found: ViewList, call: Call) -> list[str]:
     lines = [line for summary in found.summaries for line in _view_lines(summary)]
-    return lines or ["no views; the setting views names them"]
+    return lines or ["no views; define them in the setting views"]
 
 
 def _view_lines(summary: ViewSummary) -> Iterator[str]:

@@ -57,8 +57,8 @@ async def clear_view(
         if not differing and not notes:
             check_view(find_sections(snapshot, settings), view_name)
         edits = empty_view(snapshot, differing if apex is None else [apex], view_name)
-        room = max(0, EDITS_MAX - len(edits.operations))
-        return replace(edits, operations=(*edits.operations, *map(DeleteKey, notes[:room])))
+        edits_left = max(0, EDITS_MAX - len(edits.operations))
+        return replace(edits, operations=(*edits.operations, *map(DeleteKey, notes[:edits_left])))
 
     return await _change(store, actor, options, apex, plan)
 

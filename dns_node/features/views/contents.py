@@ -115,6 +115,6 @@ def _find_own(snapshot: ZoneSnapshot, header: ZoneHeader, view_name: str) -> Nod
 def _find_zone(snapshot: ZoneSnapshot, apex: WireName) -> ZoneHeader:
     header = snapshot.zone(apex)
     if header is None:
-        what = f"there is no zone {name_text(apex)}, and a view only differs from one."
+        what = f"there is no zone {name_text(apex)} to hold the view's records."
         raise InputError([Problem("", what, "Create the zone first.")])
     return header

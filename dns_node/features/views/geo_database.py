@@ -37,11 +37,11 @@ class GeoWatch:
 
     @alarm_check(may_begin=lambda self: self._api.settings.geo_database)
     def problems(self) -> dict[str, str]:
-        """Poll the file, and return the alarm messages by subject."""
+        """Poll the geo database file, and return its alarm text by subject."""
         return {"geo database": self.look()}
 
     def look(self) -> str:
-        """Copy the file if it has changed; return the text of an alarm, '' for none."""
+        """Copy the geo database if its file has changed. Return an alarm text, or '' for none."""
         settings = self._api.settings
         if settings.geo_database is None:
             self._seen, self._tried, self._failure = None, None, ""
@@ -84,13 +84,13 @@ class GeoWatch:
 
 
 def _describe_lacking(settings: Settings, contents: GeoContents) -> str:
-    """Return the text of an alarm if a view needs codes that the database does not have."""
+    """Return an alarm text if views match countries or continents that the database lacks."""
     codes = {"countries": contents.has_countries, "continents": contents.has_continents}
     for key in (key for key, is_there in codes.items() if not is_there):
         if names := [view.name for view in settings.views if getattr(view, key)]:
             return (
-                f"the geo database {settings.geo_database} has no {key}, so these views find no "
-                f"clients by them: {', '.join(names)}. Use a database that has {key}."
+                f"the geo database {settings.geo_database} has no {key}, so these views can't "
+                f"match clients by {key}: {', '.join(names)}. Use a database that has {key}."
             )
     return ""
 

@@ -69,7 +69,7 @@ def check_views_exist(change: PendingChange) -> None:
         return
     shared = {name: value for name, value in changed_settings(operations).items() if value}
     known = [each.name for each in in_force(settings, dict(snapshot.settings()) | shared).views]
-    hint = f"There are: {', '.join(known)}." if known else "The setting views names them."
+    hint = f"There are: {', '.join(known)}." if known else "Views are defined in the setting views."
     if missing := [name for name in wanted if name not in known]:
         raise InputError([Problem("", f"there is no view {name[:80]}.", hint) for name in missing])
 
@@ -97,7 +97,7 @@ def _find_exposure(
         yield problem
     for moved in _find_moved_keys(snapshot, snapshot.setting(VIEWS), after):
         if moved.may_update:
-            hint = "Keep it there, take its right to update first, or force the change."
+            hint = "Keep it there, revoke its right to update first, or force the change."
             yield Problem(VIEWS, f"{moved.effect}.", hint)
 
 

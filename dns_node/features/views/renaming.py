@@ -33,8 +33,8 @@ from dns_node.wire.rrset import WireName
 
 @rewrite
 def move_renamed_views(change: PendingChange) -> Edits:
-    """Return the edits with the operations that move the data of the views that they rename.
-    Raises InputError if the data can't be moved."""
+    """If *change* renames views, return its edits plus the operations that move those views' data
+    to the new names. Raises InputError if the data can't be moved."""
     snapshot, edits = change.snapshot, change.edits
     names = find_renamed(snapshot, edits.operations)
     # The UNDO of a renaming has the operations already.

@@ -74,7 +74,7 @@ def _may_break_rules(snapshot: StoreSnapshot, operation: Operation) -> bool:
 def _find_new_errors(
     snapshot: StoreSnapshot, zone: ZoneChange, change: OverlayChange
 ) -> list[ZoneFinding]:
-    """Return the errors that the version of one view has after the changes, and not before."""
+    """Return the validation errors that a pending change introduces in one view of a zone."""
     assert zone.rows is not None
     overlay_id, old, limits = (
         change.overlay.zone_id,
@@ -96,7 +96,7 @@ def _find_new_errors(
 
 
 def _kind_of(finding: ZoneFinding) -> tuple[WireName, int | str]:
-    """Return what identifies an error, without the counts in the text of an exceeded limit."""
+    """Return a key for comparing errors that ignores the counts in limit violation messages."""
     is_limit = finding.is_over_limit or finding.is_oversized
     return finding.owner, int(finding.is_oversized) if is_limit else finding.text
 
@@ -169,7 +169,8 @@ class _Version:
         for above in takewhile(lambda name: is_subdomain(name, self._apex), ancestors(owner)):
             if above != owner and DNAME in self._node(above) and (own or self._own(above)):
                 text = (
-                    f"{name_text(owner)} lies below the DNAME at {name_text(above)}, where nothing "
-                    "may be (RFC 6672 section 2.4). Remove one of them, or hide it from the view."
+                    f"{name_text(owner)} lies below the DNAME at {name_text(above)}, where no "
+                    "records are allowed (RFC 6672 section 2.4). Remove one of them, or hide it "
+                    "from the view."
                 )
                 yield ZoneFinding(owner, DNAME, text)

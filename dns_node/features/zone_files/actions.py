@@ -105,7 +105,7 @@ class ZoneUploads:
         if call.query.view is not None:
             if call.is_new_only:
                 raise ActionError.of(
-                    Code.PRECONDITION_FAILED, "A view only differs from a zone that exists already."
+                    Code.PRECONDITION_FAILED, "A view's records need an existing zone."
                 )
             return await self.load_zone(call, apex, call.body, "", view_name=call.query.view)
         with only_new(call, f"The zone {name_text(apex)}", ZoneIs(apex, None)) as conditions:
@@ -138,7 +138,7 @@ def _fill_template(call: Call, apex: WireName, servers: tuple[str, ...]) -> tupl
     name = DEFAULT if name is None else name
     if name not in templates:
         what = f"There is no template {name[:80]}."
-        item = ProblemItem(what, "/template", f"Known are: {', '.join(templates)}.")
+        item = ProblemItem(what, "/template", f"Known templates: {', '.join(templates)}.")
         raise ActionError(Code.INVALID, item)
     store, may_ask = call.api.store, not is_local(apex, settings)
     own = find_own_servers(apex, templates[name], settings)

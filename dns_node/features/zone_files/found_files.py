@@ -22,11 +22,11 @@ from dns_node.features.zone_files.readings import FileReadings, Stamp
 from dns_node.features.zone_files.report import Findings
 from dns_node.native_module import find_module
 
-LOOKED_AT_AT_ONCE: Final = 2000
+SCAN_BATCH: Final = 2000
 SORTED_AT_ONCE: Final = 10_000
 
 LARGE_OCTETS: Final = 1 << 20
-"""Larger files are read after the others, the smallest first."""
+"""Files above this size are read last, in order of increasing size."""
 
 SETTLED_NS: Final = 2_000_000_000
 """The coarsest timestamp resolution of a file system. Two writes within this interval may get the
@@ -66,8 +66,7 @@ class FoundFiles:
     unchanged: dict[str, tuple[Problem, ...] | None] = field(default_factory=dict)
 
     def give_up(self, readings: FileReadings) -> None:
-        """Move the unchanged files that were not confirmed as loaded to *waiting*, with their
-        metadata from *readings*."""
+        """Queue for reading each unchanged file whose contents were not found in the store."""
         left = sorted([path for path, warnings in self.unchanged.items() if warnings is None])
         if not left:
             return
@@ -103,7 +102,7 @@ def find_files(
                 found.unchanged[path] = None
             else:
                 seen.add(path)
-                waiting.append(_wait(path, file.origin, stamp))
+                waiting.append(_waiting_file(path, file.origin, stamp))
         if not is_there:
             problem = Problem(file.file, "no such file.", "Correct zone_files, or create it.")
             findings.add_problems(file.file, problem)
@@ -119,7 +118,7 @@ def _with_large_last(files: Collection[WaitingFile]) -> deque[WaitingFile]:
     return deque((*small, *sorted(large, key=attrgetter("size_octets"))))
 
 
-def _wait(path: str, origin: str | None, stamp: Stamp) -> WaitingFile:
+def _waiting_file(path: str, origin: str | None, stamp: Stamp) -> WaitingFile:
     """Return the `WaitingFile` for *path*. Its *stamp*, the metadata used to detect changes, is
     omitted if the file was modified too recently for its timestamps to be reliable."""
     if stamp is None:
@@ -132,38 +131,38 @@ def _expand(name: str) -> Iterator[tuple[str, Status]]:
     """Yield the path and `Status` of each file that matches the absolute path or pattern *name*."""
     folder, last = os.path.split(name)
     if not is_pattern(name):
-        yield name, _look_at(name)
+        yield name, _stat(name)
     elif last == "**":
         for path in glob.iglob(name, recursive=True):
             if not is_copy(path):
-                yield os.path.abspath(path), _look_at(path)
+                yield os.path.abspath(path), _stat(path)
     else:
         folders = glob.iglob(f"{folder}/", recursive=True) if is_pattern(folder) else [folder]
         is_named = re.compile(translate(last)).match
         for each in folders:
             folder = os.path.abspath(each)
             prefix = os.path.join(folder, "")
-            for name, status in _look_into(folder, last):
+            for name, status in _scan_directory(folder, last):
                 if is_named(name) and not is_copy(name):
                     yield prefix + name, status
 
 
-def _look_into(folder: str, pattern: str) -> Iterator[tuple[str, Status]]:
+def _scan_directory(folder: str, pattern: str) -> Iterator[tuple[str, Status]]:
     """Yield the name and `Status` of the files in *folder* that match *pattern*, and possibly of
     others. Yields nothing if the folder can't be read."""
     if (native := find_module()) is not None:
         # In Python, each system call releases the GIL and then has to wait for it.
         parts = _WILDCARDS.split(os.fsencode(pattern))
         files = native.FolderFiles(folder, parts[0], parts[-1])
-        while some := files.next(LOOKED_AT_AT_ONCE):
+        while some := files.next(SCAN_BATCH):
             yield from some
         return
     with suppress(OSError), os.scandir(folder) as entries:
         for entry in entries:
-            yield entry.name, _look_at(entry)
+            yield entry.name, _stat(entry)
 
 
-def _look_at(file: str | os.DirEntry[str]) -> Status:
+def _stat(file: str | os.DirEntry[str]) -> Status:
     try:
         found = os.stat(file) if isinstance(file, str) else file.stat()
     except OSError:

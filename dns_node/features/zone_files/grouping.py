@@ -19,7 +19,7 @@ def group_zones(reads: Iterable[ReadZone]) -> Iterator[list[ReadZone]]:
     records = 0
     for read in reads:
         operation = read.plan.operation
-        if not _is_plain(read) or operation is None or len(operation.adds) > RECORDS_AT_ONCE:
+        if not _may_batch(read) or operation is None or len(operation.adds) > RECORDS_AT_ONCE:
             yield [read]
             continue
         records += len(operation.adds)
@@ -31,7 +31,7 @@ def group_zones(reads: Iterable[ReadZone]) -> Iterator[list[ReadZone]]:
         yield together
 
 
-def _is_plain(read: ReadZone) -> bool:
+def _may_batch(read: ReadZone) -> bool:
     """Return whether the zone can be batched. It must be new or already equal its file (the mode
     ``adopt``), and have no warnings, problems, preconditions or staged rows."""
     plan, operation = read.plan, read.plan.operation

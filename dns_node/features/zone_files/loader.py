@@ -61,7 +61,7 @@ FORGOTTEN_AT_ONCE = 500
 """Maximum number of zone files withdrawn in one command."""
 SLICE_OCTETS_MAX = 128 * 1024
 SLICES_AHEAD = 2
-"""Number of slices in flight, so that one is being replicated while another is being written."""
+"""Number of chunks of a large zone in flight, so that replication overlaps with disk writes."""
 
 T = TypeVar("T")
 
@@ -69,11 +69,11 @@ Propose = Callable[[Edits], Coroutine[Any, Any, Answer]]
 """Makes a change (`ReplicatedStore.change`); never raises."""
 
 Discard = Callable[[bytes], Awaitable[None]]
-"""Deletes the staged rows with the given stage id; never raises."""
+"""Deletes the chunks of a large zone already uploaded under the given id; never raises."""
 
 
 async def leave(stage: bytes) -> None:
-    """A `Discard` that does nothing; the cluster deletes abandoned staged rows after an hour."""
+    """A no-op `Discard`. The cluster deletes abandoned partial uploads after an hour anyway."""
 
 
 class Loader:
@@ -153,12 +153,12 @@ class Loader:
             left = {path: len(zones) for path, zones in found}
             self._release(path for path, zones in found if not zones)
             for together in group_zones(read for _, zones in found for read in zones):
-                places = single if len(together) == 1 else large
-                await places.acquire()
+                slots = single if len(together) == 1 else large
+                await slots.acquire()
                 await slices.rest()
-                carrying = self._carry(together, load, propose)
-                under_way.append(ensureDeferred(self._finish(carrying, together, left, places)))
-                of_many += under_way[-1:] if places is large else ()
+                importing = self._import_batch(together, load, propose)
+                under_way.append(ensureDeferred(self._finish(importing, together, left, slots)))
+                of_many += under_way[-1:] if slots is large else ()
         await gatherResults(under_way)
         if not is_asked and not self.reader.is_stopping:
             await self._withdraw(load, propose)
@@ -226,16 +226,16 @@ class Loader:
         return self._thread.run(deferToThread, function, *arguments)
 
     async def _finish(
-        self, carrying: Coroutine[Any, Any, None], together: Sequence[ReadZone],
-        left: dict[str, int], places: DeferredSemaphore,
+        self, importing: Coroutine[Any, Any, None], together: Sequence[ReadZone],
+        left: dict[str, int], slots: DeferredSemaphore,
     ) -> None:  # fmt: skip
-        """Await the proposal *carrying* for the zones in *together*, and free its slot in *places*.
+        """Await the proposal *importing* for the zones in *together*, and free its slot in *slots*.
         *left* counts the unfinished zones of each file; a file with none left is released, so that
         other loads may read it."""
         try:
-            await carrying
+            await importing
         finally:
-            places.release()
+            slots.release()
             for read in together:
                 left[read.path] -= 1
             self._release(read.path for read in together if not left[read.path])
@@ -245,13 +245,15 @@ class Loader:
         released, self._released = self._released, Deferred()
         released.callback(None)
 
-    async def _carry(self, together: Sequence[ReadZone], load: LoadRun, propose: Propose) -> None:
-        """Propose the plans in *together* as one change, or individually if that is refused."""
-        if len(together) == 1 or not await self._carry_all(together, load, propose):
+    async def _import_batch(
+        self, together: Sequence[ReadZone], load: LoadRun, propose: Propose
+    ) -> None:
+        """Propose a batch of zone imports as one change, or individually if that is refused."""
+        if len(together) == 1 or not await self._import_together(together, load, propose):
             for read in together:
-                await self._carry_one(read, load, propose)
+                await self._import_one(read, load, propose)
 
-    async def _carry_all(
+    async def _import_together(
         self, together: Sequence[ReadZone], load: LoadRun, propose: Propose
     ) -> bool:
         """Propose all plans as one change. Return False if they have to be proposed
@@ -281,7 +283,7 @@ class Loader:
                 answer = structs.replace(answer, consequences=())  # Report them once per batch.
         return True
 
-    async def _carry_one(self, read: ReadZone, load: LoadRun, propose: Propose) -> None:
+    async def _import_one(self, read: ReadZone, load: LoadRun, propose: Propose) -> None:
         """Propose one zone's plan, planning again if another node changed the zone first."""
         report, path = load.findings, read.key.path
         if len(read.contents.comments) > AT_ONCE_MAX:
@@ -303,7 +305,7 @@ class Loader:
                     read, read.plan.operation, propose, load.note_progress
                 )
                 if isinstance(answer, Refused) and answer.code is Code.NEEDS_FORCE:
-                    guarded = _guarded(read, read.plan.operation, answer.problems[0])
+                    guarded = _with_force_hint(read, read.plan.operation, answer.problems[0])
                     report.add_problems(path, guarded)
                     return
                 again = None
@@ -312,7 +314,7 @@ class Loader:
                 if again is None or (again.plan, again.conditions) == (read.plan, read.conditions):
                     if isinstance(answer, Refused):
                         report.refusal = answer
-                        report.add_problems(path, *_placed(read, answer))
+                        report.add_problems(path, *_with_path(read, answer))
                     else:
                         report.add_answer(path, answer)
                     return
@@ -330,7 +332,7 @@ class Loader:
         if not read.plan.is_staged:
             return await propose(edits)
         stage, key = secrets.token_bytes(OPERATION_ID_OCTETS), read.key
-        answer = await _send_ahead(stage, read, edits, propose, note_progress)
+        answer = await _stage_rows(stage, read, edits, propose, note_progress)
         if answer is None:
             publish = PublishRows(
                 stage, key.origin, operation.mode, read.digest, key.node, key.path,
@@ -349,7 +351,7 @@ def _comments_of(read: ReadZone) -> tuple[PutComments, ...]:
     return (PutComments(comments, read.key.origin, is_of_file=True),) if comments else ()
 
 
-def _placed(read: ReadZone, refused: Refused) -> list[Problem]:
+def _with_path(read: ReadZone, refused: Refused) -> list[Problem]:
     """Return the reasons in *refused* as problems, adding the file's path where it is missing."""
     path = read.key.path
     return [
@@ -357,7 +359,7 @@ def _placed(read: ReadZone, refused: Refused) -> list[Problem]:
     ]  # fmt: skip
 
 
-def _guarded(read: ReadZone, operation: Import, problem: Problem) -> Problem:
+def _with_force_hint(read: ReadZone, operation: Import, problem: Problem) -> Problem:
     """Return *problem*, a refusal that the option ``force`` would override, with a hint that gives
     the command to load the file with that option."""
     path = read.key.path
@@ -374,11 +376,11 @@ def _guarded(read: ReadZone, operation: Import, problem: Problem) -> Problem:
     return NeedsForce(path, problem.what, hint)
 
 
-async def _send_ahead(
+async def _stage_rows(
     stage: bytes, read: ReadZone, edits: Edits, propose: Propose, note: NoteProgress
 ) -> Answer | None:
-    """Stage the rows of *read* in slices, with the preconditions and reason of *edits*. Return the
-    first answer that is not Done, or None on success."""
+    """Replicate a large zone in chunks to the staging area *stage*, with the preconditions and
+    reason of *edits*. Return the first answer that is not Done, or None on success."""
     contents = read.contents
     is_single = not read.key.node  # Only a node's own files get a second copy for later diffs.
     slices = contents.nodes.slices(SLICE_OCTETS_MAX)

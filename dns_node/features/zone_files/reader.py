@@ -61,7 +61,7 @@ from dns_node.wire.rrtypes import NSEC, NSEC3, SOA
 from dns_node.wire.soa import soa_serial
 
 TURN_S: Final = 0.5
-TURN_FILES: Final = 1000
+BATCH_FILES: Final = 1000
 """Limits on one batch of reading, in seconds and in files. After a batch, its zones are proposed
 and other loads may read."""
 
@@ -168,7 +168,7 @@ class ZoneFileReader:
             with gc_pauses.without_collection():
                 while files and self.may_read(files[0]):
                     if files[0].path not in self._small:  # Use what was read ahead.
-                        is_over = len(found) >= TURN_FILES or time.monotonic() > end_s
+                        is_over = len(found) >= BATCH_FILES or time.monotonic() > end_s
                         if found and (self._is_for_slow or is_over):
                             break
                         if files[0].is_quick:
@@ -235,7 +235,7 @@ class ZoneFileReader:
             if small is None:
                 allowance = Allowance(self.limits, time.thread_time, is_postponed)
                 text = read_text(path, allowance)
-            cause = _find_cause(file, text) if small is None else small.cause
+            cause = _input_hash(file, text) if small is None else small.cause
             if before and cause == before.cause and self._is_loaded(path, before, load):
                 self._readings.put(path, msgspec.structs.replace(before, stamp=stamp))
                 return []
@@ -301,7 +301,7 @@ class ZoneFileReader:
         return True
 
     def plan_again(self, read: ReadZone, load: LoadRun) -> ReadZone:
-        """Return *read* with a plan for what the store holds now."""
+        """Recompute the import plan of the zone *read* against the current store."""
         self._reader.renew()
         try:
             with gc_pauses.without_collection():
@@ -325,9 +325,9 @@ class ZoneFileReader:
         if load.sending is not None:
             key = SourceKey("", compose_owner(load.sending.owner), contents.origin)
             if self._is_outdated(load.sending, contents, digest):
-                what = "a later version of the zone arrived meanwhile; this one was not taken."
+                what = "a later version of the zone arrived meanwhile; this one was discarded."
                 return ReadZone(path, key, contents, digest, ImportPlan(None, Problem("", what)))
-        elif problem := self._find_owner(key, load):
+        elif problem := self._check_owner(key, load):
             return ReadZone(path, key, contents, digest, ImportPlan(None, problem))
         is_listed = load.listing.covers(path)
         is_undone = self._reader.source(key) is not None and self._is_undone(key, digest)
@@ -336,7 +336,7 @@ class ZoneFileReader:
             is_asked=load.is_asked, is_listed=is_listed, is_undone=is_undone,
             may_stage=load.may_stage,
         )  # fmt: skip
-        is_noted = not load.is_asked and self._has_come_already(key, digest, plan.operation)
+        is_noted = not load.is_asked and self._is_already_applied(key, digest, plan.operation)
         loss = NO_LOSS
         is_list = load.sending is not None and load.sending.owner == BlockList()
         if is_list:
@@ -351,10 +351,10 @@ class ZoneFileReader:
             )
             plan = msgspec.structs.replace(plan, operation=operation)
         is_tied = plan.is_tied or load.sending is not None
-        conditions = (self._as_it_is(key.origin),) if is_tied else ()
+        conditions = (self._unchanged_condition(key.origin),) if is_tied else ()
         return ReadZone(path, key, contents, digest, plan, loss, conditions)
 
-    def _find_owner(self, key: SourceKey, load: LoadRun) -> Problem | None:
+    def _check_owner(self, key: SourceKey, load: LoadRun) -> Problem | None:
         """Return a problem if the file's zone has another owner and may not be replaced, else
         None."""
         zone = self._reader.zone(key.origin)
@@ -364,11 +364,11 @@ class ZoneFileReader:
         if is_secondary(zone):
             hint = "To make it a zone of this cluster, take it out of that list first."
             return Problem(key.path, what, hint)
-        how = "add force" if load.mode else f"say LOAD {key.path} replace force"
+        how = "add force" if load.mode else f"run LOAD {key.path} replace force"
         hint = f"To take it over, {how}, or DROP {name_text(key.origin)} first."
         return None if load.is_forced else NeedsForce(key.path, what, hint)
 
-    def _as_it_is(self, apex: WireName) -> ZoneIs:
+    def _unchanged_condition(self, apex: WireName) -> ZoneIs:
         """Return the precondition that the zone at *apex* still has its current id and serial, or
         still does not exist."""
         zone = self._reader.zone(apex)
@@ -389,7 +389,7 @@ class ZoneFileReader:
         found = [each for each in self._same_file(key) if digest in (each.digest, each.undone)]
         return bool(found) and max(found, key=attrgetter("revision")).undone == digest
 
-    def _has_come_already(self, key: SourceKey, digest: bytes, change: Import | None) -> bool:
+    def _is_already_applied(self, key: SourceKey, digest: bytes, change: Import | None) -> bool:
         """Return whether another node has already applied *change* by loading the same contents
         from the same path. Applying it again would revert later changes to the zone."""
         known = self._reader.source(key)
@@ -440,7 +440,7 @@ def _count_records(rrsets: Iterable[RRset]) -> int:
     return sum(len(rrset.rdatas) for rrset in rrsets if rrset.rrtype not in (NSEC, NSEC3))
 
 
-def _find_cause(file: WaitingFile, text: str) -> bytes:
+def _input_hash(file: WaitingFile, text: str) -> bytes:
     """Return a hash of the inputs that determine the contents of *file*: its origin and its *text*.
     Returns b'' if it uses $INCLUDE, because the included files may change."""
     at = text.find("$")

@@ -21,7 +21,7 @@ FILE_NAME: Final = "zone-files-read"
 _HEAD_OCTETS: Final = 8
 """A block begins with its size and its CRC-32, of four octets each."""
 _BLOCK_READINGS: Final = 500
-"""Number of readings per block. Encoding a block takes less than a millisecond."""
+"""Number of cache entries per block of the file. Encoding a block takes under a millisecond."""
 _WASTE_MAX: Final = 1000
 """The cache file is compacted when its outdated entries outnumber the current ones by this many."""
 
@@ -63,14 +63,15 @@ class FileReadings:
         self._lock = threading.Lock()
 
     def get(self, path: str) -> FileReading | None:
-        """Return the cached reading of the file at *path*, or None."""
+        """Return the cached result of parsing the zone file at *path*, or None."""
         if not self._is_read:
             self._read()
         octets = self._known.get(path)
         return None if octets is None else _decoder.decode(octets)
 
     def is_of(self, path: str, stamp: Stamp) -> bool:
-        """Return whether the cached reading of *path* exists and has this *stamp*."""
+        """Return whether the cache has an entry for *path* with the same file metadata
+        (*stamp*)."""
         if not self._is_read:
             self._read()
         octets = self._known.get(path)
@@ -78,12 +79,11 @@ class FileReadings:
         return octets is not None and octets.startswith(_encoder.encode(stamp), 1)
 
     def put(self, path: str, reading: FileReading) -> None:
-        """Remember *reading*."""
+        """Cache the result of parsing the zone file at *path*."""
         self._known[path] = self._fresh[path] = _encoder.encode(reading)
 
     def save(self, is_kept: Callable[[str], bool] | None = None) -> None:
-        """Write new readings to disk, after dropping the paths for which *is_kept* returns
-        false."""
+        """Write new cache entries to disk, after dropping the paths that *is_kept* rejects."""
         if self._file is None:
             return
         with self._lock:
@@ -125,7 +125,7 @@ class FileReadings:
 
 
 def _blocks(file: BinaryIO) -> Iterator[tuple[tuple[str, msgspec.Raw], ...]]:
-    """Yield the readings in *file*, up to the first block that is damaged."""
+    """Yield the cache entries in *file* block by block, stopping at the first damaged block."""
     left = os.fstat(file.fileno()).st_size
     while left >= _HEAD_OCTETS:
         head = file.read(_HEAD_OCTETS)

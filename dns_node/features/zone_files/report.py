@@ -61,7 +61,7 @@ class Findings:
             self.files[path] = answer.why
 
     def add_extent(self, answer: Done) -> None:
-        """Add the extent of *answer* to the total."""
+        """Add the size of the change in *answer* to the total for this load."""
         if answer.extent is not None:
             self.extent = answer.extent if self.extent is None else self.extent + answer.extent
 

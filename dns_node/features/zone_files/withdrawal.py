@@ -17,8 +17,10 @@ from dns_node.wire.rrset import WireName
 
 @dataclass(frozen=True, slots=True)
 class Withdrawal:
-    """The *operations* that stop tracking zone files, the *loss* of zones that this causes,
-    *warnings* for the user, and the listed files that are *missing*."""
+    """The plan for zone files that are no longer configured.
+
+    *operations* stop tracking the files, and *loss* counts the zones that this deletes. *missing*
+    has a problem for each file that is still configured but no longer exists."""
 
     operations: tuple[ForgetSource, ...] = ()
     loss: Loss = NO_LOSS
@@ -70,7 +72,9 @@ def plan_withdrawal(
             if key.origin in loaded:
                 gone.append(key)  # The file has moved, or was one of two.
             elif key.origin not in waiting:
-                hint = f"Bring it back, or say DROP {name_text(key.origin)} to withdraw the zone."
+                hint = (
+                    f"Restore the file, or run DROP {name_text(key.origin)} to withdraw the zone."
+                )
                 missing[key.path] = Problem("", f"{key.path} is missing; {still_served}.", hint)
         elif unread:
             what = f"{still_served} until {unread} can be read, which may be its new file."

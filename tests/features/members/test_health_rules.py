@@ -52,8 +52,8 @@ def test_a_lost_majority_is_said_with_what_it_means_for_changes_and_answers():
     state = replace(WELL, reachable=1, leader=None, members=members, missing=missing)
     found = find_conditions(state)
     assert found["majority"] == (
-        "NO MAJORITY: 1 of 3 voters is connected. No change is taken; DNS is answered from this "
-        "node's store. Start the missing nodes (1, 2) or repair the network."
+        "NO MAJORITY: 1 of 3 voters is connected. No changes are accepted; DNS is answered from "
+        "this node's store. Start the missing nodes (1, 2) or repair the network."
     )
     assert found.keys() == {"majority", "member 1", "member 2", "member e"}
 
@@ -67,7 +67,7 @@ def test_the_end_tells_a_member_that_came_back_from_one_that_was_removed():
     back = "node 2 is connected again: 3 of 3 voters are connected"
     assert describe_end("member 2", WELL) == back
     assert "not a member any more" in describe_end("member 3", WELL)
-    assert "changes are taken again" in describe_end("majority", WELL)
+    assert "changes are accepted again" in describe_end("majority", WELL)
 
 
 def test_without_any_worker_nothing_is_answered():
@@ -120,12 +120,12 @@ def follow(leaders):
 
 def test_each_leader_and_its_loss_are_told_once():
     assert follow(["1", "1", None, "2", "2"]) == [
-        "node 1 leads the cluster: changes are taken",
-        "node 2 leads the cluster: changes are taken (node 1 led before)",
+        "node 1 leads the cluster: changes are accepted",
+        "node 2 leads the cluster: changes are accepted (node 1 led before)",
     ]
     assert follow(["1", None, None, None, None, "0"]) == [
-        "node 1 leads the cluster: changes are taken",
-        "node 1 leads no more: no change is taken until there is a leader",
-        "this node leads the cluster: changes are taken",
+        "node 1 leads the cluster: changes are accepted",
+        "node 1 is no longer the leader: no changes are accepted until there is a leader",
+        "this node leads the cluster: changes are accepted",
     ]
     assert follow([None] * 9) == []

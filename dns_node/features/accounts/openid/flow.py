@@ -47,12 +47,12 @@ SETUP_ALARM_S: Final = 3600.0
 """Duration of the alarm about a misconfiguration.  It expires because only another login can test
 the configuration."""
 
-_AGAIN: Final = "This login is too old, or began in another browser tab. Log in again."
+_STALE_LOGIN: Final = "This login is too old, or began in another browser tab. Log in again."
 
 _log = logging.getLogger("dns_node.logins")
 
 
-class _TakenError(Exception):
+class _NameTakenError(Exception):
     """The account name is already used by a different identity."""
 
 
@@ -66,14 +66,15 @@ class ProviderLogins:
     def __init__(self, api: NodeApi, logins: Logins):
         self._api, self._store, self._alarms, self._logins = api, api.store, api.alarms, logins
         self.clock: Any = reactor
-        self._turns, self._lines = LoginQueue(), LineLimit()
+        self._queue, self._lines = LoginQueue(), LineLimit()
         self._is_watching = False
         self._wrong_setup: tuple[object, str, float] | None = None
-        """((provider, secret), reason, time) if the last login revealed a misconfiguration."""
+        """The misconfiguration that the last login revealed, as ((provider, client secret), reason,
+        time); None if there was none."""
 
     async def begin(self, provider: Provider, redirect_uri: str, address: str) -> tuple[str, str]:
         """Return the URL at which a person logs in, and the ticket for `finish`."""
-        key = await self._find_key()
+        key = await self._ticket_key()
         metadata = await self._ask(provider, address, discover)
         state, nonce, verifier = (secrets.token_urlsafe(32) for _ in range(3))
         until_ms = self._store.now_ms() + ATTEMPT_S * 1000
@@ -87,13 +88,13 @@ class ProviderLogins:
     ) -> OpenSession | NoLogin:
         """Complete the login that `begin` issued *ticket* for, and begin a session. *state* and
         *code* come from the provider's redirect back to the web page."""
-        key, now_ms = await self._find_key(), self._store.now_ms()
+        key, now_ms = await self._ticket_key(), self._store.now_ms()
         plain = unseal(ticket, _ticket_name(provider), {key_id(key): key})
         attempt = None if plain is None else msgspec.json.decode(plain, type=Attempt)
         if attempt is None or attempt.until_ms <= now_ms:
-            return NoLogin(_AGAIN)
+            return NoLogin(_STALE_LOGIN)
         if not hmac.compare_digest(attempt.state.encode(), state.encode(errors="replace")):
-            return NoLogin(_AGAIN)
+            return NoLogin(_STALE_LOGIN)
         if (secret := self._read_secret(provider)) is None:
             raise StoreError("This node can't read the client secret; try again in a moment.")
         try:
@@ -103,19 +104,18 @@ class ProviderLogins:
         except StaleCodeError as error:
             return NoLogin(f"The identity provider refuses this login: {error}. Log in again.")
         self._wrong_setup = None
-        return await self._let_in(provider, person)
+        return await self._admit(provider, person)
 
     def _read_secret(self, provider: Provider) -> str | None:
         with self._store.snapshot() as snapshot:
             return find_password(snapshot, provider, self._store.keys())
 
-    async def _find_key(self) -> bytes:
-        """Return the key that seals tickets.
+    async def _ticket_key(self) -> bytes:
+        """Return the key that encrypts login tickets (the login state that the browser holds).
 
         It is derived from the voters' key rather than being that key, because unauthenticated
         clients can request any number of tickets, and AES-GCM limits the number of messages per
-        key.
-        """
+        key."""
         await self._store.begin()
         with self._store.snapshot() as snapshot:
             keyring = snapshot.keyring()
@@ -131,8 +131,8 @@ class ProviderLogins:
     ) -> Any:
         """Call *function* with *provider* in a thread, and return its result.  Calls run one at a
         time, so an unresponsive provider blocks only one thread, and password logins still work."""
-        if not await self._turns.enter(network_of(address), is_known=False):
-            raise StoreError("Too many people log in at the moment; try again.")
+        if not await self._queue.enter(network_of(address), is_known=False):
+            raise StoreError("Too many logins are in progress; try again.")
         try:
             return await self._logins.in_thread(function, provider, *arguments)
         except StaleCodeError:
@@ -146,15 +146,15 @@ class ProviderLogins:
                 self._wrong_setup = setup, text, self.clock.seconds()
             if not self._is_watching:
                 self._is_watching = True
-                self._look_later()
+                self._schedule_recheck()
             raise StoreError(text) from None
         finally:
-            self._turns.leave()
+            self._queue.leave()
 
-    def _look_later(self) -> None:
-        self.clock.callLater(LOOK_AGAIN_S, lambda: ensureDeferred(self._look()))
+    def _schedule_recheck(self) -> None:
+        self.clock.callLater(LOOK_AGAIN_S, lambda: ensureDeferred(self._recheck()))
 
-    async def _look(self) -> None:
+    async def _recheck(self) -> None:
         """After a failed login, keep an alarm raised while the provider is unreachable or known to
         be misconfigured."""
         provider, text = self._api.settings.openid.provider, ""
@@ -168,7 +168,7 @@ class ProviderLogins:
         finally:
             self._is_watching = bool(text)
         if text:
-            self._look_later()
+            self._schedule_recheck()
         self._alarms.note(ALARM, text, "logins through the identity provider no longer fail")
 
     def _recall_wrong_setup(self, provider: Provider) -> str:
@@ -183,7 +183,7 @@ class ProviderLogins:
 
     # The account
 
-    async def _let_in(self, provider: Provider, person: Person) -> OpenSession | NoLogin:
+    async def _admit(self, provider: Provider, person: Person) -> OpenSession | NoLogin:
         """Update the rules of *person*'s account from their current groups, and begin a session."""
         with self._store.snapshot() as snapshot:
             own = (each for each in snapshot.accounts() if each[1].identity == person.identity)
@@ -195,14 +195,14 @@ class ProviderLogins:
             )
         groups = self._api.settings.openid.groups
         if rules := rules_of(person.groups or (), groups):
-            refusal = _find_refusal(name, rules)
+            refusal = _account_error(name, rules)
         else:
             refusal = f"{name} gets no rights here. {explain_no_rights(provider, person, groups)}"
         rules = () if refusal else rules
         if rules != (() if row is None else row.rules):
             try:
                 await self._put(provider, person, name, rules)
-            except _TakenError:
+            except _NameTakenError:
                 why = f"The name {name} belongs to another account here."
                 hint = "Ask an administrator to delete that account, or to rename you."
                 return NoLogin(f"{why} {hint}", name=name)
@@ -214,13 +214,13 @@ class ProviderLogins:
         self, provider: Provider, person: Person, name: str, rules: tuple[str, ...]
     ) -> None:
         """Create the account or update its *rules*; empty rules also end its sessions.  Raises
-        _TakenError if the name is reserved or belongs to another identity."""
+        _NameTakenError if the name is reserved or belongs to another identity."""
 
         def edit(row: AccountRow | None) -> AccountRow:
             row = row or AccountRow("", (), provider.issuer[:200], identity=person.identity)
             # LOGIN must always be able to make its account.
             if row.identity != person.identity or name == ADMINISTRATOR:
-                raise _TakenError
+                raise _NameTakenError
             return replace(row, rules=rules, sessions=row.sessions if rules else ())
 
         answer = await change_account(self._store, Actor("openid", name), name, edit)
@@ -229,8 +229,8 @@ class ProviderLogins:
             raise StoreError(f"The rights of {name} can't be stored at the moment: {why}")
 
 
-def _find_refusal(name: str, rules: tuple[str, ...]) -> str:
-    """Return why the account *name* can't have *rules*; '' if it can."""
+def _account_error(name: str, rules: tuple[str, ...]) -> str:
+    """Return an error message if the account's *name* or *rules* are invalid, otherwise ''."""
     try:
         check_account(name, rules)
     except InputError as error:
@@ -239,8 +239,8 @@ def _find_refusal(name: str, rules: tuple[str, ...]) -> str:
 
 
 def _ticket_name(provider: Provider) -> str:
-    """Return the name under which tickets are sealed.  It binds a ticket to one provider, so that a
-    code is never sent to another."""
+    """Return the associated data for encrypting login tickets. It binds a ticket to one provider,
+    so that an authorization code is never sent to another provider."""
     return f"login of {provider}"
 
 

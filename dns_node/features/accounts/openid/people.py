@@ -15,11 +15,11 @@ from dns_node.store.rows import OF_PROVIDER
 NAME_CHARACTERS_MAX: Final = 63
 
 
-_OF_THE_PROTOCOL: Final = frozenset((
+_PROTOCOL_CLAIMS: Final = frozenset((
     "iss", "aud", "azp", "exp", "iat", "nbf", "jti", "nonce", "at_hash", "c_hash", "auth_time",
     "sid", "acr", "amr", "typ",
 ))  # fmt: skip
-"""Claims that say nothing about the person."""
+"""Claims that describe the token rather than the user."""
 
 _TOO_MANY_GROUPS: Final = (
     "The identity provider left out the groups, as Entra ID does when a person has too many (group "
@@ -87,7 +87,7 @@ def read_person(provider: Provider, issuer: str, *sources: Mapping[str, Any]) ->
         why = f"The claim {claim} is not a list of names. Ask an administrator to check it."
     elif groups is None and (find(f"_claim_names.{claim}") or find(f"has{claim}")):
         why = _TOO_MANY_GROUPS
-    names = sorted({each for source in sources for each in source} - _OF_THE_PROTOCOL)
+    names = sorted({each for source in sources for each in source} - _PROTOCOL_CLAIMS)
     return Person(
         OF_PROVIDER + sha256(subject).hexdigest()[:32],
         account_name(name) if isinstance(name, str) else "",
@@ -98,8 +98,9 @@ def read_person(provider: Provider, issuer: str, *sources: Mapping[str, Any]) ->
 
 
 def _read_groups(value: Any) -> tuple[str, ...] | None:
-    """Return the names in a claim; None if it has another form.  A string is never split, because
-    the name of a group may contain commas and spaces.  Zitadel sends roles as keys of an object."""
+    """Return the group names in the claim *value*, or None if its format is unknown. A string is
+    never split, because a name may contain commas and spaces. Zitadel sends roles as object
+    keys."""
     if isinstance(value, str):
         return (value,)
     if isinstance(value, Mapping) and all(isinstance(each, Mapping) for each in value.values()):
@@ -133,7 +134,7 @@ def explain_no_rights(provider: Provider, person: Person, known_groups: Iterable
 
 
 def _short_name(group: str) -> str:
-    """Return *group* without case, and without a path or a Windows domain in front."""
+    """Return the group name in lower case, without a leading path or Windows domain."""
     return re.split(r"[/\\]", group)[-1].strip().casefold()
 
 

@@ -68,7 +68,7 @@ def discover(provider: Provider) -> Metadata:
             hint = "set issuer to that, with the id of your tenant"
         elif "/application/o/" in provider.issuer and "/application/o/" not in found.issuer:
             hint = "in Authentik, set the issuer mode to a different issuer for each provider"
-        raise ProviderError(f"it calls itself {found.issuer[:200]!a}; {hint}")
+        raise ProviderError(f"it reports the issuer {found.issuer[:200]!a}; {hint}")
     addresses = found.authorization_endpoint, found.token_endpoint, found.jwks_uri
     for each in (*addresses, found.userinfo_endpoint or found.jwks_uri):
         is_local = is_on_this_machine(each) and is_on_this_machine(provider.issuer)
@@ -118,7 +118,7 @@ def find_person(provider: Provider, secret: str, attempt: Attempt, code: str, no
             f"information can't be read: {error}"
         ) from None
     if more.get("sub") != claims["sub"]:
-        raise ProviderError("its user information is about somebody else than its ID token")
+        raise ProviderError("its user information and its ID token have different subjects")
     return read_person(provider, metadata.issuer, claims, more)
 
 

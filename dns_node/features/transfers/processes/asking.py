@@ -45,7 +45,7 @@ class Asker(asyncio.DatagramProtocol):
         """Ignore ICMP errors such as port unreachable; the request simply times out."""
 
     async def ask(self, task: Task, keys: Mapping[WireName, TsigKey]) -> TaskResult:
-        """Send the request for *task* and return the result.  Never raises."""
+        """Send the NOTIFY or SOA query that *task* describes; return the result. Never raises."""
         server, key = task.server, keys.get(task.server.key)
         if server.key and key is None:
             return TaskResult(error=f"there is no TSIG key {name_text(server.key)}")
@@ -117,7 +117,7 @@ def read_reply(
                 return TaskResult(error=PEER_ERRORS[message.tsig.error])
             tsig.check(octets, message.tsig, key, now_s, earlier_mac=mac)
     except WireError as error:
-        return TaskResult(error=f"its reply is wrong: {error}")
+        return TaskResult(error=f"its reply is invalid: {error}")
     if message.rcode != NOERROR:
         what = "notices" if task.kind == "notify" else "questions"
         why = f"it answers {what} with {_rcode(message)}"

@@ -47,15 +47,15 @@ class ZoneProgress:
     problem: str = ""
     is_lower: bool = False
     is_busy: bool = False
-    is_told: bool = False
+    is_notified: bool = False
     """Whether a NOTIFY arrived during the current check, so that another check must follow."""
     is_forced: bool = False
     is_checked: bool = False
     """Whether the zone was checked since this process started or the node's leadership last
     changed."""
     asked: list[int] = field(default_factory=list)
-    """The request numbers of forced transfers that wait for the next check."""
-    teller: str = ""
+    """The ids of the RETRANSFER requests that are waiting for the next refresh."""
+    notified_by: str = ""
     """The address of the primary that sent a NOTIFY, which is queried first."""
 
     @property
@@ -65,7 +65,7 @@ class ZoneProgress:
 
     def in_order(self) -> list[Primary]:
         """Return the primaries in the order to query them: the sender of a NOTIFY first."""
-        return sorted(self.primaries, key=lambda one: one.host != self.teller)
+        return sorted(self.primaries, key=lambda one: one.host != self.notified_by)
 
 
 @dataclass
@@ -92,7 +92,7 @@ class Copies:
             elif (copy.wanted, copy.primaries) != (each, primaries):
                 copy.wanted, copy.primaries = each, primaries
                 copy.next_s = now_s if self.is_leading else copy.next_s
-                copy.is_told |= copy.is_busy and self.is_leading
+                copy.is_notified |= copy.is_busy and self.is_leading
             self.zones[each.apex] = copy
 
     def lead(self, is_leading: bool, now_s: float) -> None:
@@ -117,7 +117,7 @@ class Copies:
             copy.next_s = min(copy.next_s, now_s + wait_s(timers, copy.failures, 0.0))
 
     def due(self, now_s: float) -> Iterator[ZoneProgress]:
-        """Yield the zones to check now."""
+        """Yield the zones that are due for an SOA refresh check."""
         for copy in self.zones.values():
             if copy.is_busy or not copy.primaries:
                 continue
@@ -138,8 +138,8 @@ class Copies:
         copy = self.zones.get(apex)
         if copy is None:
             return False
-        copy.teller, copy.next_s = address, now_s
-        copy.is_told = copy.is_busy
+        copy.notified_by, copy.next_s = address, now_s
+        copy.is_notified = copy.is_busy
         copy.is_forced |= number > 0
         copy.asked += [number] if number else []
         return True
@@ -151,15 +151,15 @@ class Copies:
         """Record the result of a check and schedule the next; *problem* is '' on success.  If the
         primary has a lower serial (*is_lower*), the stored zone is kept and does not expire."""
         copy.is_busy, copy.is_checked, copy.primary = False, True, primary
-        copy.problem, copy.is_lower, copy.teller = problem, is_lower, ""
+        copy.problem, copy.is_lower, copy.notified_by = problem, is_lower, ""
         copy.failures = copy.failures + 1 if problem and not is_lower else 0
         if not copy.failures:
             copy.good_s = now_s
         # A non-leader checks only for a specific reason, and retries until it succeeds.
         is_mine = self.is_leading or copy.failures
         copy.next_s = now_s + wait_s(copy.timers, copy.failures, rng) if is_mine else NEVER_S
-        if copy.is_told:
-            copy.is_told, copy.next_s = False, now_s
+        if copy.is_notified:
+            copy.is_notified, copy.next_s = False, now_s
 
     def hear(self, stale_s: Mapping[WireName, float], now_s: float) -> None:
         """Apply the leader's status report.  *stale_s* gives the age of the last successful check
@@ -190,7 +190,13 @@ class Copies:
             # Another node may have reached the primaries.
             is_failing = copy.failures >= FAILURES_MIN and age_s > (timers.retry_s if timers else 0)
             if copy.is_lower:
-                yield name, f"the zone {name}: {copy.problem}. To take that one: RETRANSFER {name}"
+                yield (
+                    name,
+                    (
+                        f"the zone {name}: {copy.problem}. To accept the lower serial: RETRANSFER "
+                        f"{name}"
+                    ),
+                )
             elif is_failing or is_old:
                 yield name, f"the zone {name} is not kept up to date: {_describe(copy, now_s)}"
 
@@ -206,7 +212,7 @@ class Copies:
 
 
 def _describe(copy: ZoneProgress, now_s: float) -> str:
-    why = copy.problem.rstrip(".") or "no check was good for long"
+    why = copy.problem.rstrip(".") or "no refresh has succeeded for a long time"
     left_s = copy.expires_s - now_s
     if copy.timers is None:
         return f"{why}."

@@ -32,8 +32,7 @@ class ListedCopy(msgspec.Struct, frozen=True, array_like=True):
 
     @property
     def owner(self) -> Secondary:
-        """The parsed form of *origin*, which is stored as the zone's owner when the zone is
-        transferred."""
+        """The decoded *origin*, which says whether the settings or a catalog list this zone."""
         owner = parse_owner(self.origin)
         assert isinstance(owner, Secondary), self.origin
         return owner
@@ -50,7 +49,7 @@ class CopyList(msgspec.Struct, frozen=True):
 
 
 def write_list(directory: Path, copies: CopyList) -> None:
-    """Write the list where `read_list` finds it; raises OSError."""
+    """Atomically write the list of secondary zones to a file in *directory*. Raises OSError."""
     make_directory(directory)
     fresh = directory / f"{FILE}.new"
     with new_file(fresh) as file:
@@ -104,8 +103,8 @@ class Follow(msgspec.Struct, frozen=True, tag_field="do", tag="follow"):
 
 
 class CheckZone(msgspec.Struct, frozen=True, tag_field="do", tag="check"):
-    """Check *zone* now, first at *address*.  If *number* is not 0, transfer the zone whatever its
-    serial is, and report the result under that number."""
+    """Tells the transfer process to refresh *zone* now, trying the primary at *address* first. A
+    nonzero request id *number* forces a full transfer, whose result is reported under that id."""
 
     zone: str
     address: str = msgspec.field(name="from")
@@ -120,8 +119,8 @@ class StaleZones(msgspec.Struct, frozen=True, tag_field="do", tag="hear"):
 
 
 class Taken(msgspec.Struct, frozen=True, tag_field="do", tag="taken"):
-    """Tells the transfer process that the node has processed the handover file *number*. *why* is
-    the reason if that failed, otherwise ''."""
+    """Tells the transfer process the result of committing the zone that it sent as request
+    *number*. *why* is an error message, or '' on success."""
 
     number: int
     why: str

@@ -66,15 +66,15 @@ from dns_node.wire.soa import soa_timers
 
 NICENESS: Final = 5
 """Run at a lower priority than the workers that answer queries."""
-LOOK_S: Final = 0.25
+TICK_S: Final = 0.25
 CHECKS: Final = 16
 TRANSFERS: Final = 6
 """Maximum numbers of concurrent SOA checks and zone transfers; further ones wait."""
 WRITE_S: Final = 2.0
 ZONES_PER_WRITE_S: Final = 500
 ZONES_PER_LOOK_S: Final = 5000
-TELL_S: Final = 1.0
-TAKE_S: Final = 900.0
+REPORT_S: Final = 1.0
+COMMIT_TIMEOUT_S: Final = 900.0
 TRIES: Final = 4
 ALARMS_MAX: Final = 20
 
@@ -82,7 +82,8 @@ _log = logging.getLogger("dns_node.copies")
 
 
 class Copying:
-    """Keeps the secondary zones that the node lists up to date."""
+    """The main loop of the transfer process, which refreshes secondary zones from their
+    primaries."""
 
     def __init__(self, data_directory: str, channel: socket.socket):
         self._directory = Path(data_directory) / DIRECTORY
@@ -92,7 +93,7 @@ class Copying:
         self._fetcher = Fetcher(self._store, self._directory)
         self._copies = Copies()
         self._channel, self._numbers = channel, count(1)
-        self._taking: dict[int, asyncio.Future[str]] = {}
+        self._committing: dict[int, asyncio.Future[str]] = {}
         self._checks = ThreadPoolExecutor(CHECKS, "check")
         self._transfers = ThreadPoolExecutor(TRANSFERS, "transfer")
         now_ms = time.time_ns() // 1_000_000
@@ -100,37 +101,37 @@ class Copying:
             parse_name(state.name): max(0.0, (now_ms - state.good_ms) / 1000)
             for state in read_states(self._directory)
         }
-        self._is_told = False
+        self._has_zone_list = False
         """Whether the node has sent the list of zones yet."""
         self._revision: int | None = None
         self._seen_s = float("-inf")
         self._expired: list[WireName] | None = None
-        self._written_s = self._told_s = 0.0
+        self._written_s = self._reported_s = 0.0
         self._tasks: set[asyncio.Task[None]] = set()
 
     async def run(self) -> None:
         """Run the refresh loop forever."""
-        asyncio.get_running_loop().add_reader(self._channel, self._follow_node)
+        asyncio.get_running_loop().add_reader(self._channel, self._on_node_message)
         while True:
             try:
-                self._look(time.monotonic())
+                self._tick(time.monotonic())
             except StoreError as error:
-                _log.debug("copying waits: %s", error)
-            await asyncio.sleep(LOOK_S)
+                _log.debug("zone refresh is postponed: %s", error)
+            await asyncio.sleep(TICK_S)
 
-    def _look(self, now_s: float) -> None:
-        self._see_store(now_s)
+    def _tick(self, now_s: float) -> None:
+        self._read_versions(now_s)
         for copy in list(islice(self._copies.due(now_s), CHECKS)):
             copy.is_busy = True
             task = asyncio.create_task(self._check(copy))
             self._tasks.add(task)
             task.add_done_callback(self._tasks.discard)
         expired = self._copies.expired(now_s)
-        if self._is_told and expired != self._expired:
+        if self._has_zone_list and expired != self._expired:
             write_expired(self._data_directory, expired)
             self._expired = expired
-        if now_s - self._told_s >= TELL_S:
-            self._told_s = now_s
+        if now_s - self._reported_s >= REPORT_S:
+            self._reported_s = now_s
             stale = self._copies.stale(now_s)
             names = None if stale is None else {name_text(apex): s for apex, s in stale.items()}
             alarms = dict(islice(self._copies.alarms(now_s), ALARMS_MAX))
@@ -140,7 +141,7 @@ class Copying:
             states = self._copies.states(now_s, time.time_ns() // 1_000_000)
             write_states(self._directory, states)
 
-    def _see_store(self, now_s: float) -> None:
+    def _read_versions(self, now_s: float) -> None:
         """Read the stored version of each zone if the store has changed.  The more zones there are,
         the less often this runs."""
         if now_s < self._seen_s + len(self._copies.zones) / ZONES_PER_LOOK_S:
@@ -149,10 +150,10 @@ class Copying:
             if (revision := snapshot.revision()) == self._revision:
                 return
             for copy in self._copies.zones.values():
-                self._see(snapshot, copy, now_s)
+                self._read_version(snapshot, copy, now_s)
             self._revision, self._seen_s = revision, now_s
 
-    def _see(self, snapshot: LmdbReader, copy: ZoneProgress, now_s: float) -> None:
+    def _read_version(self, snapshot: LmdbReader, copy: ZoneProgress, now_s: float) -> None:
         wanted = copy.wanted
         header = snapshot.zone(wanted.apex)
         is_ours = header is not None and is_listed_as(header, wanted.owner)
@@ -171,7 +172,7 @@ class Copying:
         try:
             why = await self._check_with(copy, is_forced)
         except StoreError as error:
-            _log.debug("copying waits: %s", error)
+            _log.debug("zone refresh is postponed: %s", error)
         finally:
             copy.is_busy = False
         for number in asked:
@@ -185,13 +186,13 @@ class Copying:
         for primary in copy.in_order():
             primary_text = str(primary)
             try:
-                outcome = await self._ask_again(copy, primary, is_forced)
+                outcome = await self._refresh_with_retries(copy, primary, is_forced)
             except ForeignZone as error:
                 problems = [str(error)]
                 break
             except Exception as error:
                 if not isinstance(error, TransferError | InputError | OSError):
-                    _log.exception("a fault in the program")
+                    _log.exception("internal error")
                 problems.append(f"{primary}: {str(error) or type(error).__name__}")
                 continue
             if not outcome:
@@ -210,17 +211,19 @@ class Copying:
             _log.warning("the zone %s: %s", name_text(copy.wanted.apex), problem)
         now_s = time.monotonic()
         with self._store.snapshot() as snapshot:
-            self._see(snapshot, copy, now_s)
+            self._read_version(snapshot, copy, now_s)
         self._copies.end(copy, primary, problem, now_s, random.random(), is_lower=is_lower)
 
-    async def _ask_again(self, copy: ZoneProgress, primary: Primary, is_forced: bool) -> str:
-        """Call `_ask`, and retry if another node changed the zone in the meantime."""
+    async def _refresh_with_retries(
+        self, copy: ZoneProgress, primary: Primary, is_forced: bool
+    ) -> str:
+        """Refresh a zone from *primary*, retrying if another node changed the zone meanwhile."""
         for _ in range(TRIES):
             try:
                 return await self._ask(copy, primary, is_forced)
             except Outdated:
                 continue
-        raise TransferError("the zone here changes all the time")
+        raise TransferError("the local zone kept changing during the transfer")
 
     async def _ask(self, copy: ZoneProgress, primary: Primary, is_forced: bool) -> str:
         """Bring the zone up to date with *primary*.  Return '' on success, or a message if the
@@ -257,25 +260,25 @@ class Copying:
         otherwise the reason."""
         number = next(self._numbers)
         future: asyncio.Future[str] = asyncio.get_running_loop().create_future()
-        self._taking[number] = future
+        self._committing[number] = future
         try:
             if not send_message(self._channel, Transferred(number, str(path))):
-                return "the node has too much to do"
-            return await asyncio.wait_for(future, TAKE_S)
+                return "the node is overloaded"
+            return await asyncio.wait_for(future, COMMIT_TIMEOUT_S)
         except TimeoutError:
-            return "the node has not taken it in time"
+            return "timed out waiting for the node to store the zone"
         finally:
-            del self._taking[number]
+            del self._committing[number]
             path.unlink(missing_ok=True)
 
     # ---- the node
 
-    def _follow_node(self) -> None:
+    def _on_node_message(self) -> None:
         while (message := pipe.receive(self._channel)) is not None:
             try:
                 self._run_command(message, time.monotonic())
             except (OSError, ValueError, KeyError, msgspec.ValidationError):
-                _log.exception("a message of the node can't be read")
+                _log.exception("invalid message from the node")
 
     def _run_command(self, message: dict[str, Any], now_s: float) -> None:
         match parse_message(message, CopyCommand):
@@ -283,17 +286,19 @@ class Copying:
                 wanted, self._fetcher.limits = read_list(self._directory, parse_keys(keys))
                 self._copies.lead(is_leading, now_s)
                 self._copies.follow(wanted, self._ages_s, now_s)
-                self._ages_s, self._is_told = {}, True
+                self._ages_s, self._has_zone_list = {}, True
                 self._revision, self._seen_s = None, float("-inf")
             case CheckZone(name, address, number):
                 is_copied = self._copies.tell(parse_name(name), address, now_s, number)
                 if number and not is_copied:
-                    send_message(self._channel, CheckEnded(number, f"{name} is not copied here"))
+                    send_message(
+                        self._channel, CheckEnded(number, f"{name} is not a secondary zone")
+                    )
             case StaleZones(stale):
                 ages_s = {parse_name(name): age_s for name, age_s in stale.items()}
                 self._copies.hear(ages_s, now_s)
             case Taken(number, why):
-                future = self._taking.get(number)
+                future = self._committing.get(number)
                 if future is not None and not future.done():
                     future.set_result(why)
 
@@ -310,7 +315,7 @@ def main() -> int:
     try:
         asyncio.run(copy())
     except Exception:
-        _log.exception("a fault in the program")
+        _log.exception("internal error")
     return 1
 
 

@@ -34,14 +34,15 @@ _log = logging.getLogger("dns_node.exchange")
 
 
 class FixedViews:
-    """Used by the node to write the views from its configuration to a file in *data_directory*."""
+    """Publishes the views from the node's configuration file to its helper processes."""
 
     def __init__(self, data_directory: Path):
         self._path = data_directory / FILE
         self._settings: Settings | None = None
 
     def keep(self, settings: Settings) -> None:
-        """Write or remove the file to match *settings*.  Raises OSError."""
+        """Write the views to `FILE` if the node's own configuration sets them, otherwise remove
+        that file. Raises OSError."""
         if settings is self._settings:
             return
         if is_in_file(settings, VIEWS):

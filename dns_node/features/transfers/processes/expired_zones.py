@@ -14,7 +14,7 @@ FILE: Final = "expired-zones"
 
 
 def write_expired(data_directory: Path, apexes: "Iterable[WireName]") -> None:
-    """Write the file; raises OSError."""
+    """Atomically replace the file that lists the expired secondary zones. Raises OSError."""
     from dns_node.wire.names import name_text
 
     fresh = data_directory / f"{FILE}.new"
@@ -24,12 +24,12 @@ def write_expired(data_directory: Path, apexes: "Iterable[WireName]") -> None:
 
 
 def forget_expired(data_directory: Path) -> None:
-    """Remove the file, once the node has no secondary zones left."""
+    """Remove the list of expired zones. Called when the node has no secondary zones left."""
     (data_directory / FILE).unlink(missing_ok=True)
 
 
 class ExpiredZones:
-    """Reads the file in *data_directory*, and caches it until it changes."""
+    """Reads the file that lists the expired secondary zones, and caches it until it changes."""
 
     def __init__(self, data_directory: Path):
         self._path = data_directory / FILE
@@ -37,7 +37,7 @@ class ExpiredZones:
         self._apexes: frozenset[WireName] = frozenset()
 
     def read(self) -> "frozenset[WireName]":
-        """Return the apexes of the zones; none if there is no file."""
+        """Return the apexes of the expired zones; empty if the file is missing or unreadable."""
         try:
             status = self._path.stat()
             stamp = status.st_mtime_ns, status.st_ino

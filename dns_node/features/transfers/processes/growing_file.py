@@ -10,8 +10,10 @@ class StoppedError(Exception):
 
 
 class GrowingFile:
-    """The thread calls `write`, then `end`; the event loop calls `read`, then `stop`, and `close`
-    once the thread is done."""
+    """A temporary file used as an unbounded pipe from a thread to the event loop.
+
+    The thread calls `write`, then `end`. The event loop calls `read`, then `stop`, and `close` once
+    the thread is done."""
 
     def __init__(self, directory: str):
         self._file = tempfile.TemporaryFile(buffering=0, dir=directory)  # noqa: SIM115
@@ -57,7 +59,7 @@ class GrowingFile:
         return octets
 
     async def _wait_for(self, size: int) -> int:
-        """Return how many octets can be read: at least *size* unless the end has come."""
+        """Wait for *size* unread octets or the end of the data; return the number available."""
         while not self._is_whole and self._written - self._offset < size:
             self._has_grown.clear()
             if not self._is_whole and self._written - self._offset < size:

@@ -16,7 +16,7 @@ from dns_node.store.private_files import new_file
 from dns_node.wire.rrset import RRset, WireName
 
 DIRECTORY: Final = "copies"
-"""The subdirectory of the node's data directory that holds these files."""
+"""The subdirectory of the data directory for transferred zones and their refresh state."""
 
 OUTDATED: Final = "outdated"
 """The node's reply if the stored zone no longer matches the *base* of a `Handover`."""
@@ -47,7 +47,7 @@ class Handover(msgspec.Struct, frozen=True, array_like=True):
 
 
 def write_handover(path: Path, handover: Handover, slices: Iterable[msgspec.Raw] = ()) -> None:
-    """Write the file; raises OSError."""
+    """Write a transferred zone version to *path*, for the node to commit. Raises OSError."""
     with new_file(path) as file:
         _write(file, msgspec.msgpack.encode(handover))
         for rows in slices:

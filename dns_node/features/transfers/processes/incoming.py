@@ -51,8 +51,7 @@ from dns_node.wire.tsig import TsigKey
 
 CHECK_LIMITS: Final = TransferLimits(silence_s=5.0, time_s=10.0, size_octets=1 << 17)
 STAGED_NAMES_MIN: Final = 20_000
-"""Zones with at least this many names are staged in the log before the change that publishes
-them."""
+"""A zone with at least this many names is replicated in chunks, then published in one step."""
 FEW_NAMES: Final = 1000
 """A transfer that changes fewer names is always applied as a difference, which preserves the zone's
 history."""
@@ -67,7 +66,7 @@ class Outdated(Exception):
 
 
 class ForeignZone(Exception):
-    """The stored zone has a different owner, which the message names."""
+    """A zone of that name exists, but is managed by another source, such as a zone file."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,7 +121,7 @@ class Fetcher:
             header = snapshot.zone(wanted.apex)
         if header is not None and not is_listed_as(header, wanted.owner):
             name, owner = name_text(wanted.apex), describe_owner(owner_of(header))
-            hint = f"To have it copied, delete the zone here first (DROP {name})"
+            hint = f"To make it a secondary zone, delete the zone here first (DROP {name})"
             raise ForeignZone(f"it belongs to {owner}. {hint}")
         serial = soa_serial(fetch_soa(wanted.apex, primary, wanted.key, CHECK_LIMITS).rdata)
         return compare_serials(serial, None if header is None else primary_serial(header)), serial
@@ -158,7 +157,7 @@ class Fetcher:
         if known.is_signed_here:
             differences = without_signer(differences)
         with self._store.snapshot() as snapshot:
-            self._see_same(snapshot, wanted, known)
+            self._require_unchanged(snapshot, wanted, known)
             removes, adds = find_changes(
                 lambda owner: node_there(snapshot, known.header, wanted.apex, owner), differences
             )
@@ -184,7 +183,9 @@ class Fetcher:
         ):
             raise BadTransfer(why)
 
-    def _see_same(self, snapshot: LmdbReader, wanted: CopiedZone, known: Known | None) -> None:
+    def _require_unchanged(
+        self, snapshot: LmdbReader, wanted: CopiedZone, known: Known | None
+    ) -> None:
         now = find_known(snapshot, wanted)
         if (now and now.version) != (known and known.version):
             raise Outdated
@@ -226,12 +227,12 @@ class Fetcher:
             raise Outdated
         if known is not None and known.is_signed_here:
             with self._store.snapshot() as snapshot:
-                self._see_same(snapshot, wanted, known)
+                self._require_unchanged(snapshot, wanted, known)
                 changes = compare_whole(snapshot, known.header, apex, nodes)
             return self._write_changes(wanted, known, *changes)
         if known is not None and is_next:
             with self._store.snapshot() as snapshot:
-                self._see_same(snapshot, wanted, known)
+                self._require_unchanged(snapshot, wanted, known)
                 old, new = nodes.compare(snapshot.stored_rows(known.header.zone_id, _ROWS_AT_ONCE))
             is_few = len(new) < max(FEW_NAMES, min(STAGED_NAMES_MIN, len(nodes) // 2))
             if is_few or has_own_serials(owner_of(known.header)):

@@ -1,5 +1,5 @@
-"""A worker's connections to the exchange process: one for each zone transfer, and a shared one for
-all requests with a single-message reply."""
+"""A worker's connections to the exchange process, which handles transfers, UPDATE and NOTIFY. Each
+zone transfer has its own connection; requests with a single-message reply share one."""
 
 import socket
 from collections.abc import Callable
@@ -169,7 +169,7 @@ class ExchangeLink:
         self._shared: _SharedStream | None = None
 
     def is_there(self) -> bool:
-        """Return whether the process runs, or will in a moment."""
+        """Return whether the exchange process is running or starting, judging by its socket."""
         return (self._directory / SOCKET).exists()
 
     def begin(

@@ -27,7 +27,7 @@ class NameServerAddresses:
         self._sought: dict[WireName, asyncio.Task[None]] = {}
 
     def find(self, snapshot: ZoneSnapshot, name: WireName) -> tuple[str, ...]:
-        """Return the addresses of *name* as far as they are known."""
+        """Return the known addresses of *name*, starting a background lookup if necessary."""
         zone = snapshot.enclosing_zone(name)
         node = None if zone is None else snapshot.node(zone[1].zone_id, name)
         if node:
@@ -60,7 +60,7 @@ class NameServerAddresses:
 
 
 def is_own_address(address: str) -> bool:
-    """Return whether *address* is one of this machine."""
+    """Return whether *address* is a local IP address."""
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     with socket.socket(family, socket.SOCK_DGRAM) as probe:
         try:

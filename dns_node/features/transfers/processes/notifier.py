@@ -32,12 +32,12 @@ from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import NS, SOA
 from dns_node.wire.tsig import TsigKey
 
-TURN_S: Final = 0.2
+TICK_S: Final = 0.2
 REPORT_S: Final = 1.0
 FAULT_S: Final = 10.0
 ASKED_AT_ONCE: Final = 200
 REVISIONS_MAX: Final = 1000
-"""After more changes than this at once, the serials of all zones are compared."""
+"""If the notifier is more than this many revisions behind, it checks the serials of all zones."""
 CHECKS_PER_S: Final = 200.0
 """Number of zones per second for which a new leader queries the secondaries' serials."""
 ZONES_AT_ONCE: Final = 500
@@ -88,11 +88,11 @@ class Notifier:
                     self._report(describe_states(self._notices, self._node))
                     reported_s = time.monotonic()
             except StoreError as error:
-                _log.debug("notices wait: %s", error)
+                _log.debug("NOTIFY is postponed: %s", error)
             except Exception:
-                _log.exception("a fault in the program")
+                _log.exception("internal error")
                 await asyncio.sleep(FAULT_S)
-            await asyncio.sleep(TURN_S)
+            await asyncio.sleep(TICK_S)
 
     # ---- what has changed
 
@@ -192,13 +192,13 @@ class Notifier:
     # ---- sending
 
     def _send(self) -> None:
-        room = ASKED_AT_ONCE - len(self._tasks)
-        for task in self._notices.take_due(time.time(), room):
-            sending = asyncio.ensure_future(self._carry_out(self._notices, task))
+        free_slots = ASKED_AT_ONCE - len(self._tasks)
+        for task in self._notices.take_due(time.time(), free_slots):
+            sending = asyncio.ensure_future(self._run_task(self._notices, task))
             self._tasks.add(sending)
             sending.add_done_callback(self._tasks.discard)
 
-    async def _carry_out(self, notices: Notices, task: Task) -> None:
+    async def _run_task(self, notices: Notices, task: Task) -> None:
         reply = await self._asker.ask(task, self._keys())
         notices.on_reply(task, reply, time.time())
 

@@ -82,7 +82,7 @@ class OutgoingTransfers:
         self.counts: Counter[str] = Counter()
 
     def stop(self) -> None:
-        """End the threads."""
+        """Shut down the thread pool that writes transfers."""
         self._threads.shutdown()
 
     async def answer(
@@ -124,11 +124,11 @@ class OutgoingTransfers:
                 client_s += time.monotonic() - before_s
                 sent += len(reply)
                 if sent < (client_s - TIMEOUT_S) * RATE_MIN:
-                    raise ConnectionAbortedError("the client takes it too slowly")
+                    raise ConnectionAbortedError("the client is reading too slowly")
         except (StoreError, OSError) as error:
             if not sent:
                 raise StoreError(f"the zone can't be copied: {error}") from error
-            _log.warning("a transfer to %s broke off: %s", request.address, error)
+            _log.warning("a transfer to %s was aborted: %s", request.address, error)
             raise ConnectionAbortedError from error
         finally:
             file.stop()
@@ -140,13 +140,13 @@ class OutgoingTransfers:
         self, request: RelayedRequest, message: Message, may_update: bool, file: GrowingFile
     ) -> None:
         """Write the framed messages of the reply to *file*."""
-        room = None
+        octets_max = None
         if request.transport == UDP.name:
-            room = datagram_room(message, SIGNATURE_OCTETS_MAX)
+            octets_max = datagram_room(message, SIGNATURE_OCTETS_MAX)
         try:
             with self._store.snapshot() as snapshot:
                 view_name = self._find_view(snapshot, request, message, may_update)
-                asked = TransferRequest(request.octets, message, room, view_name)
+                asked = TransferRequest(request.octets, message, octets_max, view_name)
                 response = TransferResponse(snapshot, asked)
                 for part in response.compose():
                     if file.size_octets > SMALL_OCTETS:
@@ -172,7 +172,7 @@ class OutgoingTransfers:
         return views.records_for(request.address, key, may_update=may_update)
 
     def _check_space(self) -> None:
-        """Raise StoreError if the files take too much of the disk."""
+        """Raise StoreError if the temporary files of running transfers use too much disk space."""
         disk = os.statvfs(self._directory)
         # The event loop may change the set meanwhile, but not while it is copied.
         taken = sum(file.size_octets for file in tuple(self._files))

@@ -15,7 +15,7 @@ class NoPlaceError(Exception):
 
 @dataclass
 class _Client:
-    turns: asyncio.Semaphore
+    slots: asyncio.Semaphore
     requests: int = field(default=0)
 
 
@@ -24,7 +24,7 @@ class Places:
     have at most *requests_max* requests running or waiting."""
 
     def __init__(self, at_once: int, per_client: int, requests_max: int):
-        self._turns = asyncio.Semaphore(at_once)
+        self._slots = asyncio.Semaphore(at_once)
         self._per_client, self._requests_max = per_client, requests_max
         self._clients: dict[bytes, _Client] = {}
 
@@ -40,7 +40,7 @@ class Places:
             raise NoPlaceError
         client.requests += 1
         try:
-            async with client.turns, self._turns:
+            async with client.slots, self._slots:
                 yield
         finally:
             client.requests -= 1

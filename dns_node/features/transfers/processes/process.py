@@ -76,32 +76,33 @@ _log = logging.getLogger("dns_node.exchange")
 
 
 class Exchange:
-    """Serves the workers that connect, with the keys that the node sends."""
+    """The server of the exchange process. It answers the transfer, UPDATE and NOTIFY requests that
+    workers relay, using the TSIG keys that it receives from the node."""
 
     def __init__(self, data_directory: str, node: str, channel: socket.socket):
         store = SharedStore(Path(data_directory))
         views = CurrentViews(Path(data_directory))
         transfers = OutgoingTransfers(store, data_directory, views)
         expired = ExpiredZones(Path(data_directory))
-        notices = NoticeIntake(Path(data_directory), self._tell_notices)
+        notices = NoticeIntake(Path(data_directory), self._report_notifies)
         self._transfers = transfers
-        self._responder = Responder(store, transfers, self._pass_on, notices, expired, views)
+        self._responder = Responder(store, transfers, self._forward_update, notices, expired, views)
         self._channel, self._numbers = channel, count(1)
         self._asked: dict[int, asyncio.Future[ExchangeOutcome]] = {}
         self._coming = KeysAndRules()
         self._notifier = Notifier(
-            store, node, views, lambda: self._responder.access.keys, self._tell_states
+            store, node, views, lambda: self._responder.access.keys, self._report_states
         )
-        self._told: list[SecondaryState] | None = None
+        self._reported: list[SecondaryState] | None = None
 
     async def run(self, listening: socket.socket) -> None:
-        """Serve for ever."""
-        asyncio.get_running_loop().add_reader(self._channel, self._follow_node)
+        """Accept connections from workers on *listening*, and send NOTIFY messages, forever."""
+        asyncio.get_running_loop().add_reader(self._channel, self._on_node_message)
         notifying = asyncio.ensure_future(self._notifier.run())
         server = await asyncio.start_unix_server(self._serve, sock=listening, backlog=BACKLOG)
-        await asyncio.gather(server.serve_forever(), notifying, self._tell_counts())
+        await asyncio.gather(server.serve_forever(), notifying, self._report_counts())
 
-    async def _tell_counts(self) -> None:
+    async def _report_counts(self) -> None:
         """Send the request counters to the node whenever they change."""
         told: Counter[str] = Counter()
         while True:
@@ -126,7 +127,7 @@ class Exchange:
         except (ConnectionError, asyncio.IncompleteReadError, TimeoutError):
             pass  # The client or the worker has disconnected.
         except Exception:
-            _log.exception("a fault in the program")
+            _log.exception("internal error")
         finally:
             writer.close()
 
@@ -148,7 +149,7 @@ class Exchange:
             async with self._answer(request) as replies:
                 message = await anext(replies, b"")
         except Exception:
-            _log.exception("a fault in the program")
+            _log.exception("internal error")
         writer.write(request.number.to_bytes(4, "big") + frame(message))
 
     def _answer(self, request: RelayedRequest) -> contextlib.aclosing[AsyncGenerator[bytes, None]]:
@@ -156,7 +157,7 @@ class Exchange:
 
     # ---- the node
 
-    def _follow_node(self) -> None:
+    def _on_node_message(self) -> None:
         while (message := pipe.receive(self._channel)) is not None:
             match parse_message(message, ExchangeCommand):
                 case UpdateResult(number, rcode, reason, info):
@@ -164,11 +165,11 @@ class Exchange:
                     if future is not None and not future.done():
                         future.set_result(ExchangeOutcome(rcode, reason, info))
                 case AccessPart() as part:
-                    self._learn(part)
+                    self._receive_keys(part)
                 case ConfigureNotify(orders):
                     self._notifier.obey(orders)
 
-    def _learn(self, part: AccessPart) -> None:
+    def _receive_keys(self, part: AccessPart) -> None:
         if part.is_first:
             self._coming = KeysAndRules(rules=part.rules)
         for key in parse_keys(part.keys).values():
@@ -176,20 +177,20 @@ class Exchange:
         if part.is_last:
             self._responder.access = self._coming
 
-    def _tell_notices(self, zones: dict[str, str]) -> None:
+    def _report_notifies(self, zones: dict[str, str]) -> None:
         send_message(self._channel, Notified(zones))
 
-    def _tell_states(self, states: list[SecondaryState]) -> None:
+    def _report_states(self, states: list[SecondaryState]) -> None:
         """Send the states of the secondary servers to the node if they have changed."""
-        if states == self._told:
+        if states == self._reported:
             return
-        self._told = states
+        self._reported = states
         for number, state in enumerate(states or [None]):
             report = SecondaryReport(state, is_first=not number, is_last=number >= len(states) - 1)
             if not send_message(self._channel, report):
-                self._told = None
+                self._reported = None
 
-    async def _pass_on(self, asked: Asked, view_name: str) -> ExchangeOutcome:
+    async def _forward_update(self, asked: Asked, view_name: str) -> ExchangeOutcome:
         """Forward an update for the view *view_name* to the node, and return the outcome."""
         number, octets, actor = next(self._numbers), asked.request.octets, asked.actor
         future: asyncio.Future[ExchangeOutcome] = asyncio.get_running_loop().create_future()
@@ -236,7 +237,7 @@ def main() -> int:
     try:
         asyncio.run(serve())
     except Exception:
-        _log.exception("a fault in the program")
+        _log.exception("internal error")
     return 1
 
 

@@ -80,7 +80,7 @@ class Asked:
 
     @property
     def is_hidden(self) -> bool:
-        """Whether the zone exists only for other views."""
+        """Whether the requested zone is private and invisible to this client."""
         return not self.views.is_visible(self.apex, self.view_name)
 
     @property
@@ -299,5 +299,5 @@ def _compose_reply(request: RelayedRequest, message: Message, outcome: ExchangeO
 
 
 def _header(octets: bytes, rcode: int) -> bytes:
-    """Return a reply that is a header alone."""
+    """Return a header-only reply with *rcode* to the request *octets*."""
     return octets[:2] + bytes((octets[2] & 0x79 | 0x80, rcode)) + bytes(HEADER_SIZE_OCTETS - 4)

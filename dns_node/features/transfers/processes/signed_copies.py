@@ -76,8 +76,8 @@ def compare_whole(
     if is_signed(nodes[apex]) and not is_replaced:
         name = name_text(apex)
         raise TransferError(
-            f"{name} is signed there now, and here too. Have it sent without signatures, or end "
-            f"those made here (DNSSEC {name} off)"
+            f"{name} is signed there now, and here too. Have it sent without signatures, or stop "
+            f"signing it here (DNSSEC {name} off)"
         )
     new: dict[WireName, dict[int, RRset]] = {}
     for owner, rrset in nodes.rrsets():
@@ -110,8 +110,8 @@ def number(header: ZoneHeader, soa: RRset, *, is_signed_here: bool) -> tuple[Sec
         return owner.with_primary_serial(None), soa
     if soa.signatures:
         raise TransferError(
-            f"serial {there} there is lower than {header.serial}, the one here, and the zone is "
-            "signed, so that it can't be raised. To take it as it is, transfer the whole zone "
+            f"serial {there} at the primary is lower than the local serial {header.serial}, and "
+            "can't be raised because the zone is signed. To accept it, transfer the whole zone "
             "again (RETRANSFER)"
         )
     return owner.with_primary_serial(there), with_serial(soa, own)
