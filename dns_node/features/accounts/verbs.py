@@ -125,7 +125,6 @@ async def keep_account(
 
 
 def _read_login(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of LOGIN: ``[account]``."""
     words = text.split()
     if len(words) > 1:
         raise bad_line("LOGIN takes one account.", "ACCOUNT lists them.")

@@ -217,7 +217,6 @@ class KeptBackups:
             return float("inf")  # There is no such date.
 
     def _names(self) -> list[str]:
-        """Return the names of all backups, the newest first."""
         try:
             found = os.listdir(self.directory)
         except FileNotFoundError:

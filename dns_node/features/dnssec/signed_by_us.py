@@ -174,7 +174,6 @@ def plan_arrived(
 
 
 def _published(snapshot: LmdbReader, apex: WireName, header: ZoneHeader) -> tuple[bytes, ...]:
-    """Return the DNSKEY records of a zone."""
     rrset = (snapshot.node(header.zone_id, apex) or {}).get(DNSKEY)
     return () if rrset is None else rrset.rdatas
 

@@ -45,9 +45,9 @@ from dns_node.wire.rrset import WireName
 ROW_OCTETS: Final = 64
 """Overhead charged per key on top of its text, which bounds the number of rows in a share."""
 SHARE_OCTETS_MAX: Final = 1 << 20
-"""The guaranteed share of a zone, or of an account that may set only certain keys."""
+"""Maximum guaranteed quota of a zone, or of an account that may set only certain keys."""
 KEYS_SHARE_OCTETS_MAX: Final = 8 << 20
-"""The guaranteed share of all keys that are not notes."""
+"""Maximum guaranteed quota of all users' keys together, as opposed to zone metadata."""
 ZONES_NAMED_MAX: Final = 3
 
 _ANY_KEY: Final = Need("keys", is_key=True)
@@ -70,12 +70,12 @@ class Share:
     size_octets: int
 
     def holds(self, key: str) -> bool:
-        """Return whether *key* is in this share."""
+        """Return whether *key* counts against this quota."""
         row = compose_key(key)
         return any(start <= row < end for start, end in self.ranges)
 
-    def has_room(self, snapshot: LmdbSnapshot, growth_octets: int) -> bool:
-        """Return whether its keys can grow by *growth_octets*."""
+    def has_space(self, snapshot: LmdbSnapshot, growth_octets: int) -> bool:
+        """Return whether the quota has at least *growth_octets* left."""
         free_octets = self.size_octets - growth_octets
         for key, value in _rows_in(snapshot, self.ranges):
             free_octets -= ROW_OCTETS + len(key) + len(value)
@@ -89,14 +89,14 @@ _NO_SHARE: Final = Share("these keys", (), 0)
 
 @guard(Stage.EVERY_CHANGE, order=40)
 def check_room(change: PendingChange) -> None:
-    """Raise InputError if there is no room for the keys and comments that *change* sets.  A change
-    that makes nothing larger always has room."""
+    """Raise InputError if the keys and comments that *change* sets would exceed their quota. A
+    change that does not increase the total size is always allowed."""
     snapshot, actor, now_ms = change.snapshot, change.actor, change.now_ms
     operations, settings = change.edits.operations, change.settings
     growth = {
         key: _row_octets(key, value) - _row_octets(key, snapshot.value(key))
         for key, value in _new_values(snapshot, actor, operations, now_ms).items()
-        if _is_possible(key)  # Apply refuses the others.
+        if _fits_key_limit(key)  # Apply refuses the others.
     }
     total_growth = sum(growth.values())
     if total_growth <= 0:
@@ -113,7 +113,7 @@ def check_room(change: PendingChange) -> None:
         # be counted.
         by_share[share if share.holds(key) else _NO_SHARE] += octets
     for share, octets in by_share.items():
-        if octets > 0 and not share.has_room(snapshot, octets):
+        if octets > 0 and not share.has_space(snapshot, octets):
             raise InputError([_describe_refusal(share, settings.kv.size_max_mib, is_unlimited)])
 
 
@@ -138,7 +138,7 @@ def _new_values(
     return values
 
 
-def _is_possible(key: str) -> bool:
+def _fits_key_limit(key: str) -> bool:
     return len(key.encode()) <= KEY_OCTETS_MAX
 
 
@@ -149,13 +149,13 @@ def _row_octets(key: str, value: str | None) -> int:
 def _share_of(
     snapshot: LmdbSnapshot, actor: Actor, key: str, limit_octets: int, now_ms: int
 ) -> Share:
-    """Return the share against which *key* counts if *actor* sets it."""
+    """Return the quota that *key* counts against when *actor* sets it."""
     size_octets = _share_octets(limit_octets)
     if (apex := _zone_of(key)) is not None:
         if snapshot.zone(apex) is None and not actor.may(Need("create", plain(apex)), now_ms):
             return _NO_SHARE
         notes = zone_key(apex)
-        if not _is_possible(f"{notes} "):
+        if not _fits_key_limit(f"{notes} "):
             return _NO_SHARE
         ranges: tuple[KeyRange, ...] = (
             _exactly(signing_key(apex)), _exactly(notes), _below(f"{notes} "), _below(f"{notes}."),
@@ -166,7 +166,7 @@ def _share_of(
         return Share("keys other than comments", _key_ranges(["*"]), size_octets)
     rules = (rule for rule in actor.rules or () if rule.verbs & {"keys", "all"})
     ranges = _key_ranges(
-        pattern for rule in rules for pattern in rule.names if _is_possible(pattern)
+        pattern for rule in rules for pattern in rule.names if _fits_key_limit(pattern)
     )
     return Share(f"the keys that {actor.name} may set", ranges, size_octets)
 
@@ -176,7 +176,7 @@ def _share_octets(limit_octets: int) -> int:
 
 
 def _zone_of(key: str) -> WireName | None:
-    """Return the zone that the note at *key* is about; None if *key* is not that of a note."""
+    """Return the apex of the zone whose metadata is stored at *key*, or None for a user's key."""
     if key.startswith(SIGNING):
         with suppress(BadText):
             return parse_name(key.removeprefix(SIGNING))
@@ -193,7 +193,7 @@ def _below(prefix: str) -> KeyRange:
 
 
 def _key_ranges(patterns: Iterable[str]) -> tuple[KeyRange, ...]:
-    """Return disjoint ranges with all keys that match *patterns*, and without notes."""
+    """Return disjoint key ranges that cover *patterns*, excluding the keys of zone metadata."""
     wanted = (_below(p.partition("*")[0]) if "*" in p else _exactly(p) for p in patterns)
     (first, second), ranges, reached = sorted(map(_below, (SIGNING, PREFIX))), [], b""
     gaps = (b"", first[0]), (first[1], second[0]), (second[1], _LAST)
@@ -257,6 +257,6 @@ def describe_shortage(snapshot: LmdbSnapshot, settings: Settings) -> str:
 
 
 def _has_limited_account(snapshot: LmdbSnapshot) -> bool:
-    """Return whether an account may set only certain keys."""
+    """Return whether any account has a rule that limits it to certain keys."""
     rules = (rule for _, account in snapshot.accounts() for rule in known_rules(account.rules))
     return any(rule.names and "keys" in rule.verbs for rule in rules)

@@ -83,7 +83,6 @@ def _render_token(made: actions.TokenMade, call: Call) -> Iterator[str]:
 
 
 def _describe(limits: TokenLimits, expires_at_ms: int) -> str:
-    """Return who may join with the token, and until when."""
     what = "edge" if limits.role else "node"
     who = f"Any number of {what}s" if limits.is_reusable else f"One {what}"
     if limits.networks:

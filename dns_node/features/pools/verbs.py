@@ -73,7 +73,6 @@ def _explain(error: Exception, call: Call) -> VerbReply | None:
 
 
 def _edit_of(line: PoolLine) -> PoolEdit:
-    """Return the pool edit for a *line* that requests a change."""
     if line.order in ("pause", "resume"):
         return pausing(tuple(line.members), line.order == "pause")
     return partial(remove_members if line.order == "remove" else edit_pool, line)

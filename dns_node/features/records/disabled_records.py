@@ -64,7 +64,7 @@ def plan_disabling(
 
 @dataclass(slots=True)
 class _Plan:
-    """The note updates planned so far, by key, and the preconditions that they depend on."""
+    """Collects updates to RRset notes (comments and disabled records), with preconditions."""
 
     snapshot: StoreSnapshot
     changes: dict[str, list[Operation]] = field(default_factory=dict)
@@ -133,7 +133,7 @@ class _Plan:
         return served
 
     def writes_note_of(self, operation: PutComments) -> bool:
-        """Return whether the plan changes a note that *operation* changes too."""
+        """Return whether *operation* comments on an RRset whose disabled records are changing."""
         for owner, rrtype, _ in operation.comments:
             found = self._find_zone(owner, rrtype, operation.zone)
             if found and self.changes.get(record_key(found[0], owner, rrtype) or ""):
@@ -141,7 +141,7 @@ class _Plan:
         return False
 
     def note_changes(self) -> Iterator[Operation]:
-        """Yield the operations that write the notes."""
+        """Yield the operations that store the new lists of disabled records."""
         for operations in self.changes.values():
             yield from operations
 

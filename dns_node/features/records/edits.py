@@ -215,7 +215,7 @@ class EditReader:
                 if json.loads(shown_value(setting, stored)) == condition.value:
                     found.append(SettingIs(setting.name, stored))
                 else:
-                    what = f"The setting {setting.name} has another value by now."
+                    what = f"The setting {setting.name} has changed in the meantime."
                     unmet.append(ProblemItem(what, at))
                 continue
             found += self._records_condition(snapshot, settings, condition, check, at, unmet)

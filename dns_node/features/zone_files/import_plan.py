@@ -28,7 +28,7 @@ from dns_node.wire.spelling import part_of, spell_like
 
 MODES = ("merge", "replace")
 STAGED_NAMES_MIN: Final = 20_000
-"""From this many names on, a zone's rows are staged first and published by a small command."""
+"""A zone with at least this many names is replicated in chunks, then published in one step."""
 _ROWS_AT_ONCE: Final = 2000
 
 Rows = tuple[tuple[WireName, RRset], ...]
@@ -87,7 +87,7 @@ def plan_import(
     ):
         if mode == "merge":
             what = "a signed zone is taken whole; nothing was loaded."
-            return ImportPlan(None, Problem(key.path, what, f"Say LOAD {key.path} replace."))
+            return ImportPlan(None, Problem(key.path, what, f"Run LOAD {key.path} replace."))
         if known is not None and known.digest != digest:
             mode = "replace"
     if mode is not None:
@@ -99,12 +99,12 @@ def plan_import(
         if is_asked:
             return _whole(key, contents, digest, "new", may_stage)
         what = f"the zone {name} was dropped, so its file is not loaded."
-        hint = f"Say LOAD {key.path} to bring it back."
+        hint = f"Run LOAD {key.path} to bring it back."
         return ImportPlan(None, warning=Problem(key.path, what, hint))
     if known is not None:
         if is_undone and not is_asked:
             what = f"the zone {name} differs from this file since a change of it was undone."
-            hint = f"Correct the file, or say LOAD {key.path} to load it as it is."
+            hint = f"Correct the file, or run LOAD {key.path} to load it as it is."
             return ImportPlan(None, Problem(key.path, what, hint))
         return _plan_update(snapshot, key, known, contents, digest, is_listed, may_stage)
     if is_same(snapshot, zone, key.origin, contents, digest) or (

@@ -345,7 +345,6 @@ class Loader:
 
 
 def _comments_of(read: ReadZone) -> tuple[PutComments, ...]:
-    """Return the operation that sets the comments in the file, if it has any."""
     found = islice(read.contents.comments.items(), AT_ONCE_MAX)
     comments = tuple((*subject, text) for subject, text in found)
     return (PutComments(comments, read.key.origin, is_of_file=True),) if comments else ()

@@ -99,7 +99,9 @@ def read_load(text: str, default_ttl_s: int) -> Invocation:
     if match:
         path, mode = match[1], match[2].lower()
     if scope and mode == "merge":
-        raise bad_line("a file is all that a view has in its zone, and can't be merged into it.")
+        raise bad_line(
+            "a file can't be merged into a view; it replaces the view's records in that zone."
+        )
     wanted = Load(_path(path, usage), mode, scope.get(VIEW, ""))
     return Invocation(body=wanted, render=partial(_render, f"LOAD {wanted.path}"))
 

@@ -41,7 +41,7 @@ def check_signature(token: str, key_set: Mapping[str, Any]) -> dict[str, Any]:
     registry = jws.JWSRegistry(algorithms=ALGORITHMS, strict_check_header=False)
     registry.max_header_length = HEADER_OCTETS_MAX
     name = header.get("kid")
-    why = f"none of its {len(keys)} published keys fits"
+    why = f"none of its {len(keys)} published keys matches"
     if name is not None:
         why = f"it does not publish the key {str(name)[:80]!a} that signed it"
     for key in keys:
@@ -52,7 +52,7 @@ def check_signature(token: str, key_set: Mapping[str, Any]) -> dict[str, Any]:
             return jwt.decode(token, known, registry=registry).claims
         except (JoseError, ValueError, TypeError, KeyError) as error:
             if name is not None and key.get("kid") == name:
-                why = f"its key {str(name)[:80]!a} does not confirm it ({_describe(error)})"
+                why = f"its key {str(name)[:80]!a} does not match ({_describe(error)})"
     raise ProviderError(f"the signature of its token can't be verified: {why}")
 
 
@@ -114,7 +114,9 @@ def check_claims(
             "at the same address, which has to be the issuer in openid.provider"
         )
     if "nonce" not in claims:
-        raise SetupError("its ID token has no nonce; let it copy the nonce for this client")
+        raise SetupError(
+            "its ID token has no nonce; configure it to include the nonce for this client"
+        )
     wanted = JWTClaimsRegistry(
         now_s,
         CLOCK_DIFFERENCE_S_MAX,

@@ -68,7 +68,6 @@ class NoticeIntake:
             self._tell(dict(waiting[at : at + TOGETHER_MAX]))
 
     def _follow(self) -> None:
-        """Reload the list of secondary zones if its file has changed."""
         try:
             stamp = self._path.stat().st_mtime_ns
             if stamp != self._stamp:

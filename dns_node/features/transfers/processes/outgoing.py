@@ -139,7 +139,6 @@ class OutgoingTransfers:
     def _copy(
         self, request: RelayedRequest, message: Message, may_update: bool, file: GrowingFile
     ) -> None:
-        """Write the framed messages of the reply to *file*."""
         octets_max = None
         if request.transport == UDP.name:
             octets_max = datagram_room(message, SIGNATURE_OCTETS_MAX)
