@@ -98,7 +98,7 @@ class SignedStore(Protocol):
 
 
 @dataclass(slots=True)
-class Ahead:
+class StagedZone:
     """A zone being signed in the background. Its unpublished rows are stored under the id *stage*,
     and reflect the store at revision *since*."""
 
@@ -113,7 +113,7 @@ class LargeSigning:
 
     def __init__(self, store: SignedStore):
         self._store = store
-        self._turns = Turns(1)
+        self._semaphore = Turns(1)
         self.under_way: dict[WireName, tuple[int, int]] = {}
         self._process: SigningProcess | None = None
 
@@ -140,7 +140,7 @@ class LargeSigning:
                 code = Code.CONFLICT if zone.edited is None else Code.UNAVAILABLE
                 return Refused.because(code, why)
         try:
-            async with self._turns.take(actor.name):
+            async with self._semaphore.take(actor.name):
                 return await self._change_under_lock(actor, edits, options, note_progress)
         except InputError as error:
             return Refused(Code.CONFLICT, error.problems)
@@ -150,7 +150,7 @@ class LargeSigning:
     async def _change_under_lock(
         self, actor: Actor, edits: Edits, options: Options, note_progress: NoteProgress
     ) -> Answer:
-        ahead: list[Ahead] = []
+        ahead: list[StagedZone] = []
         answer: Answer | None = None
         try:
             for _ in range(STARTS_MAX):
@@ -171,10 +171,17 @@ class LargeSigning:
                 await self._delete([each.stage for each in ahead])  # Nobody will publish them.
 
     async def _sign(
-        self, actor: Actor, edits: Edits, options: Options, note: NoteProgress, ahead: list[Ahead]
+        self,
+        actor: Actor,
+        edits: Edits,
+        options: Options,
+        note: NoteProgress,
+        ahead: list[StagedZone],
     ) -> Answer:
         """Sign each large zone of *edits* into a staging area, then publish them all at once."""
-        started = [Ahead(zone, secrets.token_bytes(OPERATION_ID_OCTETS)) for zone in edits.large]
+        started = [
+            StagedZone(zone, secrets.token_bytes(OPERATION_ID_OCTETS)) for zone in edits.large
+        ]
         ahead += started
         if any(each.edited is not None for each in edits.large):
             # The original edits were already authorized, and preconditions cover those permissions.
@@ -187,9 +194,9 @@ class LargeSigning:
 
         await plan()  # This leaves little to do while the zones are locked.
         zones = [Resource.zone(each.apex) for each in edits.large]
-        return await _insist(partial(self._store.change_as_planned, actor, zones, plan, options))
+        return await _retry(partial(self._store.change_as_planned, actor, zones, plan, options))
 
-    async def _write_rows(self, ahead: Ahead, note: NoteProgress) -> None:
+    async def _write_rows(self, ahead: StagedZone, note: NoteProgress) -> None:
         """Sign a zone and stage its rows, which are not served yet."""
         zone, done = ahead.zone, 0
         total = zone.names * (2 if zone.keys is not None and zone.keys.is_hashed else 1)
@@ -219,7 +226,7 @@ class LargeSigning:
         for answer in written:
             _check(answer)
 
-    async def _catch_up(self, ahead: Ahead) -> Remainder:
+    async def _catch_up(self, ahead: StagedZone) -> Remainder:
         """Sign and stage the names that were edited while the zone was being signed. Repeat until
         the rest fits into the final command, and return that rest."""
         while True:
@@ -239,9 +246,9 @@ class LargeSigning:
     async def _write(self, stage: bytes, octets: bytes) -> Answer:
         """Write one batch of signed rows to *stage*. Retried if the outcome is unknown."""
         edits = Edits((StageRows(stage, msgspec.Raw(octets), is_single=True),))
-        answer = await _insist(partial(self._store.change, SIGNER, edits))
+        answer = await _retry(partial(self._store.change, SIGNER, edits))
         if isinstance(answer, Unknown):
-            return await _insist(partial(self._store.change, SIGNER, edits))
+            return await _retry(partial(self._store.change, SIGNER, edits))
         return answer
 
     async def _delete(self, stages: list[bytes]) -> None:
@@ -253,7 +260,7 @@ class LargeSigning:
                 await self._store.change(SIGNER, Edits((Trim(0, (), found),)))
 
 
-async def _insist(change: Callable[[], Awaitable[Answer]]) -> Answer:
+async def _retry(change: Callable[[], Awaitable[Answer]]) -> Answer:
     """Call *change* and return its answer, retrying temporary refusals so that minutes of signing
     are not lost to a leader election."""
     for _ in range(TRIES_MAX - 1):

@@ -106,7 +106,7 @@ def _find_restored(
     header = snapshot.zone(apex)
     if not is_ours(snapshot, apex, dead.header, keys):
         if header is not None and is_ours(snapshot, apex, header, keys):
-            raise _is_order(apex, "it turned signing on.", "off")
+            raise _undo_error(apex, "it turned signing on.", "off")
         return None
     zone_keys, node = (
         open_keys(snapshot, apex, keys),
@@ -115,7 +115,7 @@ def _find_restored(
     own = own_rrsets(apex, zone_keys)
     is_same = all(each.rdatas == node[each.rrtype].rdatas for each in own if each.rrtype in node)
     if not is_same or (NSEC3PARAM in node) != zone_keys.is_hashed:
-        raise _is_order(apex, "it changed how the zone is signed.", "nsec, nsec3 and roll")
+        raise _undo_error(apex, "it changed how the zone is signed.", "nsec, nsec3 and roll")
     due = find_due(snapshot, apex, dead.header.zone_id, now_s)
     if len(due) < SIGNED_AT_ONCE and not zone_keys.is_rolling:
         return None  # `sign_command` does it.
@@ -126,7 +126,7 @@ def _find_restored(
     )  # fmt: skip
 
 
-def _is_order(apex: WireName, what: str, orders: str) -> InputError:
+def _undo_error(apex: WireName, what: str, orders: str) -> InputError:
     hint = f"DNSSEC {name_text(apex)} changes that; see {orders} there."
     return InputError([Problem("UNDO", what, hint)])
 

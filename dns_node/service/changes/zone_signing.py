@@ -301,7 +301,7 @@ def sign_command(
     for operation, found in together:
         if found is None or found[1].zone_id not in signed or not isinstance(operation, Import):
             continue
-        if _is_taken_as_it_is(snapshot, command, operation, keys):
+        if _keeps_foreign_signatures(snapshot, command, operation, keys):
             del signed[found[1].zone_id]
     if not signed:
         return command
@@ -331,7 +331,7 @@ def sign_command(
         return outcome  # A dry run does not need the slow signing.
     if ahead:
         large = [_plan_ahead(snapshot, *pair, plain) for pair in ahead]
-        return _leave_to_large(command, together, large, find_loss(snapshot, outcome, effects))
+        return _defer_large_zones(command, together, large, find_loss(snapshot, outcome, effects))
     others = tuple(
         rest
         for each, found in together
@@ -363,7 +363,7 @@ def _plan_ahead(
     )  # fmt: skip
 
 
-def _leave_to_large(
+def _defer_large_zones(
     command: Command,
     together: Iterable[tuple[Operation, ZoneFound]],
     large: Sequence[LargeZone],
@@ -410,7 +410,7 @@ def find_edited(
     return next((_nodes_of(each) for each in effects.zones if each.apex == apex), {})
 
 
-def _is_taken_as_it_is(
+def _keeps_foreign_signatures(
     snapshot: StoreSnapshot, command: Command, operation: Import, keys: Mapping[str, bytes]
 ) -> bool:
     """Return whether the imported file in *operation* keeps its foreign signatures, replacing this
