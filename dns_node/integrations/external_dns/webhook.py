@@ -28,7 +28,7 @@ from dns_node.integrations.external_dns.endpoints import (
     read_changes,
 )
 from dns_node.integrations.powerdns.lookup import edited_records
-from dns_node.interfaces.http.router import REFUSED, HttpReply
+from dns_node.interfaces.http.router import HttpReply
 from dns_node.interfaces.problems import CONTENT_TYPE
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
@@ -219,7 +219,7 @@ def _reply(value: object) -> HttpReply:
 def translate(answer: HttpReply) -> HttpReply:
     """Log the reason if the HTTP reply *answer* is an error that the router has not logged yet,
     because ExternalDNS shows only the status. Return *answer* unchanged."""
-    if answer.status in REFUSED:
+    if answer.status in (401, 403, 429):
         return answer
     if answer.content_type == CONTENT_TYPE and isinstance(answer.octets, bytes):
         why = str(msgspec.json.decode(answer.octets).get("detail"))
