@@ -16,7 +16,7 @@ from dns_node.store.history import SecretChanged
 from dns_node.store.rows import AccountRow, Keyring, totp_secret
 
 TSIG_SECRETS = "tsig "
-"""Name prefix of the secrets that hold the accounts' TSIG keys (`service.access.tsig_keys`)."""
+"""Name prefix of the secrets that hold the accounts' TSIG keys (`features.accounts.tsig_keys`)."""
 ACCOUNT_OCTETS_MAX = ID_OCTETS_MAX
 """Maximum length of an account name.  The names of an account's secrets add a prefix, and need
 schema 2 if they exceed this length."""

@@ -12,8 +12,8 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts import accounts
 from dns_node.features.accounts.logins import Logins
+from dns_node.features.accounts.tsig_keys import make_tsig_key, new_secret, parse_secret
 from dns_node.service.access.rules import Need
-from dns_node.service.access.tsig_keys import make_tsig_key, new_secret, parse_secret
 from dns_node.service.actions import messages
 from dns_node.service.actions.action import action
 from dns_node.service.actions.creation import only_new

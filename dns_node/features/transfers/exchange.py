@@ -12,6 +12,7 @@ from twisted.internet.defer import ensureDeferred
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.diagnostics.errors import DnsNodeError
+from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
 from dns_node.features.transfers.dynamic_update import update
 from dns_node.features.transfers.notify import NotifiedServers, allows_transfers
 from dns_node.features.transfers.processes.copy_list import plain_keys
@@ -30,7 +31,6 @@ from dns_node.features.transfers.processes.exchange_control import (
 from dns_node.features.transfers.processes.messages import SOCKET, ExchangeOutcome
 from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.service.access.rules import known_rules
-from dns_node.service.access.tsig_keys import open_key, tsig_accounts
 from dns_node.service.alarms import alarm_check
 from dns_node.service.changes.request import Actor, actor_of
 from dns_node.service.lifecycle import NodeEvent, on

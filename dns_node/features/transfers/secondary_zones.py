@@ -12,6 +12,7 @@ from twisted.python.failure import Failure
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.diagnostics.alarm_text import AlarmText
+from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
 from dns_node.features.statistics.cluster_statistics import MemberReadings
 from dns_node.features.statistics.readings import Readings
 from dns_node.features.transfers.processes.copy_list import (
@@ -33,7 +34,6 @@ from dns_node.features.transfers.processes.expired_zones import forget_expired
 from dns_node.features.transfers.processes.handover import DIRECTORY
 from dns_node.features.transfers.secondary_zone_changes import CopyLog
 from dns_node.features.transfers.secondary_zone_list import CopyLists
-from dns_node.service.access.tsig_keys import open_key, tsig_accounts
 from dns_node.service.alarms import alarm_check
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi

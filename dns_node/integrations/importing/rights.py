@@ -9,6 +9,7 @@ from typing import Final
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.accounts.accounts import RULES_OCTETS_MAX, check_account
+from dns_node.features.accounts.tsig_keys import parse_secret
 from dns_node.integrations.importing.configuration import (
     ConfiguredZone,
     Grant,
@@ -16,7 +17,6 @@ from dns_node.integrations.importing.configuration import (
     OtherServer,
 )
 from dns_node.integrations.importing.loading import RunningNode
-from dns_node.service.access.tsig_keys import parse_secret
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.key_names import is_key_text, spell_key
 from dns_node.wire.names import name_text

@@ -5,9 +5,9 @@ import pytest
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.accounts.accounts import find_actor
 from dns_node.features.accounts.actions import list_accounts
+from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
 from dns_node.features.accounts.verbs import read_account
 from dns_node.features.transfers.processes.clients import find_actor as find_signer
-from dns_node.service.access.tsig_keys import open_key, tsig_accounts
 from dns_node.wire.names import parse_name
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import ask
