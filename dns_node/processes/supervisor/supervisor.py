@@ -305,7 +305,7 @@ class Supervisor:
                 self._is_serving = True
             if isinstance(settings := message.get("settings"), dict):
                 self._worker_settings = settings
-                self._notes.threshold = settings.get("log_level", self._notes.threshold)
+                self._notes.threshold = settings["logging"]["level"]
             if isinstance(arguments := message.get("arguments"), dict):
                 self._arguments = arguments
             if isinstance(number := message.get("workers"), int) and not self._stop_stage:

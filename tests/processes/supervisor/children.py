@@ -79,6 +79,8 @@ def node(folder: Path) -> None:
             (folder / "replace").unlink()
             pipe.send(channel, {"replace": 0, "why": "a test"})
         if (folder / "workers").exists():
+            if (folder / "settings").exists():
+                pipe.send(channel, {"settings": json.loads((folder / "settings").read_text())})
             pipe.send(channel, {"workers": int((folder / "workers").read_text())})
             (folder / "workers").unlink()
         for number, control in enumerate(workers):

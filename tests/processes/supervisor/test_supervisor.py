@@ -8,8 +8,10 @@ import subprocess
 import sys
 from pathlib import Path
 
+import msgspec
 import pytest
 
+from dns_node.config.worker_settings import Logging, WorkerSettings
 from tests.end_to_end.hierarchy.namespace import Namespace
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import always
@@ -143,6 +145,18 @@ def test_the_node_may_have_a_worker_replaced(supervised: Supervised) -> None:
     supervised.serve()
     supervised.touch("replace")
     supervised.wait("worker", count=2, worker=0)
+
+
+def test_the_log_level_follows_new_settings(supervised: Supervised) -> None:
+    supervised.start(log_level="error", log_format="json")
+    supervised.serve()
+    settings = WorkerSettings(logging=Logging(level="info"))
+    supervised.touch("settings", msgspec.json.encode(settings).decode())
+    supervised.touch("workers", "1")
+    retired = supervised.wait("worker", worker=1)[0]["pid"]
+    eventually(lambda: not is_alive(retired), "the second worker to stop")
+    os.kill(supervised.pid, signal.SIGTERM)
+    assert "info" in {json.loads(line)["level"] for line in supervised.end()[1].splitlines()}
 
 
 def test_kill_9_of_the_supervisor_leaves_nothing_and_the_next_one_starts(
