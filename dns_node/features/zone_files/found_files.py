@@ -1,4 +1,4 @@
-"""Finds the zone files for a load, with their file system metadata."""
+"""Finds the zone files for a load, and determines which are unchanged and already loaded."""
 
 import glob
 import os
@@ -10,6 +10,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from fnmatch import translate
 from heapq import merge
+from itertools import islice
 from operator import attrgetter
 from typing import Final
 
@@ -17,10 +18,11 @@ import msgspec
 
 from dns_node.config.nodes import ZoneFile
 from dns_node.diagnostics.errors import Problem
-from dns_node.features.zone_files.listing import is_copy, is_pattern
+from dns_node.features.zone_files.listing import Listing, is_copy, is_pattern
 from dns_node.features.zone_files.readings import FileReadings, Stamp
 from dns_node.features.zone_files.report import Findings
 from dns_node.native_module import find_module
+from dns_node.store.reader import LmdbReader
 
 SCAN_BATCH: Final = 2000
 SORTED_AT_ONCE: Final = 10_000
@@ -32,6 +34,8 @@ SETTLED_NS: Final = 2_000_000_000
 """The coarsest timestamp resolution of a file system. Two writes within this interval may get the
 same timestamp."""
 
+ROWS_AT_ONCE: Final = 50_000
+"""Number of rows scanned per call of `note_loaded`, which takes about a tenth of a second."""
 _WILDCARDS: Final = re.compile(rb"[]*?[]")
 
 Status = tuple[int, int, int, int] | None
@@ -109,6 +113,33 @@ def find_files(
         found.waiting += _in_order(waiting)
     found.waiting = _with_large_last(found.waiting)
     return found
+
+
+def note_loaded(
+    snapshot: LmdbReader,
+    node: str,
+    unchanged: dict[str, tuple[Problem, ...] | None],
+    readings: FileReadings,
+    listing: Listing,
+    start: bytes = b"",
+) -> bytes:
+    """Mark the *unchanged* files that are already loaded, by storing their warnings in that dict.
+
+    A file qualifies if it has a single zone that *node* imported with the digest in *readings*.
+    Scans table `files` from the key *start*, and returns the key to continue from, or b'' at the
+    end. One scan is much faster than a lookup per file.
+    """
+    last, gone = b"", snapshot.gone_zones()
+    for key, row in islice(snapshot.imported_files(start), ROWS_AT_ONCE):
+        last = key
+        if row.node != node or row.path not in unchanged:
+            continue
+        reading = readings.get(row.path)
+        if reading is None or reading.zones != ((row.origin, row.digest),):
+            continue
+        if row.origin not in gone and (row.is_listed or not listing.covers(row.path)):
+            unchanged[row.path] = reading.warnings
+    return last and last + b"\0"
 
 
 def _with_large_last(files: Collection[WaitingFile]) -> deque[WaitingFile]:

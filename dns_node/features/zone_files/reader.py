@@ -33,7 +33,7 @@ from dns_node.dns.zone.owner import (
 from dns_node.dns.zone.reading_limits import Allowance, FileLimits, PostponedError
 from dns_node.dns.zone.record_template import ZoneTemplate
 from dns_node.dns.zone.snapshot import SourceHeader, SourceKey
-from dns_node.features.zone_files.found_files import FoundFiles, WaitingFile
+from dns_node.features.zone_files.found_files import FoundFiles, WaitingFile, note_loaded
 from dns_node.features.zone_files.import_plan import (
     ImportPlan,
     find_difference,
@@ -41,7 +41,6 @@ from dns_node.features.zone_files.import_plan import (
     plan_import,
 )
 from dns_node.features.zone_files.load_run import LoadRun, Sending
-from dns_node.features.zone_files.loaded_files import note_loaded
 from dns_node.features.zone_files.readings import FileReading, FileReadings
 from dns_node.features.zone_files.small_files import (
     OCTETS_MAX,
