@@ -40,7 +40,8 @@ def test_a_leader_that_is_removed_hands_over_and_says_that_it_was_removed(
     assert cluster.status(rest[0])["leader"] in map(str, rest)
     # It handed over: nobody had to wait for its silence, and one election was enough.
     log.wait_for("leads the cluster", before)
-    followed = [line for line in log.since(before) if "leads" in line]
+    lines = log.since(before)
+    followed = [line for line in lines if "leads" in line or "no longer the leader" in line]
     assert len(followed) == 1 or is_starved(cluster)
     cluster.done(rest[1], "ADD:", "after.example.com", "A", "192.0.2.9", "wait=all")
 

@@ -146,7 +146,6 @@ class AccountActions:
 
 
 async def _share_key(call: Call, name: str, rules: list[str], text: str) -> AccountSaved:
-    """Give an account a TSIG key."""
     try:
         shared = parse_secret(text) if text else new_secret()
         made = await make_tsig_key(
