@@ -15,7 +15,8 @@ BEHIND_S_MAX: Final = 900
 ZONES_SHOWN: Final = 50
 SERVERS_SHOWN: Final = 64
 
-_Text = Annotated[str, Meta(max_length=600)]
+_CHARACTERS_MAX: Final = 600
+_Text = Annotated[str, Meta(max_length=_CHARACTERS_MAX)]
 _Number = Annotated[int, Meta(ge=0, le=2**53)]
 
 
@@ -85,9 +86,9 @@ def _describe(
         len(copies),
         len(behind),
         None if since_s is None else int(since_s * 1000),
-        errors[-1] if errors else "",
+        errors[-1][:_CHARACTERS_MAX] if errors else "",
         [
-            SecondaryZone(name_text(apex), copy.serial, copy.wanted)
+            SecondaryZone(name_text(apex)[:_CHARACTERS_MAX], copy.serial, copy.wanted)
             for apex, copy in list(shown.items())[:ZONES_SHOWN]
         ],
     )
