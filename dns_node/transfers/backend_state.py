@@ -5,7 +5,6 @@ A backend is another nameserver, such as BIND, whose zone files or database we k
 
 from typing import Annotated
 
-import msgspec
 from msgspec import Meta, Struct
 
 ERROR_CHARACTERS_MAX = 300
@@ -58,12 +57,3 @@ def describe_delay(state: BackendState, now_ms: int) -> str:
         f"the backend {state.name} is {lag_s // 60} minutes behind, {how_many} zones are not "
         f"up to date: {why} It will catch up as soon as it accepts updates."
     )
-
-
-def parse_state(plain: object) -> BackendState | None:
-    """Convert the decoded JSON value *plain* to a `BackendState`; return None if it is
-    malformed."""
-    try:
-        return msgspec.convert(plain, BackendState)
-    except msgspec.ValidationError:
-        return None

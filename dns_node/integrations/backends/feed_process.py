@@ -23,6 +23,7 @@ import msgspec
 from dns_node.config.backends_section import NAME_SERVERS, BackendSection
 from dns_node.diagnostics import logs
 from dns_node.diagnostics.errors import StoreError
+from dns_node.integrations.backends.control import Feed, FeedReport
 from dns_node.integrations.backends.coredns_tables import CorednsTables
 from dns_node.integrations.backends.feeder import Feeder
 from dns_node.integrations.backends.last_known import LastKnown
@@ -31,6 +32,7 @@ from dns_node.integrations.backends.target import Target
 from dns_node.integrations.backends.zone_file_server import ZoneFileServer
 from dns_node.system import pipe
 from dns_node.system.process import init_helper
+from dns_node.system.typed_messages import send_message
 from dns_node.transfers.backend_state import BackendState
 from dns_node.transports.source_addresses import Sources
 
@@ -45,7 +47,8 @@ _log = logging.getLogger("dns_node.backends")
 def _receive_backend(channel: socket.socket) -> tuple[BackendSection, str]:
     while (message := pipe.receive(channel)) is None:
         select.select([channel], [], [])
-    return msgspec.convert(message["backend"], BackendSection), str(message["password"])
+    feed = msgspec.convert(message, Feed)
+    return feed.backend, feed.password
 
 
 def _open_source(data_directory: Path, backend: BackendSection) -> StoreSource:
@@ -75,7 +78,7 @@ def _run(start: dict[str, Any], channel: socket.socket) -> None:
     unsent: list[BackendState] = []
 
     def send(state: BackendState) -> None:
-        is_sent = pipe.send(channel, {"state": msgspec.to_builtins(state)})
+        is_sent = send_message(channel, FeedReport(state))
         unsent[:] = [] if is_sent else [state]
 
     feeder = Feeder(

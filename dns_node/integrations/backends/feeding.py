@@ -18,13 +18,15 @@ from dns_node.config.schema import Settings
 from dns_node.config.typed_values import duration_s, for_node
 from dns_node.features.statistics.readings import Readings
 from dns_node.features.transfers.processes.current_views import FixedViews
+from dns_node.integrations.backends.control import Feed, FeedReport
 from dns_node.service.alarms import alarm_check
 from dns_node.service.changes.sealed_settings import find_password
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.status import NodeStatus, reports
-from dns_node.transfers.backend_state import BackendState, describe_delay, parse_state
+from dns_node.system.typed_messages import parse_message
+from dns_node.transfers.backend_state import BackendState, describe_delay
 from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
 
 _MODULE: Final = "dns_node.integrations.backends.feed_process"
@@ -61,9 +63,8 @@ class FeedProcesses:
         self._states = {name: state for name, state in self._states.items() if name in wanted}
 
     def _take(self, name: str, message: dict[str, Any]) -> None:
-        state = parse_state(message.get("state"))
-        if state is not None:
-            self._states[name] = state
+        if isinstance(report := parse_message(message, FeedReport), FeedReport):
+            self._states[name] = report.state
 
     @property
     def pids(self) -> dict[str, int]:
@@ -145,7 +146,7 @@ class BackendFeeds:
                 "log_level": settings.logging.level,
                 "log_format": settings.logging.format,
             },
-            {"backend": msgspec.to_builtins(backend), "password": password},
+            msgspec.to_builtins(Feed(backend, password)),
         )
 
     @reports(NodeStatus, "backends")

@@ -6,11 +6,8 @@ Its start description is in the environment (see `system.process`)::
     {"parent": PID, "channel": 7, "data_dir": "/…", "node": "0", "section": {…},
      "log_level": "info", "log_format": "text"}
 
-The node sends ``{"key": "…", "ahead_ms": 0, "flushed_ms": 0}`` over the control channel whenever a
-value changes: the cluster's key for authenticating entries (hexadecimal), the offset of the
-cluster's clock from this machine's, and the time of the last flush. The process reports its status
-as ``{"problem": "…"}``, with '' for no problem. Workers connect to a socket in the data directory
-(`messages`).
+The node talks to it over the control channel (`control`). Workers connect to a socket in the data
+directory.
 """
 
 import asyncio
@@ -29,6 +26,7 @@ import msgspec
 from dns_node.config.shared_cache_section import SharedCacheSection
 from dns_node.diagnostics import logs
 from dns_node.integrations.shared_cache.breaker import Breaker
+from dns_node.integrations.shared_cache.control import CacheReport, ClusterState
 from dns_node.integrations.shared_cache.redis_store import FAILURES, RedisStore
 from dns_node.integrations.shared_cache.seal import PREFIX, Seal
 from dns_node.resolver.rrset_entry import RRsetEntry
@@ -46,6 +44,7 @@ from dns_node.resolver.service.shared_cache_messages import (
 )
 from dns_node.system import pipe
 from dns_node.system.process import init_helper
+from dns_node.system.typed_messages import parse_message, send_message
 from dns_node.system.unix_socket import bind_privately
 
 PROBE_S: Final = 0.3
@@ -99,10 +98,10 @@ class SharedCache:
 
     def _follow_node(self) -> None:
         while (message := pipe.receive(self._channel)) is not None:
-            if not message:
+            if not isinstance(state := parse_message(message, ClusterState), ClusterState):
                 continue
-            self._ahead_ms, self._flushed_ms = message["ahead_ms"], message["flushed_ms"]
-            key = bytes.fromhex(message["key"])
+            self._ahead_ms, self._flushed_ms = state.ahead_ms, state.flushed_ms
+            key = bytes.fromhex(state.key)
             self._seal = Seal(key) if key else None
             if self._seal not in (None, self._last_seal):
                 # The key changed because a member left. Entries under the old key are no longer
@@ -246,7 +245,7 @@ class SharedCache:
     def _report(self, what: str, problem: str) -> None:
         self._problems[what] = problem
         text = self._problems["read"] or self._problems["write"]
-        if text != self._reported and pipe.send(self._channel, {"problem": text}):
+        if text != self._reported and send_message(self._channel, CacheReport(text)):
             self._reported = text
 
 

@@ -8,10 +8,12 @@ import msgspec
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.operations.sealing import shared_cache_key
 from dns_node.features.resolver.orders import ResolverOrders
+from dns_node.integrations.shared_cache.control import CacheReport, ClusterState
 from dns_node.service.alarms import alarm_check
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
+from dns_node.system.typed_messages import parse_message
 from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
 
 SUBJECT: Final = "shared cache"
@@ -31,7 +33,7 @@ class SharedCacheSupervisor:
         self._problem = ""
         self._pid: int | None = None
         self._key: bytes | None = None
-        self._sent: dict[str, Any] = {}
+        self._sent: ClusterState | None = None
         orders.before_flush = self.tell
 
     def has_work(self) -> bool:
@@ -57,7 +59,7 @@ class SharedCacheSupervisor:
             wanted[SUBJECT] = ProcessStart(description, {})
         self._processes.look(wanted)
         if self._pid != (pid := self._processes.pids.get(SUBJECT)):
-            self._pid, self._sent, self._problem = pid, {}, ""
+            self._pid, self._sent, self._problem = pid, None, ""
         with self._api.store.snapshot() as snapshot:
             keyring = snapshot.keyring()
         self._key = None if keyring is None else self._member.keys.keys.get(keyring.members)
@@ -67,19 +69,18 @@ class SharedCacheSupervisor:
         """Send the key, the clock offset and the time of the last flush to the process, if any of
         them has changed."""
         ahead_ms = self._api.store.now_ms() - time.time_ns() // 1_000_000
-        if abs(ahead_ms - self._sent.get("ahead_ms", 0)) < CLOCK_STEP_MS:
-            ahead_ms = self._sent.get("ahead_ms", 0)
-        message = {
-            "key": "" if self._key is None else shared_cache_key(self._key).hex(),
-            "ahead_ms": ahead_ms,
-            "flushed_ms": self._orders.flushed_ms,
-        }
+        sent_ms = 0 if self._sent is None else self._sent.ahead_ms
+        if abs(ahead_ms - sent_ms) < CLOCK_STEP_MS:
+            ahead_ms = sent_ms
+        key = "" if self._key is None else shared_cache_key(self._key).hex()
+        message = ClusterState(key, ahead_ms, self._orders.flushed_ms)
         if self._pid is not None and message != self._sent:
             self._sent = message
-            self._processes.tell(SUBJECT, message)
+            self._processes.tell(SUBJECT, msgspec.to_builtins(message))
 
     def _take(self, _name: str, message: dict[str, Any]) -> None:
-        self._problem = str(message.get("problem", ""))
+        if isinstance(report := parse_message(message, CacheReport), CacheReport):
+            self._problem = report.problem
 
     @alarm_check(may_begin=has_work)
     def problems(self) -> dict[str, str]:

@@ -1,0 +1,19 @@
+"""The messages between the node and the process that feeds a backend."""
+
+import msgspec
+
+from dns_node.config.backends_section import BackendSection
+from dns_node.transfers.backend_state import BackendState
+
+
+class Feed(msgspec.Struct, frozen=True):
+    """The node's first message: the *backend* to feed, and its decrypted *password*."""
+
+    backend: BackendSection
+    password: str
+
+
+class FeedReport(msgspec.Struct, frozen=True):
+    """The progress of the process."""
+
+    state: BackendState
