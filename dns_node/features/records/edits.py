@@ -40,11 +40,11 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.differences import HIDDEN, hidden_types
 from dns_node.dns.zone.snapshot import ZoneSnapshot
-from dns_node.service.access.rights import PROBLEMS_MAX
 from dns_node.service.actions import messages
 from dns_node.service.actions.errors import ActionError, items_of
 from dns_node.service.actions.messages import ProblemItem
 from dns_node.service.actions.words import refuse_address
+from dns_node.service.changes.rights import PROBLEMS_MAX
 from dns_node.service.known_views import check_view, find_sections
 from dns_node.service.reading import find_holder
 from dns_node.service.slices import Slices

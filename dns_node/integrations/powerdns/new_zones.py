@@ -11,9 +11,9 @@ from dns_node.dns.zone.check import check_node
 from dns_node.dns.zone.record_template import ZoneTemplate
 from dns_node.integrations.powerdns.notes import ZoneNote
 from dns_node.integrations.powerdns.rrsets import RRsetEdit, parse_canonical, text_in
-from dns_node.service.access.rights import PROBLEMS_MAX
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import ProblemItem
+from dns_node.service.changes.rights import PROBLEMS_MAX
 from dns_node.service.slices import Slices
 from dns_node.wire.names import BadText, name_text
 from dns_node.wire.rdata import type_text

@@ -12,9 +12,9 @@ from typing import Any, Final, Literal, TypeVar, cast
 from dns_node.cluster.operations.note_values import COMMENTS_MAX, Comment
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.record_line import TTL_S_MAX
-from dns_node.service.access.rights import PROBLEMS_MAX
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import RECORDS_MAX, ProblemItem
+from dns_node.service.changes.rights import PROBLEMS_MAX
 from dns_node.service.slices import Slices
 from dns_node.wire.names import BadText, is_subdomain, parse_name, spell_name
 from dns_node.wire.plain_record import ADDRESSES

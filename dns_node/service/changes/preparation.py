@@ -22,7 +22,6 @@ from dns_node.cluster.operations.undo import bring_back_parts, undo_command_part
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.service.access.rights import authorize
 from dns_node.service.access.rules import known_rules
 from dns_node.service.changes.answer import Answer, Done, Refused, answer_to
 from dns_node.service.changes.compose import compose, suggest_zones
@@ -39,6 +38,7 @@ from dns_node.service.changes.mass_removal import (
     removes_little,
 )
 from dns_node.service.changes.request import Actor, BringBack, Edits, Options, Request, Undo
+from dns_node.service.changes.rights import authorize
 from dns_node.service.changes.sealed_settings import seal_settings
 from dns_node.service.changes.signed_overlays import sign_overlays
 from dns_node.service.changes.unanswered import find_hiding_ahead
