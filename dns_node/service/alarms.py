@@ -3,11 +3,11 @@
 import errno
 import logging
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
 from functools import cached_property
 from types import MethodType
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 from dns_node.cluster.event import Event
 from dns_node.diagnostics.alarm_text import summary_of
@@ -19,6 +19,8 @@ KEYS_LOST: Final = "keys"
 HANGING: Final = "hanging workers"
 _URGENT: Final = ("workers", HANGING, "replication", "majority", "leader", KEYS_LOST, "disk")
 """The alarm subjects that STATUS lists first, most important first."""
+
+Result = TypeVar("Result")
 
 _log = logging.getLogger("dns_node.alarm")
 
@@ -76,6 +78,17 @@ class Alarms:
             _log.error("internal error", exc_info=error)
         why = str(error) or repr(error)
         self.note(subject, f"{task} fails: {why} Retrying; see the log if this persists.")
+
+    async def watch(self, task: str, work: Awaitable[Result]) -> Result:
+        """Return the result of *work*, one run of *task*, and clear the task's alarm.  An exception
+        raises the alarm, and propagates."""
+        try:
+            result = await work
+        except Exception as error:
+            self.note_task(task, error)
+            raise
+        self.note_task(task, None)
+        return result
 
     def texts(self) -> list[str]:
         """Return the texts of the active alarms, most important first."""

@@ -59,6 +59,9 @@ def find_edits(
     return *removes, *adds
 
 
+TASK: Final = "keeping the catalog zone"
+
+
 class CatalogUpdater:
     """Background task on the leader that keeps the catalog zone in sync with the cluster's
     zones."""
@@ -74,8 +77,11 @@ class CatalogUpdater:
     def look(self) -> None:
         """Update the catalog if zones were created or deleted, or the relevant settings changed."""
         settings = self._api.settings.transfers
-        if settings.catalog is None or not self._is_leading() or self._is_busy:
-            self._seen = self._seen if self._is_busy else None
+        if self._is_busy:
+            return
+        if settings.catalog is None or not self._is_leading():
+            self._seen = None
+            self._api.alarms.note_task(TASK, None)
             return
         with self._api.store.snapshot() as snapshot:
             revision = snapshot.revision()
@@ -97,7 +103,7 @@ class CatalogUpdater:
         error = result.value if isinstance(result, Failure) else None
         if error is not None or result:
             self._seen = None  # There is more to do.
-        self._api.alarms.note_task("keeping the catalog zone", error)
+        self._api.alarms.note_task(TASK, error)
 
     async def _update(self, catalog: WireName, hidden: frozenset[WireName]) -> bool:
         """Update *catalog* to list all zones except the *hidden* ones, creating it if necessary.

@@ -46,6 +46,7 @@ from dns_node.wire.messages import BULK_LIMITS, parse
 from dns_node.wire.tsig import TsigKey
 
 SUBJECT: Final = "transfers"
+UPDATING: Final = "answering an update"
 KEYS_PER_PART: Final = 25
 UNFINISHED_MAX: Final = 100
 """Maximum number of partially received requests that are kept."""
@@ -111,6 +112,8 @@ class TransferServer:
                 "log_level": settings.logging.level,
                 "log_format": settings.logging.format,
             }, {})  # fmt: skip
+        else:
+            self._api.alarms.note_task(UPDATING, None)
         self._announce(is_wanted=bool(wanted))
         self._processes.look(wanted)
         pid = self._processes.pids.get(SUBJECT)
@@ -186,8 +189,9 @@ class TransferServer:
         octets += part.octets
         if part.is_last:
             del self._parts[number]
-            done = ensureDeferred(self._carry_out(bytes(octets), part))
-            done.addErrback(lambda failure: self._fail(failure))
+            updating = self._carry_out(bytes(octets), part)
+            done = ensureDeferred(self._api.alarms.watch(UPDATING, updating))
+            done.addErrback(lambda _: ExchangeOutcome(SERVFAIL, "internal error"))
             done.addCallback(lambda outcome: self._answer(number, outcome))
         elif len(self._parts) > UNFINISHED_MAX:
             self._parts.popitem(last=False)
@@ -210,10 +214,6 @@ class TransferServer:
         if row is None:
             return Actor("dns", account, (), address)
         return actor_of(account, row, "dns", address)
-
-    def _fail(self, failure: Any) -> ExchangeOutcome:
-        self._api.alarms.note_task("answering an update", failure.value)
-        return ExchangeOutcome(SERVFAIL, "a fault in the program")
 
     def _answer(self, number: int, outcome: ExchangeOutcome) -> None:
         self._send(UpdateResult(number, outcome.rcode, outcome.reason, outcome.info))

@@ -8,7 +8,6 @@ from typing import Any, Final
 
 import msgspec
 from twisted.internet.defer import Deferred, ensureDeferred
-from twisted.python.failure import Failure
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.diagnostics.alarm_text import AlarmText
@@ -48,6 +47,8 @@ from dns_node.wire.rrset import WireName
 from dns_node.wire.tsig import TsigKey
 
 SUBJECT: Final = "copies"
+STORING: Final = "taking copied zones"
+POLLING: Final = "hearing of copied zones"
 ASKED_S: Final = 20.0
 """Timeout for `RETRANSFER`."""
 HEAR_S: Final = 5.0
@@ -99,6 +100,10 @@ class SecondaryZones:
         self._processes.look(wanted)
         is_leading = self._member.log.is_formed() and self._member.log.is_leading()
         self._is_leading = is_leading
+        if not wanted or not is_leading:
+            self._api.alarms.note_task(STORING, None)
+        if not wanted or is_leading:
+            self._api.alarms.note_task(POLLING, None)
         self._lists.look(is_leading=is_leading)
         pid, listed = self._processes.pids.get(SUBJECT), self._lists.listed
         if pid is not None and listed is not None:
@@ -134,8 +139,8 @@ class SecondaryZones:
     def _take(self, _name: str, message: dict[str, Any]) -> None:
         match parse_message(message, CopyReport):
             case Transferred(number, path):
-                done = ensureDeferred(self._log.take(Path(path)))
-                done.addErrback(self._fail, "taking copied zones")
+                done = ensureDeferred(self._api.alarms.watch(STORING, self._log.take(Path(path))))
+                done.addErrback(lambda failure: str(failure.value) or "internal error")
                 done.addCallback(lambda why: self._answer(number, why))
             case RefreshStatus(alarms, stale):
                 self._alarms = alarms
@@ -149,10 +154,6 @@ class SecondaryZones:
 
     def _send(self, command: CopyCommand) -> None:
         self._processes.tell(SUBJECT, msgspec.to_builtins(command))
-
-    def _fail(self, failure: Failure, task: str) -> str:
-        self._api.alarms.note_task(task, failure.value)
-        return str(failure.value) or "a fault in the program"
 
     def check(self, zone: str, address: str, number: int = 0) -> None:
         """Trigger an immediate refresh check, trying *address* first. A nonzero request *number*
@@ -199,7 +200,8 @@ class SecondaryZones:
         now_s, leader = self._reactor.seconds(), self._member.replica.status().leader
         if SUBJECT in self._processes.pids and leader and now_s - self._heard_s >= HEAR_S:
             self._heard_s = now_s
-            ensureDeferred(self._ask(leader)).addErrback(self._fail, "hearing of copied zones")
+            polling = self._api.alarms.watch(POLLING, self._ask(leader))
+            ensureDeferred(polling).addErrback(lambda _: None)  # The alarm reports it.
 
     async def _ask(self, leader: str) -> None:
         answer = (await self._readings.ask([leader])).get(leader)

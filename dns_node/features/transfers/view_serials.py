@@ -23,6 +23,7 @@ from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import SOA
 
 ZONES_AT_ONCE: Final = 50
+TASK: Final = "raising serials for views"
 TAKE_OVER_S: Final = 60.0
 """A node that becomes leader within this time after clients moved to other views increments the
 serials, even if the previous leader already did."""
@@ -62,12 +63,14 @@ class ViewSerials:
         if self._seconds() < self._due_until_s and self._is_leading() and self._may_transfer():
             self._is_busy = True
             ensureDeferred(self._raise_all()).addBoth(self._end)
+        else:
+            self._api.alarms.note_task(TASK, None)
 
     def _end(self, result: Any) -> None:
         error = result.value if isinstance(result, Failure) else None
         self._due_until_s = float("-inf") if error is None else self._seconds() + TAKE_OVER_S
         self._is_busy = False
-        self._api.alarms.note_task("raising serials for views", error)
+        self._api.alarms.note_task(TASK, error)
 
     async def _raise_all(self) -> None:
         apexes, slices = [], Slices()
