@@ -6,6 +6,7 @@ import socket
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from ipaddress import ip_address
 from types import MappingProxyType
 
 from dns_node.config.address import lacks_interface
@@ -141,6 +142,25 @@ def without_missing(addresses: Places) -> Places:
     """
     missing = {host for host, _ in addresses if host in ("::1", "::") and not _can_bind(host)}
     return tuple(address for address in addresses if address[0] not in missing) or addresses
+
+
+def is_local_address(address: str) -> bool:
+    """Return whether this machine has the IP *address*.  Nothing is sent.
+
+    Binding alone proves nothing, because ``ip_nonlocal_bind`` allows it for any address.
+    """
+    parsed = ip_address(address.partition("%")[0])
+    parsed = getattr(parsed, "ipv4_mapped", None) or parsed
+    family = socket.AF_INET if parsed.version == 4 else socket.AF_INET6
+    with contextlib.suppress(OSError), socket.socket(family, socket.SOCK_DGRAM) as probe:
+        if parsed.version == 4:  # No IPv4 route starts from a foreign address.
+            probe.bind((str(parsed), 0))
+            probe.connect(probe.getsockname())
+            return True
+        # A local IPv6 address is its own source address (RFC 6724 section 5, rule 1).
+        probe.connect(socket_address(address, 53))
+        return parsed.is_unspecified or ip_address(probe.getsockname()[0]) == parsed
+    return False
 
 
 def _can_bind(host: str) -> bool:

@@ -1,15 +1,14 @@
 """Detects health checks that would connect to one of the cluster's own ports."""
 
-import socket
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
-from ipaddress import ip_address
 
 from dns_node.config.address import Address, parse_address
 from dns_node.config.nodes import NodeSettings
 from dns_node.config.schema import Settings
 from dns_node.features.pools.votes import Report
 from dns_node.store.rows import Member
+from dns_node.system.sockets import is_local_address
 
 
 def places_of(node: NodeSettings) -> tuple[Address, ...]:
@@ -78,20 +77,9 @@ def find_own(node: NodeSettings, targets: Iterable[str]) -> tuple[str, ...]:
     places, found = places_of(node), []
     for target in targets:
         with suppress(ValueError):
-            if listens_at(places, parse_address(target), is_of_this_machine):
+            if listens_at(places, parse_address(target), is_local_address):
                 found.append(target)
     return tuple(found)
-
-
-def is_of_this_machine(address: str) -> bool:
-    """Return whether *address* is a local IP address. The test sends no packets."""
-    family = socket.AF_INET6 if ip_address(address).version == 6 else socket.AF_INET
-    with suppress(OSError), socket.socket(family, socket.SOCK_DGRAM) as probe:
-        probe.bind((address, 0))
-        # With ip_nonlocal_bind any address can be bound, but no route starts from a foreign one.
-        probe.connect(probe.getsockname())
-        return True
-    return False
 
 
 def describe_owned(node: str) -> str:

@@ -18,8 +18,9 @@ from twisted.internet.epollreactor import EPollReactor
 
 from dns_node.config.address import Address
 from dns_node.dns.zone.pool_checks import REPLY_OCTETS_MAX, HttpCheck, PoolCheck
-from dns_node.features.pools.own_ports import is_of_this_machine, listens_at
+from dns_node.features.pools.own_ports import listens_at
 from dns_node.features.pools.probe import run_check
+from dns_node.system.sockets import is_local_address
 from tests.end_to_end.ports import free_ports
 
 HERE = "127.0.0.1"
@@ -159,4 +160,4 @@ def test_a_wildcard_stands_for_loopback_and_the_addresses_of_the_machine(place, 
 
 
 def test_loopback_is_an_address_of_this_machine():
-    assert is_of_this_machine(HERE)
+    assert is_local_address(HERE)

@@ -57,14 +57,3 @@ class NameServerAddresses:
         del self._sought[name]
         if found:
             self._on_found(name)
-
-
-def is_own_address(address: str) -> bool:
-    """Return whether *address* is a local IP address."""
-    family = socket.AF_INET6 if ":" in address else socket.AF_INET
-    with socket.socket(family, socket.SOCK_DGRAM) as probe:
-        try:
-            probe.bind((address, 0))
-        except OSError:
-            return False
-    return True

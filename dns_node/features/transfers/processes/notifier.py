@@ -19,11 +19,12 @@ from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
 from dns_node.features.transfers.processes.asking import Asker
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.exchange_control import NotifyOrders
-from dns_node.features.transfers.processes.name_servers import NameServerAddresses, is_own_address
+from dns_node.features.transfers.processes.name_servers import NameServerAddresses
 from dns_node.store.history import parse_outline
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import compose_u64
 from dns_node.store.shared_store import SharedStore
+from dns_node.system.sockets import is_local_address
 from dns_node.transfers.notify_schedule import Notices, Secondary, Task
 from dns_node.transfers.secondary_state import SecondaryState, describe_states
 from dns_node.transports.source_addresses import Sources
@@ -183,7 +184,7 @@ class Notifier:
             if not addresses:
                 self._waiting[name].add(apex)
             for address in addresses:
-                if address not in self._orders.own and not is_own_address(address):
+                if address not in self._orders.own and not is_local_address(address):
                     yield address
 
     def _on_address(self, name: WireName) -> None:
