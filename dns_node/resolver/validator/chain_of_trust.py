@@ -9,20 +9,21 @@ from collections.abc import Iterable, Iterator
 
 import msgspec
 
-from dns_node.dns.dnssec.keys import ZoneKey
+from dns_node.dns.dnssec.keys import Algorithms, ZoneKey
 from dns_node.dns.dnssec.records import BadRecord, DsRecord, parse_ds, parse_signature
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.question import ExtendedError, OwnedRRset, Question, Security
+from dns_node.resolver.validator.anchors import Anchors, NegativeAnchors
 from dns_node.resolver.validator.claim import Claim, Validating, Wanted
 from dns_node.resolver.validator.ds_selection import choose_ds, matching_keys
 from dns_node.resolver.validator.proofs import Proofs, collect, signer_of, signer_of_proofs
 from dns_node.resolver.validator.signature import Checked, check_rrset, describe_error
-from dns_node.resolver.validator.validator_state import ValidatorState
 from dns_node.resolver.validator.zone_status import (
     FAILURE_TTL_S_MAX,
     INSECURE_TTL_S_MAX,
     TTL_S_MAX,
     ZoneStatus,
+    ZoneStatusCache,
 )
 from dns_node.wire.edns_codes import (
     DNSKEY_MISSING,
@@ -57,6 +58,17 @@ class _SignedDsRecords(msgspec.Struct, frozen=True, gc=False):
 
     records: tuple[DsRecord, ...]
     ttl_s: int
+
+
+class ValidatorState(msgspec.Struct):
+    """The state that all validations of one worker share."""
+
+    algorithms: Algorithms
+    anchors: Anchors
+    negative_anchors: NegativeAnchors
+    zone_statuses: ZoneStatusCache
+    failure_ttl_s: float
+    anchors_changed: bool = False
 
 
 class ChainOfTrust:

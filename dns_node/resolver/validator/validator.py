@@ -10,10 +10,9 @@ from dns_node.resolver.question import Question, Security
 from dns_node.resolver.settings import ResolverSettings
 from dns_node.resolver.validator.aggressive_cache import AggressiveCache
 from dns_node.resolver.validator.anchors import ROOT_ANCHORS, Anchors, NegativeAnchors, Row
-from dns_node.resolver.validator.chain_of_trust import ChainOfTrust
+from dns_node.resolver.validator.chain_of_trust import ChainOfTrust, ValidatorState
 from dns_node.resolver.validator.claim import Claim, SynthesizedAnswer, ValidationResult, Wanted
 from dns_node.resolver.validator.claim_validation import ClaimValidation
-from dns_node.resolver.validator.validator_state import ValidatorState
 from dns_node.resolver.validator.zone_status import ZoneStatus, ZoneStatusCache
 from dns_node.wire.names import ROOT, ancestors, name_text
 from dns_node.wire.rrset import WireName
