@@ -11,7 +11,7 @@ from typing import Final
 from dns_node.diagnostics.errors import WireError
 from dns_node.resolver import capabilities
 from dns_node.resolver.attempt import Attempt, first_attempt
-from dns_node.resolver.capabilities import CASE, EDNS, way_text
+from dns_node.resolver.capabilities import CASE, EDNS, describe_omitted
 from dns_node.resolver.message import compose_query, parse_response
 from dns_node.resolver.name_servers import FIRST_TIMEOUT_S, OVER_TCP_S, STREAM_TIMEOUT_S, NameServer
 from dns_node.resolver.question import Failed, Question, Replied
@@ -125,8 +125,10 @@ def send_query(
     )
     attempt.sent_s, attempt.has_cookie = now_s, False
     if state.steps is not None:
-        way = f" {way_text(attempt.without)}" if attempt.without else ""
-        state.step(f"ask {_server_text(name_server, attempt)} for {question_text(question)}{way}")
+        variant = f" {describe_omitted(attempt.without)}" if attempt.without else ""
+        state.step(
+            f"ask {_server_text(name_server, attempt)} for {question_text(question)}{variant}"
+        )
     is_lower_case = not attempt.has & CASE
     return state.send(name_server, attempt.transport, query, timeout_s, is_lower_case=is_lower_case)
 
@@ -138,7 +140,9 @@ def _timeout_s(name_server: NameServer, attempt: Attempt, tries: int, is_alone: 
     elif not trial.is_hopeful:
         timeout_s = FIRST_TIMEOUT_S  # The server is probably just down.
     else:
-        timeout_s = name_server.timeout_s(0) + (RESENT_S if trial.way == trial.baseline else 0.0)
+        timeout_s = name_server.timeout_s(0) + (
+            RESENT_S if trial.variant == trial.baseline else 0.0
+        )
     return timeout_s if attempt.transport is UDP else timeout_s + STREAM_TIMEOUT_S
 
 

@@ -71,5 +71,5 @@ def first_attempt(
         attempt.scope = scope
         if capabilities.begins_silent_trial(name_server.timeouts, now_s):
             attempt.trial = Trial(attempt.without, CASE | COOKIE | EDNS, None)
-            attempt.without = attempt.trial.way
+            attempt.without = attempt.trial.variant
     return attempt

@@ -44,7 +44,7 @@ class Spent(msgspec.Struct, frozen=True, gc=False):
 class Budget:
     """Tracks the work done for one client question against its limits.
 
-    Each ``draw_…`` method charges some work to the budget. If that would exceed a limit, it charges
+    Each method charges some work to the budget. If that would exceed a limit, it charges
     nothing and raises BudgetExceeded. *began_s* is the time of the client's query.
     """
 

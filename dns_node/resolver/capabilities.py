@@ -23,8 +23,7 @@ from dns_node.wire.rrtypes import NS, SOA
 CASE: Final = 1
 COOKIE: Final = 2
 EDNS: Final = 4
-"""Bit flags for the optional features of a query. A query variant, called a *way*, is the bitmask
-of the features that it omits."""
+"""Bit flags for the optional features of a query: mixed case (0x20), DNS cookies and EDNS."""
 
 _VARIANTS: Final = (COOKIE, CASE, CASE | COOKIE, COOKIE | EDNS, CASE | COOKIE | EDNS)
 """The downgraded query variants, best first. EDNS is given up last because DNSSEC needs it."""
@@ -61,7 +60,7 @@ def rank_of(result: Result) -> Rank:
     return Rank.RECORDS if NS in types and SOA not in types else Rank.NO_DATA
 
 
-def way_text(without: int) -> str:
+def describe_omitted(without: int) -> str:
     """Describe which features a query omits (the bitmask *without*), e.g. "without EDNS"."""
     parts = ["in lower case"] if without & CASE else []
     if without & (COOKIE | EDNS):
@@ -137,16 +136,16 @@ class Trial:
 
     The trial first omits all the features in *suspects*. If that improves the result, it repeats
     the normal query and then tries the downgraded variants in order until one is equally good.
-    *way* is the variant to send next.
+    *variant* is the variant to send next.
     """
 
-    __slots__ = ("_best", "_variants", "baseline", "first", "way")
+    __slots__ = ("_best", "_variants", "baseline", "first", "variant")
 
     def __init__(self, baseline: int, suspects: int, first: Result):
         self.baseline, self.first = baseline, first
-        self.way = baseline | suspects
-        downgraded = dict.fromkeys(baseline | way & suspects for way in _VARIANTS)
-        self._variants = [baseline, *(way for way in downgraded if way != baseline)]
+        self.variant = baseline | suspects
+        downgraded = dict.fromkeys(baseline | variant & suspects for variant in _VARIANTS)
+        self._variants = [baseline, *(variant for variant in downgraded if variant != baseline)]
         self._best: Rank | None = None
 
     @property
@@ -172,5 +171,5 @@ class Trial:
             return False
         if is_hurried and self.baseline not in self._variants:
             del self._variants[:-1]
-        self.way = self._variants.pop(0)
+        self.variant = self._variants.pop(0)
         return None

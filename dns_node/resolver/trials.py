@@ -2,7 +2,15 @@
 (`capabilities`)."""
 
 from dns_node.resolver.attempt import Attempt
-from dns_node.resolver.capabilities import CASE, EDNS, Rank, Result, Trial, rank_of, way_text
+from dns_node.resolver.capabilities import (
+    CASE,
+    EDNS,
+    Rank,
+    Result,
+    Trial,
+    describe_omitted,
+    rank_of,
+)
 from dns_node.resolver.name_servers import NameServer
 from dns_node.resolver.resolution_state import ResolutionState
 from dns_node.resolver.response_kinds import UnusableResponse
@@ -41,7 +49,7 @@ def evaluate(
     elif suspects := _suspect_features(name_server, attempt, result, state.now_s):
         state.step("the server may not have understood the query")
         attempt.trial = Trial(attempt.without, suspects, result)
-        attempt.without, attempt.transport = attempt.trial.way, UDP
+        attempt.without, attempt.transport = attempt.trial.variant, UDP
         return True
     return result
 
@@ -90,7 +98,7 @@ def _continue_trial(
     if is_good is None:
         # The server works, so no time needs to be reserved for falling back to recursion.
         state.until_s = state.budget.deadline_s
-        attempt.without, attempt.transport = trial.way, UDP
+        attempt.without, attempt.transport = trial.variant, UDP
         return True
     attempt.trial, attempt.without = None, trial.baseline
     if not is_good:
@@ -99,12 +107,13 @@ def _continue_trial(
     assert isinstance(result, Message), "it is better than a failure"
     capabilities, first = name_server.capabilities, trial.first
     capabilities.is_heard = True
-    if trial.way != trial.baseline:
+    if trial.variant != trial.baseline:
         # Behind a forwarder for all names, the owner of any domain could fake the whole trial.
         if attempt.scope == ROOT and not (result.flags & AA or _is_own_failure(trial)):
             return result
-        state.step(f"from now on {name_server.server.address} is asked {way_text(trial.way)}")
-        capabilities.remember(trial.way, state.now_s, was_silent=first is None)
+        omitted = describe_omitted(trial.variant)
+        state.step(f"from now on {name_server.server.address} is asked {omitted}")
+        capabilities.remember(trial.variant, state.now_s, was_silent=first is None)
     if rank_of(result) is Rank.RECORDS:
         _settle(state, name_server, attempt)
     return result

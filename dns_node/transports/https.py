@@ -93,7 +93,7 @@ class HttpsConnection(TcpConnection):
         )
         sent, sent_octets = http.respond_plainly(streams, replies)
         if sent < len(streams):
-            asked = http.hand_up(streams, queries, sent)
+            asked = http.fall_back(streams, queries, sent)
             self._answer_asked(asked, self._client, (done - sent, replies[sent_octets:], end))
 
     def _answer_requests(self, http: Server[HttpRequest], requests: list[HttpRequest]) -> None:

@@ -19,7 +19,7 @@ Asked = tuple[HttpRequest, bytes]
 
 class PlainDoh(Http2[HttpRequest]):
     """An HTTP/2 connection with the native fast path: `take_plain` reads requests,
-    `respond_plainly` answers them, and `hand_up` passes the rest to the general path. *native* is
+    `respond_plainly` answers them, and `fall_back` passes the rest to the general path. *native* is
     the extension module."""
 
     def __init__(self, native: Any, clock: Clock = time.time):
@@ -63,7 +63,7 @@ class PlainDoh(Http2[HttpRequest]):
             self._resets = max(0, self._resets - count)
         return count, octets + 2 * count
 
-    def hand_up(self, streams: list[int], queries: bytes, first: int) -> list[Asked]:
+    def fall_back(self, streams: list[int], queries: bytes, first: int) -> list[Asked]:
         """Turn the fast-path requests that are still unanswered (those from index *first* on) into
         regular HTTP/2 requests, and return each with its DNS query."""
         left, asked = bytearray(queries), []

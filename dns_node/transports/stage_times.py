@@ -17,7 +17,6 @@ from typing import Any, Final
 
 from dns_node.diagnostics.metrics import INDEX, STAGE_BOUNDS_US, STAGES, Counters, status_row
 
-_BUCKETS: Final = len(STAGE_BOUNDS_US) + 1
 _IN_FLIGHT, _DONE, _FAILED, _WAITING, _SUM_US, _FIRST_BUCKET = range(6)
 _FIRST: Final = {stage: INDEX[f"stage_{stage}_in_flight"] for stage in STAGES}
 

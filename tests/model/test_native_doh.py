@@ -86,7 +86,7 @@ def compare(reads):
             ready = b"".join(map(with_length, replies[: replies.index(None)]))
             sent, sent_octets = server.respond_plainly(streams, ready)
             assert ready[:sent_octets] == b"".join(map(with_length, replies[:sent]))
-            answer(server, server.hand_up(streams, queries, sent))
+            answer(server, server.fall_back(streams, queries, sent))
             count += sent
         assert state(server) == state(definition)
         assert receive(server, octets[consumed:]) == receive(definition, octets[consumed:])
