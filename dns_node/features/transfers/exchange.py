@@ -74,7 +74,7 @@ class TransferServer:
         self._processes = ChannelProcesses(reactor, _MODULE, "exchanges", self._take)
         self._keys: dict[tuple[str, str], TsigKey | None] = {}
         self._revision = (-1, 0)
-        self._told: Any = None
+        self._sent_state: Any = None
         self._notices, self._zones = notices, zones
         self._notice_orders: Any = None
         self._views = FixedViews(Path(api.launch.node.data_dir))
@@ -88,17 +88,17 @@ class TransferServer:
         return self._counts
 
     def has_work(self) -> bool:
-        """Return whether the TSIG keys or the settings require the exchange process."""
+        """Return whether any TSIG key or setting needs the process for transfers and updates."""
         section = self._api.settings.transfers
         return bool(self._keys or section.rules or section.notify or section.secondaries)
 
     @task("looking after transfers", interval_s=0.5, has_work=has_work, follows_settings=True)
     def look(self) -> None:
-        """Start or stop the process, and send it any changed configuration. Raises StoreError while
-        the store is closed."""
+        """Start or stop the helper process for transfers and updates, and send it any changed
+        configuration. Raises StoreError while the store is closed."""
         node, settings = self._api.launch.node, self._api.settings
         self._views.keep(settings)
-        self._find_keys()
+        self._load_keys()
         if None in self._keys.values() and self._api.awaits_keys():
             return  # Just after startup, the key to decrypt the secrets is about to arrive.
         keys = [key for key in self._keys.values() if key is not None]
@@ -117,9 +117,9 @@ class TransferServer:
         self._announce(is_wanted=bool(wanted))
         self._processes.look(wanted)
         pid = self._processes.pids.get(SUBJECT)
-        if pid is not None and (state := (pid, keys, settings.transfers.rules)) != self._told:
-            self._told = state
-            self._tell(keys, settings.transfers.rules)
+        if pid is not None and (state := (pid, keys, settings.transfers.rules)) != self._sent_state:
+            self._sent_state = state
+            self._send_keys(keys, settings.transfers.rules)
         orders = pid, self._notices.orders(may_transfer=self.may_transfer())
         if pid is not None and orders != self._notice_orders:
             self._notice_orders = orders
@@ -144,7 +144,7 @@ class TransferServer:
             path.unlink()
         self._workers.tell({"do": "exchange"})
 
-    def _find_keys(self) -> None:
+    def _load_keys(self) -> None:
         with self._api.store.snapshot() as snapshot:
             known = self._member.keys.keys
             if (state := (snapshot.revision(), len(known))) == self._revision:
@@ -162,7 +162,7 @@ class TransferServer:
                 allows_transfers(account.rules) for account in accounts if account is not None
             )
 
-    def _tell(self, keys: list[TsigKey], rules: Iterable[str]) -> None:
+    def _send_keys(self, keys: list[TsigKey], rules: Iterable[str]) -> None:
         parts = [keys[at : at + KEYS_PER_PART] for at in range(0, len(keys), KEYS_PER_PART)] or [[]]
         for number, part in enumerate(parts):
             is_first, is_last = number == 0, number == len(parts) - 1
@@ -189,14 +189,14 @@ class TransferServer:
         octets += part.octets
         if part.is_last:
             del self._parts[number]
-            updating = self._carry_out(bytes(octets), part)
+            updating = self._apply_update(bytes(octets), part)
             done = ensureDeferred(self._api.alarms.watch(UPDATING, updating))
             done.addErrback(lambda _: ExchangeOutcome(SERVFAIL, "internal error"))
             done.addCallback(lambda outcome: self._answer(number, outcome))
         elif len(self._parts) > UNFINISHED_MAX:
             self._parts.popitem(last=False)
 
-    async def _carry_out(self, octets: bytes, asked: UpdatePart) -> ExchangeOutcome:
+    async def _apply_update(self, octets: bytes, asked: UpdatePart) -> ExchangeOutcome:
         message = parse(octets, BULK_LIMITS)
         actor = self._find_actor(asked.account, asked.address)
         wait = self._api.settings.transfers.update_wait
@@ -223,10 +223,10 @@ class TransferServer:
         """Return why transfers and updates are not answered, by the subject of the alarm."""
         if not self._processes.failing():
             return self._notices.problems()
-        text = "transfers and updates are not answered: the process for them ends again and again"
+        text = "transfers and updates are not answered: their helper process keeps exiting"
         return {SUBJECT: f"{text}. The log says why."}
 
     @on(NodeEvent.STOP)
     def stop(self) -> None:
-        """Stop the exchange process."""
+        """Stop the helper process for transfers and updates."""
         self._processes.look({})

@@ -49,9 +49,9 @@ from dns_node.wire.tsig import TsigKey
 SUBJECT: Final = "copies"
 STORING: Final = "taking copied zones"
 POLLING: Final = "hearing of copied zones"
-ASKED_S: Final = 20.0
+RETRANSFER_TIMEOUT_S: Final = 20.0
 """Timeout for `RETRANSFER`."""
-HEAR_S: Final = 5.0
+LEADER_POLL_S: Final = 5.0
 """Interval at which other nodes ask the leader which zones it could not refresh."""
 
 _MODULE: Final = "dns_node.features.transfers.processes.copying"
@@ -64,9 +64,9 @@ class SecondaryZones:
         self._readings = readings
         self._reactor, self._api, self._member = reactor, api, member
         self._processes = ChannelProcesses(reactor, _MODULE, "copies", self._take)
-        self._told: Any = None
+        self._sent_state: Any = None
         self._alarms: Mapping[str, str] = {}
-        self._heard_s = float("-inf")
+        self._polled_s = float("-inf")
         self._is_leading = False
         self._log = CopyLog(api)
         self._lists = CopyLists(api, self._log)
@@ -107,19 +107,19 @@ class SecondaryZones:
         self._lists.look(is_leading=is_leading)
         pid, listed = self._processes.pids.get(SUBJECT), self._lists.listed
         if pid is not None and listed is not None:
-            self._tell(pid, listed, is_leading)
+            self._send_zone_list(pid, listed, is_leading)
         elif not wanted:
             self._alarms = {}
             forget_expired(Path(node.data_dir))
         if not is_leading:
-            self._hear()
+            self._poll_leader()
 
-    def _tell(self, pid: int, listed: tuple[ListedCopy, ...], is_leading: bool) -> None:
+    def _send_zone_list(self, pid: int, listed: tuple[ListedCopy, ...], is_leading: bool) -> None:
         keys, limits = self._find_keys(), self._api.settings.limits
         sources = self._api.sources.addresses
         copies = CopyList(listed, limits.zone_file_records, limits.zone_file_mib << 20, sources)
-        if (state := (pid, copies, keys, is_leading)) != self._told:
-            self._told = state
+        if (state := (pid, copies, keys, is_leading)) != self._sent_state:
+            self._sent_state = state
             write_list(Path(self._api.launch.node.data_dir) / DIRECTORY, copies)
             self._send(Follow(plain_keys(keys), is_leading))
 
@@ -163,12 +163,12 @@ class SecondaryZones:
     async def retransfer(self, apex: WireName) -> str:
         """Transfer a zone again in full; return an error message or ''."""
         if SUBJECT not in self._processes.pids:
-            return "no zone is copied here"
+            return "this node has no secondary zones"
         number = next(self._numbers)
         asked: Deferred[str] = Deferred()
         self._asked[number] = asked
         self.check(name_text(apex), "", number)
-        timer = self._reactor.callLater(ASKED_S, self._give_up, number)
+        timer = self._reactor.callLater(RETRANSFER_TIMEOUT_S, self._give_up, number)
         why = await asked
         if timer.active():
             timer.cancel()
@@ -176,7 +176,7 @@ class SecondaryZones:
 
     def _give_up(self, number: int) -> None:
         if (asked := self._asked.pop(number, None)) is not None:
-            asked.callback("it takes long, and goes on; STATUS says when it fails")
+            asked.callback("the transfer is still running; STATUS will report it if it fails")
 
     @reports(NodeStatus, "copies")
     def states(self) -> list[CopyState]:
@@ -195,11 +195,11 @@ class SecondaryZones:
         """Return the zones that the leader could not check; see `Readings.stale_copies`."""
         return self._stale
 
-    def _hear(self) -> None:
+    def _poll_leader(self) -> None:
         """Ask the leader which zones it could not check."""
         now_s, leader = self._reactor.seconds(), self._member.replica.status().leader
-        if SUBJECT in self._processes.pids and leader and now_s - self._heard_s >= HEAR_S:
-            self._heard_s = now_s
+        if SUBJECT in self._processes.pids and leader and now_s - self._polled_s >= LEADER_POLL_S:
+            self._polled_s = now_s
             polling = self._api.alarms.watch(POLLING, self._ask(leader))
             ensureDeferred(polling).addErrback(lambda _: None)  # The alarm reports it.
 
@@ -219,14 +219,14 @@ class SecondaryZones:
                 found[subject] = AlarmText(found[subject], summary)
         found |= self._find_missing_keys() | self._lists.problems
         if self._processes.failing():
-            text = "zones are not copied: the process for them ends again and again"
+            text = "secondary zones are not refreshed: their helper process keeps exiting"
             found[SUBJECT] = f"{text}. The log says why."
         return found
 
     def _find_missing_keys(self) -> dict[str, str]:
-        if self._told is None or not self._is_leading or not self._processes.pids:
+        if self._sent_state is None or not self._is_leading or not self._processes.pids:
             return {}  # Edges never have keys.
-        names = {key_text(key.name) for key in self._told[2]}
+        names = {key_text(key.name) for key in self._sent_state[2]}
         return {
             f"copy {one.zone}": AlarmText.with_hints(
                 f"the zone {one.zone} is not copied by this node: it can't read the TSIG key "

@@ -203,7 +203,7 @@ class ManagedFiles:
             count = counted(len(self._unloaded), "file")
             facts = f"are not all loaded: {why.removesuffix('.')}. Correct {count}"
             text = AlarmText(
-                f"ZONE FILES {facts}, then RELOAD, which names every one.",
+                f"ZONE FILES {facts}, then RELOAD, which lists all failures.",
                 f"The zone files {facts} on the node's machine, then reload the node.",
             )
         self._alarms.note("zone files", text, "all zone files are loaded")
@@ -280,7 +280,7 @@ class ManagedFiles:
         return file_template(reader, apex, self._settings(), self._store.host)
 
     async def _discard(self, stage: bytes) -> None:
-        """Delete the staged rows of a change that was refused."""
+        """Delete the already uploaded chunks of a large zone whose import was refused."""
         by = Actor.of_node("file", self._node_id)
         await self._store.change(by, Edits((Trim(0, (), (stage,)),)))
 
