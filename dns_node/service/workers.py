@@ -2,13 +2,13 @@
 
 import itertools
 import mmap
-from collections.abc import Callable, Iterable, Sequence
-from functools import partial
+from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 import msgspec
 from twisted.internet.defer import Deferred, ensureDeferred
 
+from dns_node.cluster.event import Event
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS, GAUGES, INDEX, NAMES, Counters
 from dns_node.service.status import WorkerStatus
 from dns_node.transports.control_channel import Channel
@@ -23,7 +23,13 @@ class WorkerLink:
     """The node's link to one worker: its control channel, its counters, and its pid while it
     runs."""
 
-    def __init__(self, number: int, start: dict[str, int]):
+    def __init__(
+        self,
+        number: int,
+        start: dict[str, int],
+        on_ready: Callable[[int], None],
+        on_reply: Callable[[int, int, dict[str, Any]], None],
+    ):
         self.number = number
         self.pid = 0
         self.has_ended = False
@@ -36,8 +42,7 @@ class WorkerLink:
         self.data_path = ""
         self.unapplied: tuple[str, ...] = ()
         """The settings that the worker failed to apply."""
-        self.on_ready: Callable[[], None] = lambda: None
-        self.on_reply: Callable[[int, int, dict[str, Any]], None] = lambda *_: None
+        self._on_ready, self._on_reply = on_ready, on_reply
         self.channel = Channel(start["control"], self._take)
         self.counters = Counters(mmap.mmap(start["counters"], BLOCK_SIZE_OCTETS))
 
@@ -50,9 +55,9 @@ class WorkerLink:
             self.has_ended = False
             self.data_path = str(message.get("data_path", ""))
             self.unapplied = tuple(map(str, message.get("unapplied", ())))
-            self.on_ready()
+            self._on_ready(self.number)
         elif isinstance(reply := message.get("reply"), dict):
-            self.on_reply(int(message.get("token", 0)), self.number, reply)
+            self._on_reply(int(message.get("token", 0)), self.number, reply)
 
     def status(self) -> WorkerStatus:
         """Return the worker's pid and counters."""
@@ -88,21 +93,25 @@ class Workers:
     """The node's links to its worker processes. *starts* has the file descriptors for each possible
     worker; the first *running* of them (default: all) are expected to run."""
 
-    def __init__(self, starts: list[dict[str, int]], running: int | None = None):
-        self._workers = [WorkerLink(number, start) for number, start in enumerate(starts)]
+    def __init__(
+        self,
+        starts: list[dict[str, int]],
+        running: int | None = None,
+        on_data_path: Callable[[str], None] = lambda _: None,
+    ):
+        self._workers = [
+            WorkerLink(number, start, self._on_ready, self._take_reply)
+            for number, start in enumerate(starts)
+        ]
         self._running = len(starts) if running is None else running
-        self.on_ready: Callable[[int], None] = lambda _: None
-        self.greeting: Callable[[], Iterable[WorkerRequest]] = tuple
-        """Returns the requests to send to a newly started worker."""
-        self.on_data_path: Callable[[str], None] = lambda _: None
+        self.ready: Event[[int]] = Event()
+        """Emitted with the number of a worker that has become ready."""
+        self._on_data_path = on_data_path
         self._reported_data_path = ""
         self._tokens = itertools.count(1)
         self._pending: dict[int, _PendingRequest] = {}
         self.answering: Deferred[None] = Deferred()
         """Fires once DNS is answered: a worker runs, and none is still starting."""
-        for worker in self._workers:
-            worker.on_ready = partial(self._on_ready, worker.number)
-            worker.on_reply = self._take_reply
 
     def __len__(self) -> int:
         return self._running
@@ -138,9 +147,7 @@ class Workers:
         return self._workers[: self._running]
 
     def _on_ready(self, number: int) -> None:
-        self.on_ready(number)
-        for order in self.greeting():
-            self._workers[number].channel.send(_compose(order))
+        self.ready.emit(number)
         self._report_data_path()
         self._note_answering()
 
@@ -152,7 +159,7 @@ class Workers:
     def _report_data_path(self) -> None:
         if self.data_path != self._reported_data_path:
             self._reported_data_path = self.data_path
-            self.on_data_path(self.data_path)
+            self._on_data_path(self.data_path)
 
     def tell(self, message: dict[str, Any]) -> None:
         """Send *message* to every worker."""
@@ -162,6 +169,10 @@ class Workers:
     def order(self, request: WorkerRequest) -> None:
         """Send *request* to every worker, without waiting for replies."""
         self.tell(_compose(request))
+
+    def order_one(self, number: int, request: WorkerRequest) -> None:
+        """Send *request* to worker *number* without waiting for a reply."""
+        self._workers[number].channel.send(_compose(request))
 
     def follow_store(self, clock: Any, done: Callable[[], None]) -> None:
         """Tell the workers to reopen the store after it was replaced. Calls *done* once they have,

@@ -12,6 +12,7 @@ from msgspec import to_builtins
 from twisted.internet.defer import ensureDeferred
 from twisted.internet.task import Clock
 
+from dns_node.cluster.event import Event
 from dns_node.cluster.members.side_channel import ChannelClosedError
 from dns_node.cluster.operations.command import Command, Outcome, Unknown, compose_entry
 from dns_node.cluster.operations.join_tokens import NONCE_OCTETS, make_token, token_key
@@ -192,6 +193,7 @@ class FakeWorkers:
         self.asked: list[dict[str, Any]] = []
         self.replies: dict[int, dict[str, Any]] = {}
         self.domains: dict[str, str] = {}
+        self.ready: Event[[int]] = Event()
 
     async def ask(
         self, clock: Any, request: WorkerRequest, timeout_s: float, only: int | None

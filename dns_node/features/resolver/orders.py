@@ -1,11 +1,12 @@
 """Distributes cache flushes and negative trust anchors from one node to the workers of all
 nodes."""
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from msgspec.structs import replace
 
+from dns_node.cluster.event import Event
 from dns_node.cluster.operations.command import Unknown
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.diagnostics.errors import StoreError
@@ -31,13 +32,14 @@ class ResolverOrders:
     """Replicates flushes and negative trust anchors, and passes them to this node's workers."""
 
     def __init__(self, api: NodeApi, workers: Workers):
-        self._store, self._ask, self._tell = api.store, api.ask_workers, workers.order
-        workers.greeting = self.greeting
+        self._store, self._ask = api.store, api.ask_workers
+        self._workers = workers
+        workers.ready.add_listener(self._send_anchors)
         self._orders: dict[str, Order] | None = None
         self.flushed_ms = 0
         """Cluster time of the last flush."""
-        self.before_flush: Callable[[], None] = lambda: None
-        """Called when `flushed_ms` has changed, before the flush is sent to the workers."""
+        self.flushing: Event[[]] = Event()
+        """Emitted when `flushed_ms` has changed, before the flush is sent to the workers."""
 
     async def give(self, actor: Actor, order: Order) -> tuple[Replies, str]:
         """Apply a cache flush or negative trust anchor change locally, and replicate it. Return the
@@ -76,13 +78,15 @@ class ResolverOrders:
         self._note_flush(max(flush_times_ms(after).values(), default=0))
         if before is not None and before != after:
             for order in find_news(before, after):
-                self._tell(order)
+                self._workers.order(order)
 
-    def greeting(self) -> list[Order]:
-        """Return the requests that install the negative trust anchors in a newly started worker."""
-        return [one for one in (self._orders or {}).values() if isinstance(one, ManageAnchors)]
+    def _send_anchors(self, worker: int) -> None:
+        """Send the active negative trust anchors to a newly started *worker*."""
+        for order in (self._orders or {}).values():
+            if isinstance(order, ManageAnchors):
+                self._workers.order_one(worker, order)
 
     def _note_flush(self, at_ms: int) -> None:
         if at_ms > self.flushed_ms:
             self.flushed_ms = at_ms
-            self.before_flush()
+            self.flushing.emit()

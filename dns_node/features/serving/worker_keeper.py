@@ -22,7 +22,7 @@ class WorkerKeeper:
         self._since_s: float | None = None
         """The time at which serving started or the number of workers last changed; None before
         serving starts."""
-        workers.on_ready = lambda number: supervisor.send({"ready": number})
+        workers.ready.add_listener(lambda number: supervisor.send({"ready": number}))
 
     @on(NodeEvent.SERVE)
     def serve(self) -> None:

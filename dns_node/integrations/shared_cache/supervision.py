@@ -34,7 +34,7 @@ class SharedCacheSupervisor:
         self._pid: int | None = None
         self._key: bytes | None = None
         self._sent: ClusterState | None = None
-        orders.before_flush = self.tell
+        orders.flushing.add_listener(self.tell)
 
     def has_work(self) -> bool:
         """Return whether any Redis servers are configured."""

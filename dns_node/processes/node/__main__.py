@@ -85,7 +85,9 @@ class NodeProcess:
         self._is_stopping = False
         self._addresses = [(host, port) for host, port in start["addresses"]]
         self._supervisor = Channel(start["supervisor"], self._on_supervisor)
-        self._workers = Workers(start["workers"], start["running"])
+        self._workers = Workers(
+            start["workers"], start["running"], lambda path: self._say(f"data path: {path}")
+        )
         node, settings = launch.node, launch.settings
         configured = {name: str(entry.raft_loc) for name, entry in settings.nodes.items()}
         others = (settings.node(name) for name in settings.nodes if name != node.id)
@@ -174,7 +176,6 @@ class NodeProcess:
     async def _start(self) -> None:
         self._member.open()
         reactor.addReader(self._supervisor)
-        self._workers.on_data_path = lambda found: self._print(f"data path: {found}")
         self._workers.start(reactor)
         self._hooks.run(NodeEvent.STORE_OPENED)
         if (zones := self._api.count_zones()) and self._addresses:
