@@ -2,6 +2,7 @@
 
 import ast
 import functools
+import re
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 
@@ -34,8 +35,8 @@ SHELLS = {
     "cluster/replication": "applier cluster_log executor journal journal_disk leader_calls "
     "peer_faults proposer raft read_index recovery_journal replica sequencer staging write_ahead",
     "cluster/members": "any_address founding_secret identity join join_options "
-    "leader_exchange link_sockets local_member member_changes membership_driver node_key "
-    "peer_connection peer_dialers peer_links side_channel side_connections snapshot",
+    "leader_exchange link_sockets local_member member_changes membership_driver new_cluster_keys "
+    "node_key peer_connection peer_dialers peer_links side_channel side_connections snapshot",
 }
 """Modules that face clocks, sockets, threads and disks, by folder."""
 
@@ -101,6 +102,37 @@ def test_a_module_imports_its_own_package_and_those_before_it():
                         "both need into an earlier package."
                     )
     assert not broken, "\n".join(broken)
+
+
+def documented_orders() -> dict[str, list[str]]:
+    """Return the order of the folders in each package, from the table in ARCHITECTURE.md."""
+    text = (ROOT / "ARCHITECTURE.md").read_text(encoding="utf-8")
+    rows = re.findall(r"^\| `([\w/]+)/` \| ([\w, ]+) \|$", text, re.MULTILINE)
+    return {package: folders.split(", ") for package, folders in rows}
+
+
+def test_the_documented_orders_list_all_folders():
+    folders: dict[str, set[str]] = {}
+    for path in PACKAGE.glob("*/*/**/__init__.py"):
+        package, _, folder = name_of(path).rpartition("/")
+        folders.setdefault(package, set()).add(folder)
+    documented = {package: set(order) for package, order in documented_orders().items()}
+    expected = {package: names for package, names in folders.items() if len(names) > 1}
+    assert documented == expected, "Update the table of folders in ARCHITECTURE.md."
+
+
+def test_a_folder_imports_only_the_folders_before_it():
+    broken = [
+        f"{path.relative_to(ROOT)}:{line} imports {imported}, and {later} comes after {folder}."
+        for package, order in documented_orders().items()
+        for place, folder in enumerate(order)
+        for path in (PACKAGE / package / folder).rglob("*.py")
+        for line, imported in imports_of(path)
+        for later in order[place + 1 :]
+        if f"{imported}.".replace(".", "/").startswith(f"dns_node/{package}/{later}/")
+    ]
+    hint = "Move what both need into the earlier folder, or change the order in ARCHITECTURE.md."
+    assert not broken, "\n".join([*broken, hint])
 
 
 def test_no_modules_import_each_other_in_a_circle():
@@ -206,3 +238,54 @@ def test_only_the_query_path_writes_past_the_reactor():
     }
     outside = sorted(name for name in importers if not name.startswith("transports/"))
     assert not outside, f"{', '.join(outside)}: call transport.write instead."
+
+
+def overwritten_callbacks(sources: dict[str, str]) -> list[str]:
+    """Return ``name:line`` for each place in *sources* that assigns another object's callback.
+
+    A callback is a public attribute that a class assigns or declares, and that the class either
+    calls or annotates as Callable.  Attributes are matched by name, so a name that is also
+    annotated as data somewhere does not count.
+    """
+    callbacks: set[str] = set()
+    data: set[str] = set()
+    assignments = []
+    for name, source in sources.items():
+        stored, called = set(), set()
+        for node in ast.walk(ast.parse(source)):
+            match node:
+                case ast.Attribute(ast.Name("self"), attribute, ast.Store()):
+                    stored.add(attribute)
+                case ast.Attribute(_, attribute, ast.Store()) if not attribute.startswith("_"):
+                    assignments.append((attribute, f"{name}:{node.lineno}"))
+                case ast.Call(ast.Attribute(ast.Name("self"), attribute)):
+                    called.add(attribute)
+                case ast.AnnAssign(ast.Attribute(_, attribute) | ast.Name(attribute), kind):
+                    if ast.unparse(kind).startswith("Callable"):
+                        callbacks.add(attribute)
+                    elif ast.unparse(kind) != "Any":
+                        data.add(attribute)
+        callbacks |= stored & called
+    return [place for attribute, place in assignments if attribute in callbacks - data]
+
+
+def test_no_callback_is_assigned_from_outside_its_object():
+    sources = {name_of(path): path.read_text(encoding="utf-8") for path in MODULES}
+    del sources["cluster/replication/raft"]  # It adapts pysyncobj, which has no such arguments.
+    broken = overwritten_callbacks(sources)
+    hint = "Pass the callback to the constructor, or use an Event (cluster/event.py) for listeners."
+    assert not broken, "\n".join([*broken, hint])
+
+
+@pytest.mark.parametrize(
+    ("owner", "is_callback"),
+    [
+        ("self.done: Callable[[], None] = print", True),
+        ("done: Callable[[], None] | None = None", True),
+        ("self.done = None; self.done()", True),
+        ("self.done = False", False),
+    ],
+)
+def test_the_rule_about_callbacks_tells_them_from_data(owner, is_callback):
+    found = overwritten_callbacks({"owner": owner, "user": "job.name, job.done = name, done"})
+    assert found == (["user:1"] if is_callback else [])

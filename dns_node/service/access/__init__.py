@@ -1,1 +1,1 @@
-"""Access control: accounts, logins, rules and permissions."""
+"""Access control: permission rules, local users, and the log of denied requests."""

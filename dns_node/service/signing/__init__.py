@@ -1,1 +1,1 @@
-"""Signing zones: keys, their rollovers, and signatures."""
+"""Zone keys, their rollovers, and the signing process.  `service.changes` signs changes."""
