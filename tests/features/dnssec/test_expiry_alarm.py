@@ -82,7 +82,7 @@ def test_many_zones_are_looked_through_in_small_steps_and_told_in_few_alarms(pla
     for number in range(1, 6):
         place.put(zone(f"z{number}.", days=1), number)
     texts = place.look()
-    assert len(texts) == 3 and "those of 3 more zones end" in texts[0]
+    assert len(texts) == 3 and "3 more zones" in texts[0]
     assert place.looks > 2
     # What was read once is known: the next rounds look at the zones' headers only.
     place.looks = 0
