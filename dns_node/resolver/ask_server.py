@@ -14,7 +14,7 @@ from dns_node.resolver.attempt import Attempt, first_attempt
 from dns_node.resolver.capabilities import CASE, EDNS, describe_omitted
 from dns_node.resolver.message import compose_query, parse_response
 from dns_node.resolver.name_servers import FIRST_TIMEOUT_S, OVER_TCP_S, STREAM_TIMEOUT_S, NameServer
-from dns_node.resolver.question import Failed, Question, Replied
+from dns_node.resolver.question import Failed, Fault, Question, Replied
 from dns_node.resolver.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.response_kinds import ErrorResponse, UnusableResponse
 from dns_node.resolver.trials import evaluate
@@ -37,13 +37,6 @@ RESENT_S: Final = 1.0
 DATAGRAM_OCTETS_MAX: Final = 4096
 """Largest reply accepted over UDP, about three times the advertised size. After a larger reply the
 query is retried over TCP, where the sender can't be spoofed."""
-
-_UNREACHABLE_ERRORS: Final = ("network is unreachable", "cannot assign requested address")
-"""Socket error texts which mean that IPv4 or IPv6 as a whole is unreachable (ENETUNREACH,
-EADDRNOTAVAIL)."""
-
-_NOT_SENT: Final = ("too many queries", "too many connections")
-"""Prefixes of the error texts for queries that our own limits kept from being sent."""
 
 
 def ask(
@@ -218,7 +211,7 @@ def _handle_reply(
 
 def was_sent(event: Failed) -> bool:
     """Return whether the failed query was actually sent. If not, the server is not at fault."""
-    return not event.reason.startswith(_NOT_SENT)
+    return event.fault is not Fault.NOT_SENT
 
 
 def _handle_failure(
@@ -245,7 +238,7 @@ def _handle_failure(
         attempt.transport, attempt.has_no_tcp = UDP, True
         return True
     name_server.note_failure(now_s, attempt.sent_s, attempt.kind)
-    if any(text in event.reason for text in _UNREACHABLE_ERRORS):
+    if event.fault is Fault.NETWORK_UNREACHABLE:
         name_server.family.note_unreachable(now_s)
     return False
 

@@ -6,6 +6,7 @@ from datetime import UTC, datetime, timedelta
 from enum import Enum
 from typing import Final
 
+from dns_node.resolver.question import Failed, Fault
 from dns_node.wire.edns_codes import (
     DNSSEC_BOGUS,
     NSEC_MISSING,
@@ -18,7 +19,7 @@ BAD_CERTIFICATE: Final = "the certificate is not accepted"
 NO_TLS: Final = "TLS fails"
 """Prefixes of `Failed.reason` for a rejected certificate and a failed TLS handshake."""
 
-_NO_ROUTE: Final = ("network is unreachable", "no route to host", "cannot assign requested address")
+_NO_ROUTE: Final = (Fault.NETWORK_UNREACHABLE, Fault.HOST_UNREACHABLE)
 
 
 class Cause(Enum):
@@ -118,20 +119,21 @@ def cause_of_bogus(code: int, *, is_route: bool) -> Cause | None:
     return OF_EXTENDED_ERROR.get(code)
 
 
-def cause_of_failures(reasons: Collection[str]) -> tuple[Cause, str]:
-    """Return the likely cause why several queries all went unanswered, and any useful details.
-    *reasons* holds the `Failed.reason` of each query, '' for a timeout."""
-    for prefix, cause in ((BAD_CERTIFICATE, Cause.CERTIFICATE), (NO_TLS, Cause.NO_TLS)):
-        for reason in reasons:
-            if reason.startswith(prefix):
-                return cause, reason.removeprefix(f"{prefix}: ")
+def cause_of_failures(failures: Collection[Failed]) -> tuple[Cause, str]:
+    """Return the likely cause why several queries all went unanswered, and any useful details."""
+    for each in failures:
+        if each.fault is Fault.BAD_CERTIFICATE:
+            return Cause.CERTIFICATE, each.reason.removeprefix(f"{BAD_CERTIFICATE}: ")
+    for each in failures:
+        if each.fault in (Fault.TLS_ERROR, Fault.CLIENT_CERTIFICATE_REQUIRED):
+            return Cause.NO_TLS, each.reason.removeprefix(f"{NO_TLS}: ")
     # Many networks have no route for one address family; then the other family decides.
-    routed = [reason for reason in reasons if not any(text in reason for text in _NO_ROUTE)]
+    routed = [each for each in failures if each.fault not in _NO_ROUTE]
     if not routed:
         return Cause.NO_ROUTE, ""
-    if all("refused" in reason for reason in routed):
+    if all(each.fault is Fault.PORT_CLOSED for each in routed):
         return Cause.CLOSED, ""
-    return Cause.SILENT, max(routed, key=len)
+    return Cause.SILENT, max((each.reason for each in routed), key=len)
 
 
 def time_text(at_s: float) -> str:

@@ -4,7 +4,7 @@ A resolution does no I/O.  It returns `Ask`, `Forget` and `Recall` actions, is f
 each `Ask`, and ends with an `Outcome` (see `resolver.resolution`).
 """
 
-from enum import IntEnum
+from enum import Enum, IntEnum, auto
 
 import msgspec
 
@@ -76,14 +76,31 @@ class Replied(msgspec.Struct, frozen=True, gc=False):
     near_misses: int = 0
 
 
+class Fault(Enum):
+    """Why a query can get no reply."""
+
+    NOT_SENT = auto()
+    """This worker has reached a limit, so the server is not at fault."""
+    NETWORK_UNREACHABLE = auto()
+    """There is no route or no source address for the whole address family."""
+    HOST_UNREACHABLE = auto()
+    PORT_CLOSED = auto()
+    CONNECTION_LOST = auto()
+    BAD_CERTIFICATE = auto()
+    CLIENT_CERTIFICATE_REQUIRED = auto()
+    TLS_ERROR = auto()
+    OTHER = auto()
+
+
 class Failed(msgspec.Struct, frozen=True, gc=False):
-    """The query got no reply: it timed out, or *reason* says why there can be none (connection
-    refused, no route, bad certificate)."""
+    """The query got no reply: it timed out, or there was a *fault*, which *reason* describes for
+    the operator."""
 
     number: int
     is_timeout: bool
     reason: str = ""
     near_misses: int = 0
+    fault: Fault = Fault.OTHER
 
 
 Event = Replied | Failed

@@ -240,14 +240,14 @@ def _ask_any(
         # Count this as a retry, so that an unknown server also gets a long timeout.
         number = ask_server.send_query(state, known, question, attempt, ASKED_BEFORE)
         asked[number] = known, attempt
-    reasons: list[str] = []
+    failures: list[Failed] = []
     finding, has_reply = None, False
     while asked:
         event = yield
         known, attempt = asked.pop(event.number)
         response = ask_server.process_event(state, known, question, attempt, event)
         if isinstance(event, Failed):
-            reasons += [event.reason] * ask_server.was_sent(event)
+            failures += [event] * ask_server.was_sent(event)
             continue
         has_reply = True
         if not isinstance(response, bool):
@@ -265,7 +265,7 @@ def _ask_any(
             asked[number] = known, attempt
     if has_reply:
         return finding or Finding(Cause.ERRORS, "truncated replies, and none over TCP")
-    return Finding(*cause_of_failures(reasons)) if reasons else None
+    return Finding(*cause_of_failures(failures)) if failures else None
 
 
 def _evaluate(

@@ -18,7 +18,7 @@ from dns_node.resolver.name_servers import (
     NameServers,
     choose,
 )
-from dns_node.resolver.question import Ask, Failed, Outcome, Replied, Server
+from dns_node.resolver.question import Ask, Failed, Fault, Outcome, Replied, Server
 from dns_node.resolver.settings import Limits
 from dns_node.wire.codes import AA
 from dns_node.wire.transport import TCP, UDP
@@ -146,7 +146,7 @@ def test_what_was_not_even_sent_is_no_fault_of_the_server():
         [ask] = [action for action in actions if isinstance(action, Ask)] or [None]
         if ask is None:
             break
-        failed = Failed(ask.number, False, "too many queries wait for this server")
+        failed = Failed(ask.number, False, fault=Fault.NOT_SENT)
         actions = resolution.feed(failed, world.now_s)
     assert resolution.outcome.rcode == dns.rcode.SERVFAIL
     assert not any(known.timeouts for known in resolver.name_servers)

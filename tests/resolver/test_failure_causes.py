@@ -1,6 +1,10 @@
 """If most questions fail, the alarm names the cause and ends with it; broken domains raise none."""
 
+import errno
+
 import pytest
+from OpenSSL import SSL
+from twisted.internet.error import ConnectError
 
 from dns_node.features.resolver.alarms import (
     FAILED_DOMAINS_MIN,
@@ -9,8 +13,10 @@ from dns_node.features.resolver.alarms import (
     find_problems,
 )
 from dns_node.resolver.failure_causes import Cause, cause_of_failures, time_text
+from dns_node.resolver.question import Failed
 from dns_node.resolver.root_probe import probe_lost_servers, probe_root_servers
 from dns_node.resolver.server_sets import AFTER_REPLY_S
+from dns_node.resolver.service.faults import classify
 from dns_node.wire import edns_codes
 from tests.resolver.scenario.exchange import Exchange
 from tests.resolver.scenario.player import BEGIN_S, Player
@@ -182,15 +188,20 @@ def test_the_domains_of_all_workers_count_together():
 
 
 @pytest.mark.parametrize(
-    ("reasons", "cause"),
+    ("error", "cause"),
     [
-        (["network is unreachable", "no route to host"], Cause.NO_ROUTE),
-        (["network is unreachable", ""], Cause.SILENT),
-        (["network is unreachable", "connection refused"], Cause.CLOSED),
+        (OSError(errno.EHOSTUNREACH, ""), Cause.NO_ROUTE),
+        (TimeoutError(), Cause.SILENT),
+        (OSError(errno.ECONNREFUSED, ""), Cause.CLOSED),
+        (ConnectError(errno.ECONNREFUSED), Cause.CLOSED),
+        (SSL.Error([("SSL routines", "", "wrong version number")]), Cause.NO_TLS),
+        (SSL.Error([("SSL routines", "", "certificate verify failed")]), Cause.CERTIFICATE),
     ],
 )
-def test_an_address_family_without_a_route_is_no_cause_by_itself(reasons, cause):
-    assert cause_of_failures(reasons)[0] is cause
+def test_an_address_family_without_a_route_is_no_cause_by_itself(error, cause):
+    faults = map(classify, (OSError(errno.ENETUNREACH, ""), error))
+    failures = [Failed(0, False, reason, fault=fault) for fault, reason in faults]
+    assert cause_of_failures(failures)[0] is cause
 
 
 @pytest.mark.parametrize("name", ["www.zone.example.", "absent.zone.example."])

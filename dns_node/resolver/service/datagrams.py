@@ -38,7 +38,7 @@ _MTU_DISCOVER: Final = {
 _PMTUDISC_OMIT: Final = 5
 
 OnReply = Callable[[bytes], None]
-OnFailure = Callable[[str], None]
+OnFailure = Callable[[Exception], None]
 
 
 class Inquiry:
@@ -134,13 +134,13 @@ class Datagrams:
                 inquiry.near_misses += 1
                 if inquiry.near_misses >= NEAR_MISSES_MAX:
                     self.forget(inquiry)
-                    inquiry.on_failure("too many datagrams that don't match the query")
+                    inquiry.on_failure(OSError("too many datagrams that don't match the query"))
                     return
         except BlockingIOError:
             return
         except OSError as error:  # An ICMP error.
             self.forget(inquiry)
-            inquiry.on_failure((error.strerror or str(error)).lower())
+            inquiry.on_failure(error)
 
     def _bound(self, family: socket.AddressFamily) -> socket.socket:
         made = socket.socket(family, socket.SOCK_DGRAM | socket.SOCK_CLOEXEC | socket.SOCK_NONBLOCK)

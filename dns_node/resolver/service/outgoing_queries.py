@@ -20,6 +20,7 @@ from typing import Any, Final, TypeVar
 
 from dns_node.resolver.question import Ask, Event, Failed, Replied, Server
 from dns_node.resolver.service.datagrams import Datagrams, Inquiry
+from dns_node.resolver.service.faults import OverloadError, classify
 from dns_node.resolver.service.streams import StreamInquiry, Streams
 from dns_node.wire.transport import UDP
 
@@ -124,14 +125,16 @@ class Asks:
         if flight is None or len(flight.tickets) >= FLIGHT_JOINERS_MAX:
             flight = _Flight(key, ask.server, client)
             if len(self._flights) >= FLIGHTS_MAX:
-                return self._refused(ask, flight, take, "too many queries are in flight")
+                overload = OverloadError("too many queries are in flight")
+                return self._refused(ask, flight, take, overload)
             is_first = not self._unanswered_of[ask.server, client]
             if not (self._has_capacity(ask.server) or is_first):
-                return self._refused(ask, flight, take, "too many queries wait for this server")
+                overload = OverloadError("too many queries wait for this server")
+                return self._refused(ask, flight, take, overload)
             try:
                 self._send(ask, flight)
             except OSError as error:
-                return self._refused(ask, flight, take, (error.strerror or str(error)).lower())
+                return self._refused(ask, flight, take, error)
             self._flights[key] = flight
         else:
             self._join(ask, flight)
@@ -193,10 +196,10 @@ class Asks:
         self._unanswered[flight.server] += 1
         self._unanswered_of[flight.server, flight.client] += 1
 
-    def _refused(self, ask: Ask, flight: _Flight, take: Take, reason: str) -> Ticket:
+    def _refused(self, ask: Ask, flight: _Flight, take: Take, error: Exception) -> Ticket:
         ticket = Ticket(ask, flight, take)
         flight.tickets.append(ticket)
-        self._clock.callLater(0, self._on_failure, flight, None, reason)
+        self._clock.callLater(0, self._on_failure, flight, None, error)
         return ticket
 
     def _end_flight(self, flight: _Flight) -> None:
@@ -245,15 +248,16 @@ class Asks:
                 own = _as_reply_to(ticket.ask.query, octets)
             ticket.take(Replied(ticket.ask.number, own, rtt_s, near_misses))
 
-    def _on_failure(self, flight: _Flight, sent: _Transmission | None, reason: str) -> None:
+    def _on_failure(self, flight: _Flight, sent: _Transmission | None, error: Exception) -> None:
         near_misses = _near_misses(flight)
         if sent is not None:
             self._cancel_sent(flight, sent)
             if flight.sent:
                 return  # Another transmission may still be answered.
         self._end_flight(flight)
+        fault, reason = classify(error)
         for ticket in _detach_tickets(flight):
-            ticket.take(Failed(ticket.ask.number, False, reason, near_misses))
+            ticket.take(Failed(ticket.ask.number, False, reason, near_misses, fault))
 
     # ---- deadlines
 

@@ -11,7 +11,7 @@ from twisted.internet.defer import Deferred
 
 from dns_node.diagnostics.errors import WireError
 from dns_node.resolver.message import compose_query, parse_response
-from dns_node.resolver.question import Ask, Event, Failed, Question, Server
+from dns_node.resolver.question import Ask, Event, Failed, Fault, Question, Server
 from dns_node.resolver.service.datagrams import Datagrams
 from dns_node.resolver.service.outgoing_queries import Asks
 from dns_node.resolver.service.random_numbers import RandomBits
@@ -85,7 +85,7 @@ def evaluate(candidate: Candidate, event: Event) -> tuple[bool, str]:
     if isinstance(event, Failed):
         if event.is_timeout:
             return False, f"No reply within {TIMEOUT_S:.0f} seconds."
-        return False, _describe_failure(candidate, event.reason)
+        return False, _describe_failure(candidate, event)
     try:
         reply = parse_response(event.octets)
     except WireError:
@@ -108,15 +108,14 @@ def evaluate(candidate: Candidate, event: Event) -> tuple[bool, str]:
     return True, f"It answers that {name} does not exist." if reply.rcode else "It answers."
 
 
-def _describe_failure(candidate: Candidate, reason: str) -> str:
-    """Translate *reason*, an error message from OpenSSL, Twisted or the operating system, into a
-    sentence for the operator."""
-    if "certificate required" in reason:
+def _describe_failure(candidate: Candidate, event: Failed) -> str:
+    """Return a sentence that explains *event* to the operator."""
+    if event.fault is Fault.CLIENT_CERTIFICATE_REQUIRED:
         return "It wants a client certificate, which the node does not send."
-    if candidate.server.tls_name and ("certificate" in reason or "hostname" in reason):
+    if event.fault is Fault.BAD_CERTIFICATE:
         return f"Its certificate is not trusted, or not valid for {candidate.server.tls_name}."
-    if "refused" in reason:
+    if event.fault is Fault.PORT_CLOSED:
         return "Nothing listens on this port."
-    if candidate.transport is TLS and any(word in reason for word in ("ssl", "closed", "lost")):
+    if candidate.transport is TLS and event.fault in (Fault.TLS_ERROR, Fault.CONNECTION_LOST):
         return "No reply over TLS. Check that it offers DNS over TLS on this port, usually 853."
-    return f"No reply: {reason}."
+    return f"No reply: {event.reason}."

@@ -14,16 +14,15 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from OpenSSL import SSL
-from service_identity import CertificateError, VerificationError
 from twisted.internet.interfaces import IOpenSSLClientConnectionCreator
 from twisted.internet.protocol import ClientFactory, Protocol
 from twisted.internet.ssl import optionsForClientTLS, platformTrust
 from twisted.protocols.tls import TLSMemoryBIOFactory
 from zope.interface import implementer
 
-from dns_node.resolver.failure_causes import BAD_CERTIFICATE, NO_TLS
 from dns_node.resolver.message import is_reply
 from dns_node.resolver.question import Server
+from dns_node.resolver.service.faults import OverloadError
 from dns_node.transports.framing import frame, take_message
 from dns_node.wire.transport import TLS, Transport
 
@@ -62,7 +61,7 @@ NEAR_MISSES_MAX: Final = 16
 ALPN_DOT: Final = b"dot"
 
 OnReply = Callable[[bytes], None]
-OnFailure = Callable[[str], None]
+OnFailure = Callable[[Exception], None]
 _Key = tuple[Server, Transport]
 
 
@@ -149,9 +148,9 @@ class _Connection(Protocol):
     def connectionLost(self, reason: Any = None) -> None:  # noqa: N802
         """Called when the connection is gone."""
         self.is_open = False
-        self.fail(_reason(reason))
+        self.fail(getattr(reason, "value", reason))
 
-    def fail(self, reason: str) -> None:
+    def fail(self, reason: Exception) -> None:
         """Close the connection. Its outstanding queries are retried once if it had delivered
         replies before; otherwise they fail with *reason*."""
         if self.is_over:
@@ -195,7 +194,7 @@ class _Connection(Protocol):
                 inquiry.near_misses += 1
             if self._near_misses >= NEAR_MISSES_MAX:
                 self.replies = 0  # Prevents retries with this server.
-                self.fail("too many messages that match no query")
+                self.fail(ConnectionError("too many messages that match no query"))
 
     def _note_reply(self) -> None:
         took_s = self.streams.clock.seconds() - self._waiting_since_s
@@ -225,11 +224,13 @@ class _Connection(Protocol):
         if self.waiting or self.is_over:
             return
         if self._is_retired or not self.is_open:
-            self.fail("not needed any more")
+            self.fail(ConnectionError("not needed any more"))
         elif self._idle_timer is None:
             _, transport = self.key
             idle_s = TLS_IDLE_S if transport is TLS else IDLE_S
-            self._idle_timer = self.streams.clock.callLater(idle_s, self.fail, "idle")
+            self._idle_timer = self.streams.clock.callLater(
+                idle_s, self.fail, ConnectionError("idle")
+            )
 
 
 def _cancel(timer: Any) -> Any:
@@ -250,7 +251,7 @@ class _Factory(ClientFactory):
 
     def clientConnectionFailed(self, connector: object, reason: Any) -> None:  # noqa: N802
         self._connection.connector = None
-        self._connection.fail(_reason(reason))
+        self._connection.fail(reason.value)
 
 
 @implementer(IOpenSSLClientConnectionCreator)
@@ -322,7 +323,7 @@ class Streams:
         for connections in list(self._by_server.values()):
             for connection in list(connections):
                 connection.replies = 0
-                connection.fail("the worker is shutting down")
+                connection.fail(ConnectionError("the worker is shutting down"))
 
     def _find(
         self, key: _Key, message_id: bytes, timeout_s: float, *, needs_new: bool = False
@@ -338,7 +339,7 @@ class Streams:
         # Silent connections must not keep new ones out; they end with their last query.
         in_use = sum(not each.is_silent for each in self._by_server.get(key, ()))
         if in_use >= CONNECTIONS_PER_SERVER_MAX or self._number >= CONNECTIONS_MAX:
-            raise OSError("too many connections to servers")
+            raise OverloadError("too many connections to servers")
         server, transport = key
         connection = _Connection(self, key)
         factory: Any = _Factory(connection)
@@ -358,16 +359,3 @@ class Streams:
         if self._opportunistic is None:
             self._opportunistic = _Opportunistic()
         return self._opportunistic
-
-
-def _reason(failure: Any) -> str:
-    """Return one line that says why a connection failed."""
-    error = getattr(failure, "value", failure)
-    if isinstance(error, VerificationError | CertificateError):
-        return f"{BAD_CERTIFICATE}: it is for another name"
-    text = str(error).strip().rstrip(".")
-    if isinstance(error, SSL.Error):
-        if "certificate verify failed" in text:
-            return f"{BAD_CERTIFICATE}: it is expired, not yet valid or from an unknown issuer"
-        text = f"{NO_TLS}: {text}"
-    return text.splitlines()[0][:160].lower() if text else type(error).__name__

@@ -17,7 +17,16 @@ from dns_node.dns.answer.lookup import look_up
 from dns_node.dns.answer.sections import Sections
 from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.resolver.message import is_reply
-from dns_node.resolver.question import Ask, Failed, Forget, Outcome, OwnedRRset, Question, Replied
+from dns_node.resolver.question import (
+    Ask,
+    Failed,
+    Fault,
+    Forget,
+    Outcome,
+    OwnedRRset,
+    Question,
+    Replied,
+)
 from dns_node.resolver.resolver import Resolver
 from dns_node.resolver.service.admission import Admission, Excess, client_of
 from dns_node.resolver.service.pending_question import is_fruitless, refusal
@@ -307,7 +316,9 @@ class Player:
         if sent is None:
             event = Failed(number, True, near_misses=asked.near_misses)
         elif sent.octets is None:
-            event = Failed(number, False, "connection refused", asked.near_misses)
+            event = Failed(
+                number, False, "connection refused", asked.near_misses, Fault.PORT_CLOSED
+            )
         elif is_reply(asked.ask.query, sent.octets):
             rtt_s = self.now_s - asked.sent_s
             event = Replied(number, sent.octets, rtt_s, asked.near_misses)

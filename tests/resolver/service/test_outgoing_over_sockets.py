@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from twisted.internet.task import Clock
 
 from dns_node.resolver.message import compose_query, is_reply
-from dns_node.resolver.question import Ask, Failed, Question, Replied, Server
+from dns_node.resolver.question import Ask, Failed, Fault, Question, Replied, Server
 from dns_node.resolver.service.datagrams import NEAR_MISSES_MAX, Datagrams
 from dns_node.resolver.service.outgoing_queries import Asks
 from dns_node.resolver.service.random_numbers import PORT_MIN, RandomBits
@@ -157,7 +157,7 @@ def test_a_closed_port_is_known_at_once(world):
     ask = Ask(7, Server("127.0.0.1", port), UDP, query, 1.0)
     world.asks.put(ask, world.events.append)
     world.pump()
-    assert world.events == [Failed(7, False, "connection refused", 0)]
+    assert world.events == [Failed(7, False, "connection refused", 0, Fault.PORT_CLOSED)]
 
 
 def test_a_server_that_can_not_be_reached_fails_later_and_not_within_the_call(world):

@@ -41,7 +41,7 @@ class Wire:
         inquiry.on_reply(bytes((inquiry.query[0], inquiry.query[1], 0x80)) + inquiry.query[3:])
 
     def fail(self, number: int = 0) -> None:
-        self.open[number][1].on_failure("connection refused")
+        self.open[number][1].on_failure(ConnectionRefusedError())
 
 
 class World:

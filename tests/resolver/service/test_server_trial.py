@@ -4,8 +4,10 @@ import dns.flags
 import dns.message
 import dns.rcode
 import pytest
+from OpenSSL import SSL
 
 from dns_node.resolver.question import Failed, Replied, Server
+from dns_node.resolver.service.faults import classify
 from dns_node.resolver.service.server_trial import Candidate, evaluate
 from dns_node.wire.names import parse_name
 from dns_node.wire.transport import TLS, UDP
@@ -33,7 +35,8 @@ def test_a_server_works_only_if_it_can_do_its_job(candidate, flags, rcode, works
 
 @pytest.mark.parametrize("why", ["wrong version number", "certificate verify failed"])
 def test_the_text_of_openssl_is_not_passed_on(why):
-    failed = Failed(0, False, f"[('ssl routines', '', '{why}')]")
+    fault, reason = classify(SSL.Error([("SSL routines", "", why)]))
+    failed = Failed(0, False, reason, fault=fault)
     works, text = evaluate(Candidate(SERVER, TLS), failed)
     assert not works
     assert "routines" not in text
