@@ -27,7 +27,7 @@ from dns_node.wire.key_names import spell_key
 
 
 class Account(Struct):
-    """entries more => 3 further entries"""
+    """A program or person that may use this API, with its access rules."""
 
     name: str
     rules: list[str]

@@ -72,7 +72,7 @@ def test_without_agreement_nothing_is_done_and_the_loss_is_spelt_out(node):
     before = {path: path.read_bytes() for path in node.rglob("data.mdb")}
     lines, is_done = recover(place(node), False)
     text = "\n".join(lines)
-    assert not is_done and "LOST" in text and "3 entries more" in text and "(1, 2)" in text
+    assert not is_done and "LOST" in text and "3 further entries" in text and "(1, 2)" in text
     assert {path: path.read_bytes() for path in node.rglob("data.mdb")} == before
     assert open_identity(node).cluster_uuid == CLUSTER
 
