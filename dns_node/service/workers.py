@@ -11,7 +11,17 @@ from twisted.internet.defer import Deferred, ensureDeferred
 from dns_node.cluster.event import Event
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS, GAUGES, INDEX, NAMES, Counters
 from dns_node.service.status import WorkerStatus
+from dns_node.system.typed_messages import parse_message
 from dns_node.transports.control_channel import Channel
+from dns_node.transports.worker_control import (
+    Command,
+    FromWorker,
+    OpenGeneration,
+    Ping,
+    Ready,
+    Response,
+    RunRequest,
+)
 from dns_node.transports.worker_requests import WorkerRequest
 
 SILENT_LOOKS: Final = 5
@@ -48,16 +58,14 @@ class WorkerLink:
 
     def _take(self, message: dict[str, Any]) -> None:
         self.pings = self.missed_checks = 0
-        if message.get("ready"):
-            pid = int(message["pid"])
-            self.starts += pid != self.pid
-            self.pid = pid
-            self.has_ended = False
-            self.data_path = str(message.get("data_path", ""))
-            self.unapplied = tuple(map(str, message.get("unapplied", ())))
-            self._on_ready(self.number)
-        elif isinstance(reply := message.get("reply"), dict):
-            self._on_reply(int(message.get("token", 0)), self.number, reply)
+        match parse_message(message, FromWorker):
+            case Ready(pid=pid, data_path=data_path, unapplied=unapplied):
+                self.starts += pid != self.pid
+                self.pid, self.has_ended = pid, False
+                self.data_path, self.unapplied = data_path, unapplied
+                self._on_ready(self.number)
+            case Response(token, reply):
+                self._on_reply(token, self.number, reply)
 
     def status(self) -> WorkerStatus:
         """Return the worker's pid and counters."""
@@ -161,14 +169,17 @@ class Workers:
             self._reported_data_path = self.data_path
             self._on_data_path(self.data_path)
 
-    def tell(self, message: dict[str, Any]) -> None:
-        """Send *message* to every worker."""
+    def tell(self, command: Command) -> None:
+        """Send *command* to every worker."""
+        self._broadcast(msgspec.to_builtins(command))
+
+    def _broadcast(self, message: dict[str, Any]) -> None:
         for worker in self._workers:
             worker.channel.send(message)
 
     def order(self, request: WorkerRequest) -> None:
         """Send *request* to every worker, without waiting for replies."""
-        self.tell(_compose(request))
+        self._broadcast(_compose(request))
 
     def order_one(self, number: int, request: WorkerRequest) -> None:
         """Send *request* to worker *number* without waiting for a reply."""
@@ -177,7 +188,7 @@ class Workers:
     def follow_store(self, clock: Any, done: Callable[[], None]) -> None:
         """Tell the workers to reopen the store after it was replaced. Calls *done* once they have,
         or after a timeout."""
-        asking = ensureDeferred(self._ask(clock, {"do": "generation"}, 1.0))
+        asking = ensureDeferred(self._ask(clock, msgspec.to_builtins(OpenGeneration()), 1.0))
         asking.addBoth(lambda _: done())
 
     async def ask(
@@ -219,7 +230,7 @@ class Workers:
         silent = [worker.number for worker in running if worker.pings >= missed_max]
         for worker in running:
             worker.pings += 1
-            worker.channel.send({"do": "ping"})
+            worker.channel.send(msgspec.to_builtins(Ping()))
         return silent
 
     def has_open_pings(self) -> bool:
@@ -282,4 +293,4 @@ class Workers:
 def _compose(request: WorkerRequest) -> dict[str, Any]:
     """Return the control message for *request* when no reply is awaited. Its token, which matches
     replies to requests, is 0."""
-    return {"do": "recursion", "token": 0, **msgspec.to_builtins(request)}
+    return {**msgspec.to_builtins(RunRequest(token=0)), **msgspec.to_builtins(request)}

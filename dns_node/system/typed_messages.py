@@ -20,6 +20,9 @@ def parse_message(message: dict[str, Any], expected: Any) -> msgspec.Struct | No
     """Return *message* as the first type that fits it, or None if it is empty or unknown.
     *expected* is a struct type, or a union of them."""
     for kind in get_args(expected) or (expected,):
+        tag_field = kind.__struct_config__.tag_field
+        if tag_field is not None and tag_field not in message:
+            continue  # msgspec would accept a missing tag.
         with suppress(msgspec.ValidationError):
             parsed: msgspec.Struct = msgspec.convert(message, kind)
             return parsed

@@ -11,6 +11,7 @@ from dns_node.service.alarms import alarm_check
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.workers import Workers
 from dns_node.transports.control_channel import Channel
+from dns_node.transports.worker_control import ApplySettings
 
 
 class WorkerKeeper:
@@ -44,7 +45,7 @@ class WorkerKeeper:
         Return a message if the new worker count needs a restart, otherwise ''.
         """
         settings, number = worker_settings(launch), worker_count(launch)
-        self._workers.tell({"do": "settings", "settings": settings})
+        self._workers.tell(ApplySettings(settings))
         self._supervisor.send({"settings": settings, "workers": number})
         self._supervisor.send({"arguments": node_arguments(launch)})
         if min(number, self._workers.room) != len(self._workers):

@@ -41,6 +41,7 @@ from dns_node.service.workers import Workers
 from dns_node.system.typed_messages import parse_message
 from dns_node.system.unix_socket import bind_privately
 from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
+from dns_node.transports.worker_control import FollowExchange
 from dns_node.wire.codes import SERVFAIL
 from dns_node.wire.messages import BULK_LIMITS, parse
 from dns_node.wire.tsig import TsigKey
@@ -142,7 +143,7 @@ class TransferServer:
             bind_privately(str(path.parent), SOCKET, socket.SOCK_STREAM).close()
         else:
             path.unlink()
-        self._workers.tell({"do": "exchange"})
+        self._workers.tell(FollowExchange())
 
     def _load_keys(self) -> None:
         with self._api.store.snapshot() as snapshot:

@@ -10,23 +10,7 @@ Its start description (JSON in the environment, see `system.launch`)::
 
 The settings are `config.worker_settings.WorkerSettings`; missing ones have their defaults.
 
-Each control message is one JSON object. The worker receives:
-
-- ``{"do": "generation", "token": …}``: the store has a new generation, which must be opened.
-- ``{"do": "exchange"}``: the exchange process, which handles zone transfers and dynamic updates,
-  has been enabled or disabled.
-- ``{"do": "settings", "settings": {…}}``: new settings.
-- ``{"do": "ping", "token": …}``.
-- ``{"do": "recursion", "token": …, "verb": …}``: a request in `transports.worker_requests`.
-- ``{"do": "stop"}`` and ``{"event": "node", "state": "started"}``, both from the supervisor.
-
-The worker sends:
-
-- ``{"answering": true}`` if the native core answers before the rest of the worker is loaded.
-- ``{"ready": true, "worker": N, "pid": P, "data_path": "native"}`` after its own start and after
-  each start of the node process. Settings that it can't apply are listed as in ``"unapplied":
-  ["recursion"]``.
-- ``{"pong": token}`` in reply to a ping, and ``{"token": …, "reply": {…}}`` to other requests.
+The messages on its control channel are defined in `transports.worker_control`.
 """
 
 import gc
@@ -64,6 +48,8 @@ from dns_node.resolver.service.deferred_start import DRAIN_S, DeferredResolving
 from dns_node.store.geo_copy import GeoCopy
 from dns_node.store.reader import LmdbReader
 from dns_node.system.process import allow_descriptors
+from dns_node.system.typed_messages import parse_message
+from dns_node.transports import worker_control
 from dns_node.transports.answering import Answering
 from dns_node.transports.control_channel import Channel
 from dns_node.transports.events import EventRing, Writer
@@ -204,15 +190,23 @@ class Worker:
         gc.enable()
         if not self._try("recursion", self._resolving.load):
             self._note_unapplied(("recursion", *self._unapplied))
-        self._control.send({"loaded": True})  # the workers of the previous release may end
+        self._send(worker_control.Loaded(loaded=True))
+
+    def _send(self, message: worker_control.FromWorker) -> None:
+        # A reply may contain subclasses of str, which msgspec leaves to the hook.
+        self._control.send(msgspec.to_builtins(message, enc_hook=str))
 
     def report_ready(self) -> None:
         """Report to the node process that this worker is ready to answer queries."""
-        failed = {"unapplied": self._unapplied} if self._unapplied else {}
-        self._control.send({
-            "ready": True, "worker": self._number, "pid": os.getpid(),
-            "data_path": self._data_path, **failed,
-        })  # fmt: skip
+        self._send(
+            worker_control.Ready(
+                ready=True,
+                pid=os.getpid(),
+                worker=self._number,
+                data_path=self._data_path,
+                unapplied=self._unapplied,
+            )
+        )
 
     def check_store(self) -> None:
         """Open the store, or its newest generation, if there is one; retry every second."""
@@ -360,24 +354,24 @@ class Worker:
             udp.proxies = self._streams.connections.proxies
 
     def _take(self, message: dict[str, Any]) -> None:
-        match message:
-            case {"do": "generation"}:
+        match parse_message(message, worker_control.ToWorker):
+            case worker_control.OpenGeneration(token):
                 self.follow_generation()
-                if token := message.get("token"):
-                    self._control.send({"token": token, "reply": {}})
-            case {"do": "exchange"}:
+                if token:
+                    self._send(worker_control.Response(token, {}))
+            case worker_control.FollowExchange():
                 self._follow_exchange()
-            case {"do": "settings", "settings": dict() as settings}:
+            case worker_control.ApplySettings(settings):
                 self.apply(msgspec.convert(settings, WorkerSettings))
-            case {"do": "recursion", "token": int() as token}:
+            case worker_control.RunRequest(token):
                 self._answer_request(
-                    message, lambda reply: self._control.send({"token": token, "reply": reply})
+                    message, lambda reply: self._send(worker_control.Response(token, reply))
                 )
-            case {"do": "ping"}:
-                self._control.send({"pong": message.get("token")})
-            case {"do": "stop"}:
+            case worker_control.Ping(echo):
+                self._send(worker_control.Pong(echo))
+            case worker_control.Stop():
                 self._retire()
-            case {"event": "node", "state": "started"}:
+            case worker_control.NodeStarted():
                 self.report_ready()
 
     def _answer_request(

@@ -1,0 +1,90 @@
+"""The messages on a worker's control channel, which the node and the supervisor share."""
+
+from typing import Any, Literal
+
+import msgspec
+
+
+class Command(msgspec.Struct, frozen=True, tag_field="do"):
+    """A message that tells a worker to do something."""
+
+
+class OpenGeneration(Command, frozen=True, tag="generation"):
+    """Open the new generation of the store. Reply unless *token* is 0."""
+
+    token: int = 0
+
+
+class FollowExchange(Command, frozen=True, tag="exchange"):
+    """The process for zone transfers and dynamic updates has been enabled or disabled."""
+
+
+class ApplySettings(Command, frozen=True, tag="settings"):
+    """Apply new `WorkerSettings`, given in the JSON form that the supervisor also gets."""
+
+    settings: dict[str, Any]
+
+
+class RunRequest(Command, frozen=True, tag="recursion"):
+    """Carry out the `WorkerRequest` whose fields are in the same message, and reply."""
+
+    token: int
+
+
+class Ping(Command, frozen=True, tag="ping"):
+    """Reply with `Pong`."""
+
+    token: int | None = None
+
+
+class Stop(Command, frozen=True, tag="stop"):
+    """Finish the open queries and exit. Sent by the supervisor."""
+
+
+class NodeStarted(msgspec.Struct, frozen=True):
+    """The supervisor has started the node process."""
+
+    event: Literal["node"]
+    state: Literal["started"]
+
+
+ToWorker = Ping | RunRequest | OpenGeneration | FollowExchange | ApplySettings | Stop | NodeStarted
+
+
+class Answering(msgspec.Struct, frozen=True):
+    """The native core answers, before the rest of the worker is loaded."""
+
+    answering: bool
+
+
+class Ready(msgspec.Struct, frozen=True, omit_defaults=True):
+    """Sent after the start of the worker, and after each start of the node process. *unapplied*
+    lists the settings that the worker can't apply."""
+
+    ready: bool
+    pid: int
+    worker: int | None = None
+    data_path: str = ""
+    unapplied: tuple[str, ...] = ()
+
+
+class Loaded(msgspec.Struct, frozen=True):
+    """The worker is fully loaded, so the workers of the previous release may end."""
+
+    loaded: bool
+
+
+class Pong(msgspec.Struct, frozen=True):
+    """The reply to the `Ping` with this *token*."""
+
+    token: int | None = msgspec.field(name="pong")
+
+
+class Response(msgspec.Struct, frozen=True):
+    """The *reply* to the command with this *token*."""
+
+    token: int
+    reply: dict[str, Any]
+
+
+FromWorker = Pong | Response | Ready | Answering | Loaded
