@@ -86,7 +86,7 @@ class NodeProcess:
         self._addresses = [(host, port) for host, port in start["addresses"]]
         self._supervisor = Channel(start["supervisor"], self._on_supervisor)
         self._workers = Workers(
-            start["workers"], start["running"], lambda path: self._say(f"data path: {path}")
+            start["workers"], start["running"], lambda path: self._print(f"data path: {path}")
         )
         node, settings = launch.node, launch.settings
         configured = {name: str(entry.raft_loc) for name, entry in settings.nodes.items()}
