@@ -138,7 +138,7 @@ def _supervise(launch: Launch, environment: dict[str, str]) -> int:
     from dns_node.config.address import places
     from dns_node.config.handover import node_arguments, worker_settings
     from dns_node.processes.supervisor import supervisor
-    from dns_node.system.sockets import without_missing
+    from dns_node.system.sockets import without_unavailable_ipv6
 
     node, settings = launch.node, launch.settings
     return supervisor.run(
@@ -149,7 +149,7 @@ def _supervise(launch: Launch, environment: dict[str, str]) -> int:
             addresses=places(node.query_loc),
             encrypted={name: places(found) for name, found in node.encrypted.items()},
             listeners={
-                listener: without_missing(places(found))
+                listener: without_unavailable_ipv6(places(found))
                 for listener, found in node.listeners.items()
             },
             workers=worker_count(launch),
@@ -219,9 +219,12 @@ def _check(words: list[str]) -> int:
     ineffective = find_ineffective(settings, {})
     has_records_or_rules = settings.zone_templates or settings.transfers.rules
     if has_records_or_rules or settings.openid.groups:
-        from dns_node.features.settings.validation import find_ineffective_rules, find_misuse
+        from dns_node.features.settings.validation import (
+            find_ineffective_rules,
+            find_unusable_settings,
+        )
 
-        if (problems := find_misuse(settings)) and has_records_or_rules:
+        if (problems := find_unusable_settings(settings)) and has_records_or_rules:
             raise InputError(problems)
         ineffective += [*problems, *find_ineffective_rules(settings)]
     if options.node is not None:

@@ -15,7 +15,7 @@ from dns_node.diagnostics.printable import (
     say,
     tolerate_encoding,
 )
-from dns_node.processes.supervisor.notes import Notes
+from dns_node.processes.supervisor.notes import SupervisorLog
 
 EVIL = "\x1b]0;owned\x07\x1b[2J\x9b1A\rOK\u202e"
 
@@ -65,8 +65,8 @@ def written(write):
     "write",
     [
         lambda stream: say(EVIL, stream),
-        lambda stream: Notes(stream, "text").say("error", EVIL),
-        lambda stream: Notes(stream, "json").say("error", EVIL),
+        lambda stream: SupervisorLog(stream, "text").say("error", EVIL),
+        lambda stream: SupervisorLog(stream, "json").say("error", EVIL),
         lambda stream: stream.write(_logged(logs.TextFormatter())),
         lambda stream: stream.write(_logged(logs.JsonFormatter("node 0"))),
     ],

@@ -7,7 +7,7 @@ import sys
 from typing import TYPE_CHECKING
 
 from dns_node.config.launch import data_dir_of, prepare
-from dns_node.config.node_options import add_node_options, arguments_of_any, node_arguments
+from dns_node.config.node_options import add_node_options, member_arguments, node_arguments
 from dns_node.config.option_parser import new_parser
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import say
@@ -43,12 +43,12 @@ def backup_command(words: list[str]) -> int:
         case ["verify", file]:
             known = _named_keys(options)
             if known is None:
-                known = keys.keys_here(data_dir_of(node_arguments(options)))
+                known = keys.local_keys(data_dir_of(node_arguments(options)))
             lines = backup.verify(file, known)
         case ["verify"] | [_, _, *_]:
             parser.error("expected FILE, or verify FILE")
         case [file]:
-            launch = prepare(arguments_of_any(options))
+            launch = prepare(member_arguments(options))
             node, user = launch.node, launch.settings.user
             lines = backup.back_up(node.data_dir, node.id, file, options.unverified, user)
     say("\n".join(lines))
@@ -103,7 +103,7 @@ def key_command(words: list[str]) -> int:
 
     _add_passphrase(parser)
     options = parser.parse_args(words)
-    launch = prepare(arguments_of_any(options))
+    launch = prepare(member_arguments(options))
     node, passed = launch.node, (options.file, options.passphrase_file, launch.settings.user)
     if options.action == "import":
         lines = keys.import_keys(node.data_dir, *passed)
@@ -136,7 +136,7 @@ def recover_command(words: list[str]) -> int:
 def _first_node(options: argparse.Namespace) -> "FirstNode":
     from dns_node.features.backups.restore import FirstNode
 
-    launch = prepare(arguments_of_any(options))
+    launch = prepare(member_arguments(options))
     node = launch.node
     if node.role == "edge":
         what = "is an edge, and a new cluster begins with a voter."

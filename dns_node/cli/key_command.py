@@ -18,16 +18,16 @@ from dns_node.cluster.members.key_file import (
 )
 from dns_node.cluster.operations.keyring import voters_keys
 from dns_node.cluster.operations.sealing import NONCE_SIZE_OCTETS
-from dns_node.config.secret_input import STANDARD_INPUT, WantedSecret, read_secret
+from dns_node.config.secret_input import STANDARD_INPUT, SecretSpec, read_secret
 from dns_node.diagnostics.errors import DnsNodeError, InputError, Problem
-from dns_node.diagnostics.utf8 import decode_saved
+from dns_node.diagnostics.utf8 import decode_text_file
 from dns_node.features.backups.awaited_key import NoKeyYetError, with_key
 from dns_node.interfaces.console.ctl import run_ctl
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import Keyring
 from dns_node.system.privileges import acting_as, service_user
 
-PASSPHRASE = WantedSecret("passphrase", "--passphrase-file", "DNS_NODE_PASSPHRASE")
+PASSPHRASE = SecretSpec("passphrase", "--passphrase-file", "DNS_NODE_PASSPHRASE")
 PASSPHRASE_LENGTH_MIN = 8
 
 
@@ -105,11 +105,11 @@ def read_exported(file: str, passphrase_file: str | None) -> dict[str, bytes]:
     except OSError as error:
         what = f"cannot be read: {(error.strerror or str(error)).lower()}."
         raise InputError([Problem(file, what)]) from error
-    octets = decode_saved(octets).encode(errors="replace")
+    octets = decode_text_file(octets).encode(errors="replace")
     return open_key_file(octets, read_secret(PASSPHRASE, passphrase_file), file)
 
 
-def keys_here(data_dir: str) -> dict[str, bytes] | None:
+def local_keys(data_dir: str) -> dict[str, bytes] | None:
     """Return the cluster keys of the node in *data_dir* by id, with the current key last; None if
     there is no node or it lacks the keys."""
     directory = Path(data_dir)

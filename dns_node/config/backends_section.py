@@ -8,7 +8,7 @@ from typing import Any, Final
 from dns_node.config.section import read_section
 from dns_node.config.typed_values import (
     UNREADABLE,
-    Reading,
+    ParseContext,
     Shape,
     boolean,
     choice,
@@ -35,7 +35,7 @@ _MYSQL_PORT: Final = 3306
 def _backend_name() -> Shape:
     expected = "a name of up to 32 lower-case letters, digits and hyphens"
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if isinstance(value, str) and _NAME.fullmatch(value):
             return value
         return reading.refuse(path, f"expected {expected}, found {shown_json(value)}.")
@@ -123,7 +123,7 @@ class BackendSection:
 
 
 def _backend() -> Shape:
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         found = read_section(BackendSection, value, path, reading)
         if found is UNREADABLE:
             return found
@@ -150,7 +150,7 @@ def _backend() -> Shape:
 def _backends() -> Shape:
     inner = list_of(_backend())
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         found = inner.read(value, path, reading)
         if found is UNREADABLE:
             return found

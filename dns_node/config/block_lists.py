@@ -6,8 +6,8 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from dns_node.config.spellings import name_hint
-from dns_node.config.typed_values import UNREADABLE, Reading, Shape, shown_json, web_address
-from dns_node.wire.names import NAME_OCTETS_MAX, BadText, name_text, parse_name, reverse_name
+from dns_node.config.typed_values import UNREADABLE, ParseContext, Shape, shown_json, web_address
+from dns_node.wire.names import NAME_OCTETS_MAX, ParseError, name_text, parse_name, reverse_name
 from dns_node.wire.rrset import WireName
 
 _ZONE: Final = re.compile(r"(?:[a-z0-9_-]{1,63}\.)+[a-z0-9_-]{1,63}\.?", re.IGNORECASE)
@@ -31,13 +31,13 @@ def block_list() -> Shape:
     """The URL of a block list, or the name of one of the cluster's policy zones."""
     expected = 'a web address like "https://lists.example/hosts.txt", or a zone like "blocked.rpz"'
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if isinstance(value, str) and len(value) < NAME_OCTETS_MAX and _ZONE.fullmatch(value):
             if reverse_name(value):
                 hint = _TO_BLOCK.format(".".join(["32", *reversed(value.split(".")), "rpz-ip"]))
                 reading.warn(path, f"{shown_json(value)} is an address, not a list.", hint)
             return value.lower()
-        if web_address().read(value, path, Reading("/")) is not UNREADABLE:
+        if web_address().read(value, path, ParseContext("/")) is not UNREADABLE:
             return value
         what = f"expected {expected}, found {shown_json(value)}."
         return reading.refuse(path, what, _block_list_hint(str(value)))
@@ -54,7 +54,7 @@ def _block_list_hint(text: str) -> str:
     if re.fullmatch(r"[\w.:-]+/\S*", text) and not text.startswith("."):
         return "Begin a web address with https://."
     if not text.isascii() and not name_hint(text):
-        with suppress(BadText):
+        with suppress(ParseError):
             return f'Write the zone as "{name_text(parse_name(text))}".'
     return _TO_BLOCK.format("NAME")
 
@@ -68,7 +68,7 @@ def allowed_name() -> Shape:
     """A name that is exempt from blocking, optionally with an expiry time."""
     expected = 'a name like "ads.example" or "ads.example until 2027-01-31T18:00Z"'
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         text = value if isinstance(value, str) else ""
         hint = _allowed_name_hint(text)
         try:
@@ -105,7 +105,7 @@ def parse_allowed_name(text: str) -> tuple[WireName, float]:
         raise ValueError("the format is NAME, or NAME until TIME")
     try:
         name = parse_name(words[0])
-    except BadText as error:
+    except ParseError as error:
         raise ValueError(str(error)) from None
     if len(words) == 1:
         return name, float("inf")

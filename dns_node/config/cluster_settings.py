@@ -12,7 +12,14 @@ from functools import cache
 from typing import Any
 
 from dns_node.config.repeated_keys import find_repeated_key
-from dns_node.config.typed_values import Reading, Shape, boolean, read_loosely, refuse_octets, whole
+from dns_node.config.typed_values import (
+    ParseContext,
+    Shape,
+    boolean,
+    read_loosely,
+    refuse_invalid_utf8,
+    whole,
+)
 from dns_node.diagnostics.errors import InputError, Problem
 
 DEFAULT = "default"
@@ -81,13 +88,13 @@ def parse_setting(setting: ClusterSetting, text: str) -> str | None:
     raw = read_loosely(text, setting.shape)
     if raw is False and _may_be_switched_off(setting):
         raw = None  # Over HTTP, null means the default, so false is used for "off".
-    reading = Reading("/")
+    reading = ParseContext("/")
     most = VIEWS_TEXT_MAX if setting.name == VIEWS else VALUE_CHARACTERS_MAX
     if len(text) > most:
         reading.refuse(setting.name, f"the value is longer than {most} characters.")
     elif setting.name not in SETTINGS and (key := find_repeated_key(f"[{text}]")) is not None:
         reading.refuse(setting.name, f"the key {json.dumps(key[:80])} appears twice in one object.")
-    elif setting.name in SETTINGS or not refuse_octets(raw, setting.name, reading):
+    elif setting.name in SETTINGS or not refuse_invalid_utf8(raw, setting.name, reading):
         # The state machine validates the settings in SETTINGS, so its errors for them must be the
         # same in every release.
         setting.shape.read(raw, setting.name, reading)
@@ -103,7 +110,7 @@ def parse_setting(setting: ClusterSetting, text: str) -> str | None:
 def _may_be_switched_off(setting: ClusterSetting) -> bool:
     """Return whether *setting* has a string as its default and also accepts null."""
     is_text = isinstance(setting.default, str)
-    return is_text and setting.shape.read(None, setting.name, Reading("/")) is None
+    return is_text and setting.shape.read(None, setting.name, ParseContext("/")) is None
 
 
 @cache
@@ -115,7 +122,7 @@ def read_setting(setting: ClusterSetting, stored: str | None) -> Any:
     """Parse the stored JSON value of *setting*; return its default if *stored* is None."""
     if stored is None:
         return _default(setting.name)
-    return setting.shape.read(json.loads(stored), setting.name, Reading("/"))
+    return setting.shape.read(json.loads(stored), setting.name, ParseContext("/"))
 
 
 def shown_value(setting: ClusterSetting, stored: str | None) -> str:

@@ -2,7 +2,7 @@
 
 from typing import Any, Final
 
-from dns_node.config.typed_values import Reading, Shape, shown_json
+from dns_node.config.typed_values import ParseContext, Shape, shown_json
 
 _CODES: Final = """
     AD AE AF AG AI AL AM AO AQ AR AS AT AU AW AX AZ BA BB BD BE BF BG BH BI BJ BL BM BN BO BQ BR
@@ -27,7 +27,7 @@ def country() -> Shape:
     """A two-letter country code, as used in geo databases."""
     expected = 'the code of a country, like "NZ"'
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if value in _CODES:
             return value
         code = value.upper() if isinstance(value, str) else ""

@@ -6,7 +6,14 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from dns_node.config.http_section import find_key_without_certificate, pem_file
-from dns_node.config.typed_values import UNREADABLE, Reading, Shape, optional, setting, shown_json
+from dns_node.config.typed_values import (
+    UNREADABLE,
+    ParseContext,
+    Shape,
+    optional,
+    setting,
+    shown_json,
+)
 from dns_node.config.upstream import domain_name
 from dns_node.diagnostics.errors import Problem
 
@@ -19,7 +26,7 @@ def _resolver_name() -> Shape:
     """A domain name, with a warning if no client can verify a certificate for it."""
     inner = domain_name(may_be_root=False)
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         found = inner.read(value, path, reading)
         if found is UNREADABLE:
             return found

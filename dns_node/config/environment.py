@@ -15,9 +15,15 @@ from typing import Any, Final
 from dns_node.config.cluster_settings import SETTINGS
 from dns_node.config.nodes import NodeEntry
 from dns_node.config.schema import General
-from dns_node.config.typed_values import UNREADABLE, Reading, Shape, read_loosely, refuse_octets
+from dns_node.config.typed_values import (
+    UNREADABLE,
+    ParseContext,
+    Shape,
+    read_loosely,
+    refuse_invalid_utf8,
+)
 from dns_node.diagnostics.errors import InputError
-from dns_node.diagnostics.utf8 import decode_saved
+from dns_node.diagnostics.utf8 import decode_text_file
 
 PREFIX: Final = "DNS_NODE_"
 VALUE_CHARACTERS_MAX: Final = 64 * 1024
@@ -80,14 +86,14 @@ def _is_unknown(name: str, text: str) -> bool:
 def drop_unknown(environment: MutableMapping[str, str]) -> InputError | None:
     """Remove unknown ``DNS_NODE_*`` variables from *environment*. Return the error that
     `read_environment` would have raised for them, or None if there were none."""
-    reading = Reading("")
+    reading = ParseContext("")
     for name in [name for name, text in environment.items() if _is_unknown(name, text)]:
         _refuse(name, reading)
         del environment[name]
     return InputError(reading.problems) if reading.problems else None
 
 
-def _refuse(name: str, reading: Reading) -> None:
+def _refuse(name: str, reading: ParseContext) -> None:
     plain = name.removesuffix("_FILE")
     for setting in SETTINGS:
         if plain == _variable(tuple(setting.split("."))):
@@ -120,7 +126,7 @@ def read_environment(environment: Mapping[str, str], base_dir: str) -> FromEnvir
     Raises InputError that lists every problem with the name of its variable. Variables that
     Kubernetes sets, such as ``DNS_NODE_SERVICE_HOST``, are ignored.
     """
-    found, reading = FromEnvironment({}, {}), Reading(base_dir)
+    found, reading = FromEnvironment({}, {}), ParseContext(base_dir)
     for name, text in environment.items():
         if _is_unknown(name, text):
             _refuse(name, reading)
@@ -131,7 +137,10 @@ def read_environment(environment: Mapping[str, str], base_dir: str) -> FromEnvir
         if not text:
             continue
         value = read_loosely(text, shape)
-        if refuse_octets(value, name, reading) or shape.read(value, name, reading) is UNREADABLE:
+        if (
+            refuse_invalid_utf8(value, name, reading)
+            or shape.read(value, name, reading) is UNREADABLE
+        ):
             continue
         place = found.node if path[0] == "nodes" else found.general
         *sections, key = path[path[0] == "nodes" :]
@@ -143,12 +152,12 @@ def read_environment(environment: Mapping[str, str], base_dir: str) -> FromEnvir
     return found
 
 
-def _read_value_file(file: str | None, name: str, reading: Reading) -> str:
+def _read_value_file(file: str | None, name: str, reading: ParseContext) -> str:
     if not file:
         return ""
     try:
         with open(file, "rb") as opened:
-            return decode_saved(opened.read(VALUE_CHARACTERS_MAX)).strip()
+            return decode_text_file(opened.read(VALUE_CHARACTERS_MAX)).strip()
     except OSError as error:
         reading.refuse(f"{name}_FILE", f"{file} can't be read: {error}.")
         return ""

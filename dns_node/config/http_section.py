@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from dns_node.config.typed_values import (
-    Reading,
+    ParseContext,
     Shape,
     client_network,
     file_path,
@@ -21,7 +21,7 @@ def pem_file() -> Shape:
     treated as null, so that a private key never appears in an error message as a path."""
     inner = file_path("a PEM file")
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if isinstance(value, str) and "-----BEGIN" in value:
             hint = "Save it in a file, and write the path of that file."
             reading.warn(path, "is PEM text instead of a path, and is not used.", hint)

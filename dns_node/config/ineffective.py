@@ -1,7 +1,7 @@
 """Finds settings that are valid but don't have the effect that their author expects.
 
-There are two kinds. A `Shape` reports a single ineffective value with `Reading.warn`; such a value
-is refused when it is newly set. A section reports unmet dependencies between its keys with a
+There are two kinds. A `Shape` reports a single ineffective value with `ParseContext.warn`; such a
+value is refused when it is newly set. A section reports unmet dependencies between its keys with a
 ``find_ineffective`` method; these are never refused, because keys are set one at a time. In a
 configuration file, or once stored, both kinds are warnings.
 """
@@ -16,7 +16,7 @@ from typing import Any, Final
 from dns_node.config.schema import Settings
 from dns_node.config.section import join_path
 from dns_node.config.shared_settings import LIVE, in_force, is_in_file
-from dns_node.config.typed_values import Reading
+from dns_node.config.typed_values import ParseContext
 from dns_node.diagnostics.errors import Problem
 
 _CHECKED_TOGETHER: Final = frozenset(("access", "recursion", "views"))
@@ -93,7 +93,7 @@ def _find_within(value: Any, path: str) -> Iterator[Problem]:
 
 @lru_cache(maxsize=len(LIVE))
 def _value_warnings(name: str, text: str) -> tuple[Problem, ...]:
-    reading = Reading("/")
+    reading = ParseContext("/")
     try:
         LIVE[name].shape.read(json.loads(text), name, reading)
     except Exception:

@@ -7,12 +7,12 @@ from typing import Any
 
 from dns_node.config.address import Address, parse_address
 from dns_node.config.environment import FromEnvironment, read_environment
-from dns_node.config.load import ALONE_DATA_DIR, embedded, is_node_id, load, parse_settings
+from dns_node.config.load import STANDALONE_DATA_DIR, embedded, is_node_id, load, parse_settings
 from dns_node.config.nodes import NodeEntry, NodeSettings, ZoneFile, member_role
 from dns_node.config.schema import Settings
-from dns_node.config.shared_settings import in_force, read_copy
+from dns_node.config.shared_settings import in_force, read_cached_settings
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.utf8 import describe_octet
+from dns_node.diagnostics.utf8 import describe_invalid_utf8
 
 JOINER_RAFT_LOC = "127.0.0.1:4324"
 """The default Raft address of a joining node that no configuration file lists. Its port follows
@@ -104,11 +104,11 @@ def prepare(arguments: Arguments) -> Launch:
         place = f"nodes.{node_id}.raft_loc" if is_in_file else "--raft-loc"
         _check_reachable(node.raft_loc, parse_address(arguments.join, may_be_name=True), place)
     # A relative path can inherit non-UTF-8 octets from its base directory.
-    if why := describe_octet(node.data_dir):
+    if why := describe_invalid_utf8(node.data_dir):
         raise _refusal(f"data directory {node.data_dir}", f"{why}.", "Use another one.")
     join = JoinOptions(arguments.join) if arguments.join is not None else None
     launch = Launch(settings, node, join, arguments)
-    shared = read_copy(node.data_dir)
+    shared = read_cached_settings(node.data_dir)
     return with_shared(launch, shared) if shared else launch
 
 
@@ -172,8 +172,8 @@ def _standalone_data_dir(arguments: Arguments) -> str:
     if arguments.config is not None or arguments.join:
         return ""
     if node_id is None:
-        return ALONE_DATA_DIR if arguments.join is None else ""
-    found = ALONE_DATA_DIR if node_id == "0" else f"{ALONE_DATA_DIR}-{node_id}"
+        return STANDALONE_DATA_DIR if arguments.join is None else ""
+    found = STANDALONE_DATA_DIR if node_id == "0" else f"{STANDALONE_DATA_DIR}-{node_id}"
     if arguments.data_dir is None and os.path.exists(f"{arguments.home}/data/node-{node_id}"):
         return ""
     is_there = os.path.exists(os.path.join(arguments.home, found))

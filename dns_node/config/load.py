@@ -14,12 +14,12 @@ from dns_node.config.other_programs import DIRECTDNSONLY, name_by_keys, name_by_
 from dns_node.config.schema import General, Settings
 from dns_node.config.section import read_section, refuse_unknown_key
 from dns_node.config.source_text import parse_json, read_source
-from dns_node.config.typed_values import UNREADABLE, Reading, refuse_octets, shown_json
+from dns_node.config.typed_values import UNREADABLE, ParseContext, refuse_invalid_utf8, shown_json
 from dns_node.diagnostics.errors import InputError, Problem
 
 _NODE_ID = re.compile(r"[A-Za-z0-9_-]{1,32}\Z")
 
-ALONE_DATA_DIR: Final = "data/alone"
+STANDALONE_DATA_DIR: Final = "data/alone"
 """The data directory of a node that runs without a configuration file. It differs from data/node-0,
 which belongs to node 0 of dns-config.json, because a single-node cluster can't become part of that
 three-node cluster."""
@@ -29,7 +29,7 @@ ALONE: Final = {
     "query_loc": ["127.0.0.1:10053", "[::1]:10053"],
     "kv_loc": ["127.0.0.1:8300", "[::1]:8300"],
     "http_loc": "127.0.0.1:8080",
-    "data_dir": ALONE_DATA_DIR,
+    "data_dir": STANDALONE_DATA_DIR,
 }
 """Default settings of a single-node cluster that runs without a configuration file."""
 
@@ -126,10 +126,10 @@ def parse_settings(
 ) -> Settings:
     """Return the settings in *value*, a configuration that is already decoded from JSON. Raises
     InputError with every problem found."""
-    reading = Reading(base_dir)
+    reading = ParseContext(base_dir)
     if not isinstance(value, dict):
         raise InputError([Problem(source, f"expected an object, found {shown_json(value)}.")])
-    if refuse_octets(value, "", reading):
+    if refuse_invalid_utf8(value, "", reading):
         raise InputError(_in_file(source, reading.problems))
     nodes = _read_nodes(value, reading, may_lack_nodes)
     general_keys = {name: part for name, part in value.items() if name != "nodes"}
@@ -160,7 +160,7 @@ def _paths(value: Mapping[str, Any], path: str = "") -> Iterator[str]:
             yield f"{path}{name}"
 
 
-def _read_general(value: dict[str, Any], reading: Reading) -> Any:
+def _read_general(value: dict[str, Any], reading: ParseContext) -> Any:
     # "nodes" is a key of the file but not of General; list it, so that "node" gets the right
     # suggestion.
     known = {field.name: field for field in dataclasses.fields(General)}
@@ -172,7 +172,7 @@ def _read_general(value: dict[str, Any], reading: Reading) -> Any:
 
 
 def _read_nodes(
-    value: dict[str, Any], reading: Reading, may_lack_nodes: bool
+    value: dict[str, Any], reading: ParseContext, may_lack_nodes: bool
 ) -> dict[str, NodeEntry]:
     nodes = value.get("nodes", {} if may_lack_nodes else None)
     if not isinstance(nodes, dict) or not (nodes or may_lack_nodes):

@@ -6,8 +6,8 @@
 import re
 from typing import Any, Final
 
-from dns_node.config.typed_values import Reading, Shape, shown_json
-from dns_node.wire.names import ROOT, BadName, labels, parse_name, reverse_name
+from dns_node.config.typed_values import ParseContext, Shape, shown_json
+from dns_node.wire.names import ROOT, NameParseError, labels, parse_name, reverse_name
 from dns_node.wire.rrset import WireName
 
 _ZONE: Final = "zone.example"
@@ -18,7 +18,7 @@ def name_server() -> Shape:
     """Return the parser for a name server's host name, which may contain ``{zone}``."""
     expected = 'the name of a host, such as "ns1.example.com" or "ns1.{zone}"'
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         why = ""
         if isinstance(value, str) and value:
             if reverse_name(value) is not None:
@@ -29,7 +29,7 @@ def name_server() -> Shape:
                     if name != ROOT and all(map(_HOST_LABEL.fullmatch, labels(name))):
                         _warn_if_relative(value, path, reading)
                         return value
-                except BadName as error:
+                except NameParseError as error:
                     why = f": {error}"
         return reading.refuse(path, f"expected {expected}, found {shown_json(value)}{why}.")
 
@@ -40,12 +40,12 @@ def mailbox() -> Shape:
     """A mailbox as a domain name; it may be written as an e-mail address."""
     expected = 'a mailbox as a domain name, such as "hostmaster.example.com"'
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         why = ""
         if isinstance(value, str) and value:
             try:
                 parse_mailbox(value.replace("{zone}", _ZONE))
-            except BadName as error:
+            except NameParseError as error:
                 why = f": {error}"
             else:
                 _warn_if_relative(value, path, reading)
@@ -55,7 +55,7 @@ def mailbox() -> Shape:
     return Shape(expected, read)
 
 
-def _warn_if_relative(text: str, path: str, reading: Reading) -> None:
+def _warn_if_relative(text: str, path: str, reading: ParseContext) -> None:
     """Warn if *text* is a single label: it is read as a top-level name here, whereas a zone file
     would append the origin."""
     if re.fullmatch(r"[\w-]+", text) and text.lower() != "localhost":
@@ -64,8 +64,8 @@ def _warn_if_relative(text: str, path: str, reading: Reading) -> None:
 
 
 def parse_mailbox(text: str) -> WireName:
-    """Return the RNAME for a domain name or an e-mail address; raises BadName.  The part before an
-    ``@`` is one label, even if it has dots (RFC 1035 section 8)."""
+    """Return the RNAME for a domain name or an e-mail address; raises NameParseError.  The part
+    before an ``@`` is one label, even if it has dots (RFC 1035 section 8)."""
     local, at, domain = text.rpartition("@")
     if at and "@" not in local:
         local = re.sub(r"(?<!\\)\.", r"\\.", local)

@@ -28,7 +28,7 @@ def node_arguments(options: argparse.Namespace) -> Arguments:
     )
 
 
-def arguments_of_any(options: argparse.Namespace) -> Arguments:
+def member_arguments(options: argparse.Namespace) -> Arguments:
     """Like `node_arguments`, but also accept a node that joined and is not in a configuration
     file."""
     arguments = node_arguments(options)

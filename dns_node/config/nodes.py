@@ -7,7 +7,7 @@ from typing import Any
 from dns_node.config.address import Address
 from dns_node.config.section import section_shape
 from dns_node.config.typed_values import (
-    Reading,
+    ParseContext,
     Shape,
     address,
     choice,
@@ -41,7 +41,7 @@ def zone_file() -> Shape:
     """An entry of `zone_files`: a path, or an object with the keys `file` and `origin`."""
     inner = section_shape(ZoneFile)
 
-    def read(value: object, path: str, reading: Reading) -> object:
+    def read(value: object, path: str, reading: ParseContext) -> object:
         return inner.read({"file": value} if isinstance(value, str) else value, path, reading)
 
     return Shape('a path, a glob or {"origin": …, "file": …}', read)
@@ -51,7 +51,7 @@ def source_address() -> Shape:
     """An IP address of this machine, without a port."""
     expected = 'an IP address like "192.0.2.1" or "2001:db8::1"'
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         try:
             address = ipaddress.ip_address(str(value).removeprefix("[").removesuffix("]"))
         except ValueError:

@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 from dns_node.config.section import section_shape
 from dns_node.config.typed_values import (
     UNREADABLE,
-    Reading,
+    ParseContext,
     Shape,
     by_name,
     list_of,
@@ -39,7 +39,7 @@ def is_on_this_machine(url: str) -> bool:
 
 
 def _issuer() -> Shape:
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         url = web_address().read(value, path, reading)
         if url is UNREADABLE:
             return url
@@ -64,7 +64,7 @@ def _exact(expected: str, mistake: re.Pattern[str] | None = None, hint: str = ""
     *mistake*, cause a warning."""
     inner = text(expected)
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         found = inner.read(value, path, reading)
         if found is not UNREADABLE and found != found.strip():
             reading.warn(path, f'"{found}" begins or ends with a space.', "Remove the space.")
@@ -83,7 +83,7 @@ def _claim() -> Shape:
 def _groups() -> Shape:
     roles = by_name(list_of(text("a role or a rule", size_max=1000), may_be_single=True, least=1))
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         found = roles.read(value, path, reading)
         for name in () if found is UNREADABLE else found:
             if not name or name != name.strip() or re.search(r"\*|^\^", name):

@@ -12,7 +12,7 @@ from dns_node.config.shared_cache_section import SharedCacheSection
 from dns_node.config.spellings import reverse_zones
 from dns_node.config.typed_values import (
     UNREADABLE,
-    Reading,
+    ParseContext,
     Shape,
     boolean,
     choice,
@@ -44,7 +44,7 @@ def _suffix() -> Shape:
     """Return the parser for a domain name, or for a network that stands for its reverse zones."""
     name = plain_name(domain_name())
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if isinstance(value, str) and "/" in value and "%" not in value:
             with suppress(ValueError):
                 return str(ipaddress.ip_network(value, strict=False))
@@ -63,7 +63,7 @@ def _names_of(suffix: str) -> list[str]:
 def _suffix_list() -> Shape:
     inner = list_of(_suffix())
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         found = inner.read(value, path, reading)
         if found is UNREADABLE:
             return found
@@ -75,7 +75,7 @@ def _suffix_list() -> Shape:
 def _success_rcode() -> Shape:
     inner = whole(0, 23)
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         found = inner.read(value, path, reading)
         if found not in (UNREADABLE, NOERROR, NXDOMAIN):
             hint = "Write 0 (NOERROR), 3 (NXDOMAIN) or both."
@@ -123,7 +123,7 @@ def route_list() -> Shape:
     """A list of routes.  A route for a network is read as one route for each reverse zone."""
     section = section_shape(RouteSection)
 
-    def read_route(value: Any, path: str, reading: Reading) -> Any:
+    def read_route(value: Any, path: str, reading: ParseContext) -> Any:
         if isinstance(value, str):
             what = f"expected an object, found {shown_json(value)}."
             return reading.refuse(path, what, route_hint(value))
@@ -131,7 +131,7 @@ def route_list() -> Shape:
 
     inner = list_of(Shape(section.expected, read_route))
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         routes = inner.read(value, path, reading)
         return routes if routes is UNREADABLE else _by_reverse_zone(routes, path, reading)
 
@@ -139,7 +139,7 @@ def route_list() -> Shape:
 
 
 def _by_reverse_zone(
-    routes: tuple[RouteSection, ...], path: str, reading: Reading
+    routes: tuple[RouteSection, ...], path: str, reading: ParseContext
 ) -> tuple[RouteSection, ...]:
     """Expand *routes* to one route per domain name, replacing networks with their reverse zones. If
     two networks share a reverse zone, the route of the smaller network wins."""

@@ -10,7 +10,7 @@ from dns_node.config.section import read_section, section_shape
 from dns_node.config.typed_values import (
     UNREADABLE,
     Networks,
-    Reading,
+    ParseContext,
     Shape,
     boolean,
     choice,
@@ -38,7 +38,7 @@ def dns64_prefix() -> Shape:
     """Return the parser for a DNS64 prefix (RFC 6052 section 2.2)."""
     expected = 'an IPv6 prefix of 32, 40, 48, 56, 64 or 96 bits like "64:ff9b::/96"'
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         why = ""
         try:
             if not isinstance(value, str) or "%" in value:
@@ -113,7 +113,7 @@ class PolicyZoneSection:
 def policy_zone() -> Shape:
     """Return the parser for a response policy zone, which can't have both a file and primaries."""
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         found = read_section(PolicyZoneSection, value, path, reading)
         if found is UNREADABLE:
             return found
@@ -233,7 +233,7 @@ def policy_shape() -> Shape:
     twice."""
     inner = section_shape(PolicySection)
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         found = inner.read(value, path, reading)
         if found is UNREADABLE:
             return found

@@ -27,7 +27,7 @@ from dns_node.config.recursion_checks import check_recursion
 from dns_node.config.section import section_shape
 from dns_node.config.transfers_section import TransfersSection
 from dns_node.config.typed_values import (
-    Reading,
+    ParseContext,
     Shape,
     boolean,
     by_name,
@@ -137,7 +137,7 @@ class History:
 def _auto_zones() -> Shape:
     inner = section_shape(AutoZones)
 
-    def read(value: object, path: str, reading: Reading) -> object:
+    def read(value: object, path: str, reading: ParseContext) -> object:
         return inner.read({"enabled": value} if isinstance(value, bool) else value, path, reading)
 
     return Shape("an object, true or false", read)

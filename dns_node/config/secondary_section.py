@@ -8,7 +8,7 @@ from dns_node.config.secondary_servers import parse_foreign
 from dns_node.config.section import section_shape
 from dns_node.config.typed_values import (
     UNREADABLE,
-    Reading,
+    ParseContext,
     Shape,
     boolean,
     list_of,
@@ -30,8 +30,8 @@ _TLS_SWITCHES: Final = ("none", "no", "off", "false", "yes", "on", "true", "ephe
 def _primary() -> Shape:
     inner = upstream()
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
-        found = inner.read(value, path, Reading(reading.base_dir))
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
+        found = inner.read(value, path, ParseContext(reading.base_dir))
         foreign = parse_foreign(value) if isinstance(value, str) else None
         if found is UNREADABLE and foreign is not None:
             address, key, _ = foreign
@@ -49,7 +49,7 @@ def _primary() -> Shape:
 def _key_name() -> Shape:
     inner = text("the name of an account")
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if isinstance(value, str) and (value == "NOKEY" or re.search(r"[\s\"';:]", value)):
             # Don't quote the value: in the syntax of `dig -y`, it contains the secret.
             hint = "Write only the name of the account that has the key, or null for no key."
@@ -62,7 +62,7 @@ def _key_name() -> Shape:
 def _certificate() -> Shape:
     expected = f'false, the name in a certificate, or "{PIN}BASE64"'
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if value is None or value is False:
             return None
         if isinstance(value, str):
@@ -127,7 +127,7 @@ def secondaries() -> Shape:
     """A list of secondary zones without duplicates."""
     inner = list_of(section_shape(SecondarySection))
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         found = inner.read(value, path, reading)
         if found is not UNREADABLE:
             names = [one.zone for one in found]

@@ -8,8 +8,8 @@ from typing import Any, Final
 
 from dns_node.config.patterns import matches
 from dns_node.config.spellings import ascii_pattern
-from dns_node.config.typed_values import UNREADABLE, Reading, Shape, list_of, shown_json
-from dns_node.wire.key_names import is_key_text, spell_key
+from dns_node.config.typed_values import UNREADABLE, ParseContext, Shape, list_of, shown_json
+from dns_node.wire.key_names import canonical_key_name, is_key_text
 
 PORT: Final = 53
 SERVERS_MAX: Final = 500
@@ -60,7 +60,7 @@ def parse_secondary(text: str) -> SecondaryServer | None:
         address = str(ipaddress.ip_address(match["ipv6"] or match["ip"]))
     except ValueError:
         return None
-    key = spell_key(match["key"] or "")
+    key = canonical_key_name(match["key"] or "")
     if not 0 < port < 1 << 16 or (key and not is_key_text(key)):
         return None
     zones = (match["zones"] or "*").lower().removesuffix(".")
@@ -90,7 +90,7 @@ def secondary_servers() -> Shape:
     """Return the parser for `transfers.notify`, which validates entries but keeps their text."""
     inner = list_of(Shape(_EXPECTED, _read_entry))
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         found = inner.read(value, path, reading)
         if found is not UNREADABLE and len(found) > SERVERS_MAX:
             what = f"only the first {SERVERS_MAX} entries are notified."
@@ -100,7 +100,7 @@ def secondary_servers() -> Shape:
     return Shape(inner.expected, read, is_list=True)
 
 
-def _read_entry(value: Any, path: str, reading: Reading) -> Any:
+def _read_entry(value: Any, path: str, reading: ParseContext) -> Any:
     shown, is_text = shown_json(value), isinstance(value, str)
     server = parse_secondary(value) if is_text else None
     if server is None:

@@ -15,7 +15,7 @@ from collections.abc import MutableMapping
 from dataclasses import dataclass
 
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.utf8 import decode_saved, describe_octet
+from dns_node.diagnostics.utf8 import decode_text_file, describe_invalid_utf8
 
 SECRET_OCTETS_MAX = 4096
 _READ_OCTETS_MAX = 2 * SECRET_OCTETS_MAX + 4
@@ -25,7 +25,7 @@ STANDARD_INPUT = "-"
 
 
 @dataclass(frozen=True, slots=True)
-class WantedSecret:
+class SecretSpec:
     """Describes a secret to read: its *name* in prompts and errors ("join token"), the *option*
     that names its file ("--token-file"), and its environment *variable* ("DNS_NODE_TOKEN")."""
 
@@ -36,16 +36,16 @@ class WantedSecret:
 
 def first_line(octets: bytes) -> str:
     """Return the first line of a text file, whatever its byte order mark and line ends are."""
-    return re.split("[\r\n]", decode_saved(octets), maxsplit=1)[0]
+    return re.split("[\r\n]", decode_text_file(octets), maxsplit=1)[0]
 
 
-def parse_secret(octets: bytes, wanted: WantedSecret, where: str) -> str:
+def parse_secret(octets: bytes, wanted: SecretSpec, where: str) -> str:
     """Return the secret in the first line of *octets*.  Raises InputError, naming *where*, when the
     line is empty, too long or not UTF-8.  Errors never contain the secret."""
     text = first_line(octets)
     if not text:
         raise _refusal(where, f"there is no {wanted.name} in the first line.")
-    if describe_octet(text):
+    if describe_invalid_utf8(text):
         raise _refusal(where, f"the {wanted.name} is not UTF-8 text.")
     if len(text.encode()) > SECRET_OCTETS_MAX:
         raise _refusal(where, f"the {wanted.name} is longer than {SECRET_OCTETS_MAX} octets.")
@@ -55,7 +55,7 @@ def parse_secret(octets: bytes, wanted: WantedSecret, where: str) -> str:
 
 
 def find_secret(
-    wanted: WantedSecret, file: str | None, environment: MutableMapping[str, str] = os.environ
+    wanted: SecretSpec, file: str | None, environment: MutableMapping[str, str] = os.environ
 ) -> str | None:
     """Return the *wanted* secret, or None if none was given.
 
@@ -79,7 +79,7 @@ def find_secret(
 
 
 def read_secret(
-    wanted: WantedSecret,
+    wanted: SecretSpec,
     file: str | None,
     *,
     is_new: bool = False,
@@ -102,7 +102,7 @@ def read_secret(
     return secret
 
 
-def _ask(wanted: WantedSecret, before: str = "") -> str:
+def _ask(wanted: SecretSpec, before: str = "") -> str:
     name = f"{before}{wanted.name}"
     try:
         typed = getpass.getpass(f"{name[0].upper()}{name[1:]}: ")

@@ -5,10 +5,10 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from dns_node.config.cluster_settings import SETTINGS
-from dns_node.config.typed_values import REQUIRED, UNREADABLE, Reading, Shape, shown_json
+from dns_node.config.typed_values import REQUIRED, UNREADABLE, ParseContext, Shape, shown_json
 
 
-def read_section(section: type, value: Any, path: str, reading: Reading) -> Any:
+def read_section(section: type, value: Any, path: str, reading: ParseContext) -> Any:
     """Return *section* filled from the JSON object *value*, or UNREADABLE.
 
     Notes every unknown key, missing key and invalid value with its JSON path.  Missing keys get
@@ -32,7 +32,9 @@ def read_section(section: type, value: Any, path: str, reading: Reading) -> Any:
     return UNREADABLE if any(part is UNREADABLE for part in found.values()) else section(**found)
 
 
-def refuse_unknown_key(name: str, known: Mapping[str, Any], path: str, reading: Reading) -> None:
+def refuse_unknown_key(
+    name: str, known: Mapping[str, Any], path: str, reading: ParseContext
+) -> None:
     """Record an error for the unknown key *name*. The hint suggests the most similar *known* key,
     or the right place for the setting."""
     here = join_path(path, name)
@@ -50,7 +52,7 @@ def refuse_unknown_key(name: str, known: Mapping[str, Any], path: str, reading: 
 def section_shape(section: type) -> Shape:
     """Return a parser that converts a JSON object to the dataclass *section*."""
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         return read_section(section, value, path, reading)
 
     return Shape("an object", read)

@@ -13,7 +13,7 @@ from typing import Any
 
 from dns_node.config.cluster_settings import PRIVATE, QUIET, SETTINGS, VIEWS, ClusterSetting
 from dns_node.config.schema import General, Settings
-from dns_node.config.typed_values import UNREADABLE, Reading, refuse_octets
+from dns_node.config.typed_values import UNREADABLE, ParseContext, refuse_invalid_utf8
 from dns_node.diagnostics.errors import InputError, Problem
 
 FILE_NAME = "cluster-settings.json"
@@ -51,7 +51,7 @@ ALL = SETTINGS | {QUIET.name: QUIET} | LIVE
 """Everything that can be set for the whole cluster."""
 
 
-def find_own_keys(section: Any = General, path: str = "") -> Iterator[tuple[str, str]]:
+def node_local_keys(section: Any = General, path: str = "") -> Iterator[tuple[str, str]]:
     """Yield (JSON path, documentation) for each key outside `nodes` that can't be set
     cluster-wide."""
     for field in dataclasses.fields(section):
@@ -59,7 +59,7 @@ def find_own_keys(section: Any = General, path: str = "") -> Iterator[tuple[str,
         if here in ALL:
             continue
         if about["default"] == {} and dataclasses.is_dataclass(field.type):
-            yield from find_own_keys(field.type, f"{here}.")
+            yield from node_local_keys(field.type, f"{here}.")
         else:
             yield here, about["document"]
 
@@ -138,12 +138,12 @@ def _read_views(text: str) -> tuple[Any, str]:
 
 
 def _read_text(setting: ClusterSetting, text: str) -> tuple[Any, str]:
-    reading = Reading("/")
+    reading = ParseContext("/")
     try:
         raw = json.loads(text)
         value = _read_json(setting, raw, reading)
         if value is UNREADABLE:
-            value = _read_json(setting, _keep_valid_items(setting, raw), Reading("/"))
+            value = _read_json(setting, _keep_valid_items(setting, raw), ParseContext("/"))
         why = " ".join(map(str, reading.problems))
     except Exception as error:
         value, why = UNREADABLE, f"{type(error).__name__}: {error}."
@@ -152,11 +152,11 @@ def _read_text(setting: ClusterSetting, text: str) -> tuple[Any, str]:
 
 @cache
 def _default(name: str) -> Any:
-    return LIVE[name].shape.read(LIVE[name].default, name, Reading("/"))
+    return LIVE[name].shape.read(LIVE[name].default, name, ParseContext("/"))
 
 
-def _read_json(setting: ClusterSetting, raw: Any, reading: Reading) -> Any:
-    if refuse_octets(raw, setting.name, reading):
+def _read_json(setting: ClusterSetting, raw: Any, reading: ParseContext) -> Any:
+    if refuse_invalid_utf8(raw, setting.name, reading):
         return UNREADABLE
     return setting.shape.read(raw, setting.name, reading)
 
@@ -165,7 +165,7 @@ def _keep_valid_items(setting: ClusterSetting, raw: Any) -> Any:
     """Return the list or object *raw* without the items that can't be read."""
 
     def is_valid(part: Any) -> bool:
-        return _read_json(setting, part, Reading("/")) is not UNREADABLE
+        return _read_json(setting, part, ParseContext("/")) is not UNREADABLE
 
     if isinstance(raw, list):
         return [item for item in raw if is_valid([item])]
@@ -188,7 +188,7 @@ def _with_value(section: Any, path: list[str], value: Any) -> Any:
     return dataclasses.replace(section, **{name: value})
 
 
-def read_copy(data_dir: str) -> dict[str, str]:
+def read_cached_settings(data_dir: str) -> dict[str, str]:
     """Return the cluster-wide values cached in *data_dir* (JSON by name); empty if the file is
     missing or unreadable."""
     try:
@@ -199,7 +199,7 @@ def read_copy(data_dir: str) -> dict[str, str]:
         return {}
 
 
-def compose_copy(shared: Mapping[str, str]) -> bytes:
+def compose_cached_settings(shared: Mapping[str, str]) -> bytes:
     """Serialize the cluster-wide values in *shared* for the cache file `FILE_NAME`."""
     values = {}
     for name, text in shared.items():

@@ -179,7 +179,7 @@ def _octets_in(text: str) -> int:
     return int(match[1]) << 10 * ("kmgt".index(match[2]) + 1) if match else 0
 
 
-def truth_in(value: object) -> bool | None:
+def parse_boolean_word(value: object) -> bool | None:
     """Return the truth value that a word such as ``yes`` or ``off`` means; None for others."""
     word = str(value).strip().rstrip(";").lower()
     return True if word in _YES else False if word in _NO else None
@@ -188,12 +188,12 @@ def truth_in(value: object) -> bool | None:
 def choice_hint(value: object, words: Sequence[str]) -> str:
     """Return a hint that names the one of *words* that *value* probably means; '' if there is no
     unique match."""
-    text, truth = str(value).lower(), truth_in(value)
+    text, truth = str(value).lower(), parse_boolean_word(value)
     meant = [word for word in words if word.lower() == text] or [
         word
         for word in words
         if (len(text) > 2 and word.startswith(text))
-        or (truth is not None and truth_in(word) == truth)
+        or (truth is not None and parse_boolean_word(word) == truth)
     ]
     return f'Write "{meant[0]}".' if len(meant) == 1 else ""
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any, Final
 
-from dns_node.wire.key_names import spell_key
+from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import WireName
 
@@ -35,7 +35,7 @@ def key_views(stored: str | None) -> dict[str, str]:
     found: dict[str, str] = {}
     for view in _views(stored):
         for key in _items(view, "keys"):
-            found.setdefault(spell_key(key), str(view.get("name")))
+            found.setdefault(canonical_key_name(key), str(view.get("name")))
     return found
 
 
@@ -55,7 +55,7 @@ def _by_name(stored: str | None) -> dict[str, dict[str, Any]]:
 
 def _clients(view: dict[str, Any]) -> tuple[frozenset[str], ...]:
     places = (frozenset(_items(view, key)) for key in ("networks", "countries", "continents"))
-    return *places, frozenset(map(spell_key, _items(view, "keys")))
+    return *places, frozenset(map(canonical_key_name, _items(view, "keys")))
 
 
 def _views(stored: str | None) -> list[dict[str, Any]]:

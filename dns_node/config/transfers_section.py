@@ -6,7 +6,7 @@ from typing import Any, Final
 from dns_node.config.secondary_section import SecondarySection, secondaries
 from dns_node.config.secondary_servers import secondary_servers
 from dns_node.config.typed_values import (
-    Reading,
+    ParseContext,
     Shape,
     boolean,
     choice,
@@ -31,7 +31,7 @@ _SWITCHES: Final = frozenset(
 def _catalog_name() -> Shape:
     inner = plain_name(domain_name(octets_max=CATALOG_OCTETS_MAX, may_be_root=False))
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if isinstance(value, str) and value.lower() in _SWITCHES:
             hint = 'Write the name of a zone, such as "catalog.example", or null for no catalog.'
             reading.warn(path, f"{shown_json(value)} would be the name of the catalog zone.", hint)

@@ -1,9 +1,9 @@
 """Shapes: the types of configuration values, each with its parser.
 
 A `Shape` validates and converts one JSON value. If the value is invalid, the shape records a
-problem in the `Reading` and returns UNREADABLE, so that one run of ``dns-node check`` shows all
-problems. A value that an earlier release accepted, but that has no effect, gets a warning instead
-(see `ineffective`).
+problem in the `ParseContext` and returns UNREADABLE, so that one run of ``dns-node check`` shows
+all problems. A value that an earlier release accepted, but that has no effect, gets a warning
+instead (see `ineffective`).
 """
 
 import dataclasses
@@ -19,7 +19,7 @@ from urllib.parse import urlsplit
 from dns_node.config import spellings
 from dns_node.config.address import is_host, lacks_interface, parse_address
 from dns_node.diagnostics.errors import Problem
-from dns_node.diagnostics.utf8 import describe_octet
+from dns_node.diagnostics.utf8 import describe_invalid_utf8
 
 Networks = Annotated[tuple[str, ...], "Networks"]
 """Networks as strings; the native core parses them into its own `Networks` type."""
@@ -35,7 +35,7 @@ REQUIRED: Any = object()
 
 
 @dataclasses.dataclass(slots=True)
-class Reading:
+class ParseContext:
     """The state of parsing one configuration: *base_dir* for relative paths, and the problems and
     warnings found so far."""
 
@@ -65,7 +65,7 @@ class Shape:
     """
 
     expected: str
-    read: Callable[[Any, str, Reading], Any]
+    read: Callable[[Any, str, ParseContext], Any]
     is_list: bool = False
     choices: tuple[str, ...] = ()
     is_literal: bool = False
@@ -81,12 +81,12 @@ def setting(shape: Shape, document: str, default: Any = REQUIRED, *, is_live: bo
     if default is REQUIRED:
         return dataclasses.field(metadata=about)
     return dataclasses.field(
-        default_factory=lambda: shape.read(default, "", Reading("/")), metadata=about
+        default_factory=lambda: shape.read(default, "", ParseContext("/")), metadata=about
     )
 
 
 def _refused(
-    value: Any, shape_text: str, path: str, reading: Reading, why: str = "", *, hint: str = ""
+    value: Any, shape_text: str, path: str, reading: ParseContext, why: str = "", *, hint: str = ""
 ) -> Any:
     because = f": {why}" if why else ""
     what = f"expected {shape_text}, found {shown_json(value)}{because}."
@@ -105,7 +105,7 @@ def shown_json(value: Any) -> str:
     return text if len(text) <= 60 else text[:57] + "..."
 
 
-def refuse_octets(value: Any, path: str, reading: Reading) -> bool:
+def refuse_invalid_utf8(value: Any, path: str, reading: ParseContext) -> bool:
     """Record a problem for each string in the JSON *value*, including keys, that is not valid
     UTF-8. Return whether there was any."""
     found = len(reading.problems)
@@ -113,7 +113,7 @@ def refuse_octets(value: Any, path: str, reading: Reading) -> bool:
     while waiting:
         here, part = waiting.pop()
         inside = f"{here}." if here else ""
-        if isinstance(part, str) and (why := describe_octet(part)):
+        if isinstance(part, str) and (why := describe_invalid_utf8(part)):
             reading.refuse(here, f"{why}.")
         elif isinstance(part, list):
             waiting += [(f"{inside}{number}", each) for number, each in enumerate(part)]
@@ -127,7 +127,7 @@ def whole(least: int, most: int, unit: str = "") -> Shape:
     """An integer from *least* to *most*, inclusive."""
     expected = f"a whole number{' of ' + unit if unit else ''} from {least} to {most}"
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if isinstance(value, bool) or not isinstance(value, int) or not least <= value <= most:
             hint = spellings.number_hint(value, unit) if isinstance(value, str) else ""
             return _refused(value, expected, path, reading, hint=hint)
@@ -139,10 +139,10 @@ def whole(least: int, most: int, unit: str = "") -> Shape:
 def boolean() -> Shape:
     """Return the parser for a JSON boolean."""
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if isinstance(value, bool):
             return value
-        truth = spellings.truth_in(value) if value is not None else None
+        truth = spellings.parse_boolean_word(value) if value is not None else None
         hint = "" if truth is None else f"Write {shown_json(truth)}, without quotes."
         return _refused(value, "true or false", path, reading, hint=hint)
 
@@ -153,7 +153,7 @@ def choice(*words: str) -> Shape:
     """Return a parser that accepts only the strings in *words*."""
     expected = "one of " + ", ".join(f'"{word}"' for word in words)
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if value in words:
             return value
         hint = "" if value is None else spellings.choice_hint(value, words)
@@ -165,7 +165,7 @@ def choice(*words: str) -> Shape:
 def text(expected: str = "a string", *, size_max: int = 255) -> Shape:
     """A text of 1 to *size_max* octets without control characters."""
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if value is not None and not isinstance(value, str | list | Mapping):
             return _refused(value, expected, path, reading, "this value needs quotes")
         if not isinstance(value, str) or not value or not value.isprintable():
@@ -181,7 +181,7 @@ def password() -> Shape:
     """A password. Error messages don't quote it, because other people may see them."""
     expected = "a password of up to 255 printable characters"
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if isinstance(value, str) and len(value) <= 255 and value.isprintable():
             return value
         return reading.refuse(path, f"expected {expected}.")
@@ -196,7 +196,7 @@ def duration() -> Shape:
     """A time such as ``12h``; the units are m, h, d and w."""
     expected = 'a time such as "30m", "12h", "1d" or "2w"'
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if not isinstance(value, str) or not re.fullmatch("[1-9][0-9]{0,3}[mhdw]", value):
             return _refused(value, expected, path, reading, hint=_duration_hint(value))
         return value
@@ -219,7 +219,7 @@ def host(expected: str = "a host name or an IP address", *, may_be_path: bool = 
     """A host name or an IP address. With *may_be_path*, the path of a Unix socket is also
     accepted."""
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if not isinstance(value, str) or not value.isprintable():
             return _refused(value, expected, path, reading)
         if is_host(value) or (may_be_path and value.startswith("/") and len(value) <= 107):
@@ -243,7 +243,7 @@ def web_address() -> Shape:
     """A URL with http or https."""
     expected = 'a URL such as "https://www.example.com/path"'
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if not isinstance(value, str) or not re.fullmatch(r"[!-~]{1,2000}", value):
             is_unicode = isinstance(value, str) and not value.isascii()
             hint = "Write a Unicode host as its xn-- name, and percent-encode other characters."
@@ -273,7 +273,7 @@ def file_path(expected: str = "a path", *, is_per_node: bool = False) -> Shape:
     if is_per_node:
         expected += "; {id} in it is the node's id"
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if not isinstance(value, str) or not value or "\0" in value:
             return _refused(value, expected, path, reading)
         if hint := spellings.path_hint(value):
@@ -290,7 +290,7 @@ def address(*, is_wildcard_allowed: bool, may_be_name: bool = False) -> Shape:
     if may_be_name:
         expected += ' or "node-0.example.com:4321"'
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         try:
             if not isinstance(value, str):
                 raise ValueError("")
@@ -312,7 +312,7 @@ def network() -> Shape:
     """An address or a network in CIDR form, in its canonical text, or the word any."""
     expected = '"any", an address or a network like "192.0.2.0/24"'
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if value == "any":
             return value
         try:
@@ -333,7 +333,7 @@ def client_network() -> Shape:
     """A `network` that is matched against client addresses. Warns if it can never match."""
     inner = network()
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         found = inner.read(value, path, reading)
         if found not in (UNREADABLE, "any") and (hint := spellings.unmatched_network_hint(found)):
             reading.warn(path, f"{shown_json(value)} matches no client.", hint)
@@ -347,12 +347,12 @@ def plain_name(inner: Shape, advice: str = "") -> Shape:
     rule, a URL, an address or a network, since it would then match nothing. *advice* is added to
     the hint."""
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         hint = spellings.name_hint(value) if isinstance(value, str) else ""
         if not hint:
             return inner.read(value, path, reading)
         what, hint = f"{shown_json(value)} is not a plain domain name", f"{hint} {advice}".strip()
-        found = inner.read(value, path, Reading(reading.base_dir))
+        found = inner.read(value, path, ParseContext(reading.base_dir))
         if found is UNREADABLE:
             return reading.refuse(path, f"{what}.", hint)
         reading.warn(path, f"{what}, so it matches nothing.", hint)
@@ -366,7 +366,7 @@ def name_pattern() -> Shape:
     as A-labels."""
     inner = text('a pattern like "*.example.com"')
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if inner.read(value, path, reading) is UNREADABLE:
             return UNREADABLE
         if hint := spellings.pattern_hint(value):
@@ -383,7 +383,7 @@ def list_of(item: Shape, *, may_be_single: bool = False, least: int = 0) -> Shap
     if may_be_single:
         expected = f"{item.expected}, or a list of them"
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if may_be_single and not isinstance(value, list):
             found = [item.read(value, path, reading)]
         elif not isinstance(value, list) or len(value) < least:
@@ -403,7 +403,7 @@ def by_name(item: Shape) -> Shape:
     """Return the parser for a JSON object with arbitrary keys, whose values *item* parses."""
     expected = f"an object; each value is {item.expected}"
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if not isinstance(value, Mapping):
             return _refused(value, expected, path, reading)
         found = {name: item.read(part, f"{path}.{name}", reading) for name, part in value.items()}
@@ -420,12 +420,12 @@ def optional(inner: Shape) -> Shape:
     as ``none``, get a hint."""
     may_be_mistaken = not (inner.is_list or inner.choices or inner.is_literal)
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if value is None:
             return None
         if not may_be_mistaken or not isinstance(value, str) or value.lower() not in _OFF_WORDS:
             return inner.read(value, path, reading)
-        found = inner.read(value, path, Reading(reading.base_dir))
+        found = inner.read(value, path, ParseContext(reading.base_dir))
         hint = "To switch it off, write null."
         if found is UNREADABLE:
             return _refused(value, f"{inner.expected}, or null", path, reading, hint=hint)

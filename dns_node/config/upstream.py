@@ -7,8 +7,8 @@ from typing import Any, Final
 
 from dns_node.config.address import canonical_host, lacks_interface, parse_address
 from dns_node.config.server_spellings import server_hint
-from dns_node.config.typed_values import Reading, Shape, file_path, shown_json
-from dns_node.diagnostics.utf8 import decode_saved
+from dns_node.config.typed_values import ParseContext, Shape, file_path, shown_json
+from dns_node.diagnostics.utf8 import decode_text_file
 from dns_node.wire.names import NAME_OCTETS_MAX, ROOT, name_text, parse_name
 from dns_node.wire.rrtypes import AAAA, DNSKEY, DS, A
 from dns_node.wire.transport import TLS, UDP, Transport
@@ -64,7 +64,7 @@ def domain_name(*, octets_max: int = NAME_OCTETS_MAX, may_be_root: bool = True) 
     wire format."""
     expected = "a domain name"
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         try:
             if not isinstance(value, str) or not value:
                 raise ValueError("")
@@ -87,7 +87,7 @@ def upstream() -> Shape:
     certificate."""
     expected = 'a server like "192.0.2.1", "[2001:db8::1]:5353" or "192.0.2.1#dns.example.com"'
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if not isinstance(value, str):
             return _refuse(value, expected, path, reading, "")
         try:
@@ -143,7 +143,7 @@ def hints_file() -> Shape:
     """A file of root hints in master-file format, read immediately."""
     inner = file_path("a file of root hints (as named.root)")
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         name = inner.read(value, path, reading)
         if not isinstance(name, str):
             return name
@@ -166,7 +166,7 @@ def anchors_file() -> Shape:
     """A file of DS or DNSKEY records in master-file format, read immediately."""
     inner = file_path("a file of DS or DNSKEY records")
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         name = inner.read(value, path, reading)
         if not isinstance(name, str):
             return name
@@ -191,7 +191,7 @@ def _records(path: str) -> list[tuple[str, int, Any]]:
     import dns.zonefile
 
     with open(path, "rb") as file:
-        text = re.sub(r"\r\n?", "\n", decode_saved(file.read()))
+        text = re.sub(r"\r\n?", "\n", decode_text_file(file.read()))
     if "\0" in text:
         raise ValueError("it is not text in UTF-8, or in UTF-16 with a byte order mark")
     if re.search(r"^\s*(trust-anchors|managed-keys|trusted-keys|trust-anchor)\s*[{=:]", text, re.M):
@@ -211,6 +211,6 @@ def _reason(error: OSError | ValueError) -> str:
     return error.strerror or str(error) if isinstance(error, OSError) else str(error)
 
 
-def _refuse(value: Any, expected: str, path: str, reading: Reading, why: str) -> Any:
+def _refuse(value: Any, expected: str, path: str, reading: ParseContext, why: str) -> Any:
     because = f": {why.rstrip('.')}" if why else ""
     return reading.refuse(path, f"expected {expected}, found {shown_json(value)}{because}.")

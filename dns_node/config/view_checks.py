@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from dns_node.config.network_ranges import Ranges, first_owners, spans_of
 from dns_node.config.section import section_shape
-from dns_node.config.typed_values import UNREADABLE, Reading, Shape, list_of
+from dns_node.config.typed_values import UNREADABLE, ParseContext, Shape, list_of
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.errors import Problem
 
@@ -20,7 +20,7 @@ def view_list() -> Shape:
     returned, so that a value that is already stored keeps working: the first matching view wins."""
     inner = list_of(section_shape(ViewSection))
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if isinstance(value, list) and len(value) > VIEWS_MAX:
             return reading.refuse(path, f"there are {len(value)} views; {VIEWS_MAX} are allowed.")
         views = inner.read(value, path, reading)

@@ -11,7 +11,7 @@ from dns_node.config.network_ranges import plain_span
 from dns_node.config.recursion import RecursionSection, RouteSection, route_list
 from dns_node.config.typed_values import (
     Networks,
-    Reading,
+    ParseContext,
     Shape,
     boolean,
     choice,
@@ -30,7 +30,7 @@ store schema."""
 
 
 def _matching(pattern: str, expected: str) -> Shape:
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if isinstance(value, str) and re.fullmatch(pattern, value):
             return value
         return reading.refuse(path, f"expected {expected}, found {shown_json(value)}.")
@@ -41,7 +41,7 @@ def _matching(pattern: str, expected: str) -> Shape:
 def _zone_name() -> Shape:
     inner = plain_name(domain_name(), "Each private zone needs an entry of its own.")
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if value in ("any", "all"):
             reading.warn(path, f'"{value}" is taken as a name.', "List the zones by their names.")
         return inner.read(value, path, reading)
@@ -52,7 +52,7 @@ def _zone_name() -> Shape:
 def _view_network() -> Shape:
     inner = client_network()
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         # Networks that begin with a zero may need a warning.
         is_plain = isinstance(value, str) and value[:1] != "0" and plain_span(value)
         return value if is_plain else inner.read(value, path, reading)

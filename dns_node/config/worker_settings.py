@@ -14,7 +14,7 @@ from dns_node.config.protection import Cookies, RateLimit
 from dns_node.config.recursion import RecursionSection
 from dns_node.config.typed_values import (
     Networks,
-    Reading,
+    ParseContext,
     Shape,
     boolean,
     choice,
@@ -112,7 +112,7 @@ class Logging:
 def _server_id() -> Shape:
     inner = text("a string; {id} in it is the node's id")
 
-    def read(value: Any, path: str, reading: Reading) -> Any:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
         if value == "hostname":  # A keyword of BIND.
             reading.warn(path, '"hostname" is taken literally.', 'Write the name, or "{id}".')
         return inner.read(value, path, reading)

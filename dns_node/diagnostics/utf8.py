@@ -15,7 +15,7 @@ _OCTET: Final = re.compile("[\udc80-\udcff]")
 _BEYOND_ASCII: Final = re.compile(rb"(\\[\x00-\x7f])|\\?([\x80-\xff])")
 
 
-def decode_saved(octets: bytes) -> str:
+def decode_text_file(octets: bytes) -> str:
     """Return the text of a file without its byte order mark.  It is UTF-8, or UTF-16 if the mark
     says so, as in a file from PowerShell.  Octets that are not UTF-8 become lone surrogates."""
     if octets.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
@@ -23,7 +23,7 @@ def decode_saved(octets: bytes) -> str:
     return octets.decode("utf-8-sig", "surrogateescape")
 
 
-def describe_octet(text: str) -> str:
+def describe_invalid_utf8(text: str) -> str:
     """Return an error message clause about the first character of *text* that is not valid UTF-8;
     '' if there is none."""
     found = None if text.isascii() else _LONE.search(text)

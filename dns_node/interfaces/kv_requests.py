@@ -7,7 +7,7 @@ from dns_node.cluster.operations.join_tokens import is_token
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.key_values.verbs import check_key
 from dns_node.service.actions.options import bad_line
-from dns_node.wire.names import BadText, name_text, parse_name
+from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rdata import type_text
 
 PREFIX = b"kv "
@@ -100,7 +100,7 @@ def refuse_record(key: str) -> None:
         return
     try:
         owner = name_text(parse_name(match[1]))
-    except BadText:
+    except ParseError:
         return
     record = f"{owner} {type_text(int(match[2]))}"
     raise bad_line(f"{key} stands for the DNS record {record}, and kv takes plain keys only.",

@@ -22,7 +22,9 @@ UNKNOWN_S: Final = 5.0
 """Delay before a failed lookup of a name server's address is retried."""
 
 
-def look_up_more(state: ResolutionState, delegation: Delegation, depth: int) -> Subtask[bool]:
+def look_up_pending_servers(
+    state: ResolutionState, delegation: Delegation, depth: int
+) -> Subtask[bool]:
     """Look up the name servers of *delegation* that have no address yet, until a new address is
     found. Return whether one was found. Raises BudgetExceeded."""
     limits = state.resolver.settings.limits
@@ -61,7 +63,7 @@ def _look_up_addresses(
             # Only the name server itself could supply its address.
             state.step(f"a delegation loop at {name_text(name)}")
             continue
-        state.budget.draw_address_lookup()
+        state.budget.charge_address_lookup()
         state.in_progress.append(question)
         try:
             owned_rrsets = yield from state.find_rrset(state, question, depth + 1)
@@ -104,7 +106,7 @@ def servers_of(
     return found
 
 
-def doubt_glue(state: ResolutionState, delegation: Delegation) -> None:
+def discard_external_glue(state: ResolutionState, delegation: Delegation) -> None:
     """Discard the out-of-zone glue of *delegation* and queue those name server names for lookup.
 
     Called when no server answers at the glue addresses: the zones that are authoritative for the

@@ -78,7 +78,7 @@ def resolve(state: ResolutionState) -> Subtask[Outcome]:
     )
 
 
-def resolve_at_once(state: ResolutionState) -> Outcome | None:
+def resolve_from_cache(state: ResolutionState) -> Outcome | None:
     """Return the outcome from cached and local data alone, including expired entries, without
     querying servers. Return None if part of the alias chain is missing."""
     other = state.fork(None)
@@ -173,7 +173,7 @@ def _follow(state: ResolutionState) -> Subtask[Outcome | None]:
             state.step("alias loop, or too many aliases")
             return None
         names.add(target)
-        state.budget.draw_restart()
+        state.budget.charge_restart()
         if state.steps is not None:
             state.step(f"an alias of {name_text(target)}")
         question = state.sought = Question(target, first.qtype, first.qclass)
@@ -221,7 +221,7 @@ def _find(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
         return _NO_ANSWER if cached is None or state.is_bogus else cached
     if cached is None:
         return (yield from _ask(state, question, local)) if state.may_ask else _NO_ANSWER
-    at_once = stale_answers.use_at_once(state, question, cached)
+    at_once = stale_answers.serve_without_waiting(state, question, cached)
     return at_once or (yield from _renew(state, question, local, cached))
 
 

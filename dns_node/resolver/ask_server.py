@@ -130,7 +130,7 @@ def _timeout_s(name_server: NameServer, attempt: Attempt, tries: int, is_alone: 
     trial = attempt.trial
     if trial is None or trial.first is not None:
         timeout_s = name_server.timeout_s(tries, is_alone=is_alone)
-    elif not trial.is_hopeful:
+    elif not trial.has_improved:
         timeout_s = FIRST_TIMEOUT_S  # The server is probably just down.
     else:
         timeout_s = name_server.timeout_s(0) + (
@@ -175,7 +175,7 @@ def _handle_reply(
     is_udp = attempt.transport is UDP
     name_server.note_reply(event.rtt_s if is_udp else event.rtt_s / 2, attempt.kind)
     name_server.replied_s = state.now_s
-    state.budget.draw_octets(len(event.octets))
+    state.budget.charge_octets(len(event.octets))
     if is_udp and event.near_misses:
         # Near misses suggest spoofing, and a forged reply may have matched: don't trust it.
         state.step("mismatched replies suggest spoofing: retrying over TCP")
@@ -226,12 +226,12 @@ def _handle_failure(
     if attempt.transport is UDP and event.near_misses:
         # Either replies are being spoofed, or the server changes the case of the question.
         name_server.note_failure(now_s, attempt.sent_s, attempt.kind)
-        attempt.is_unechoed = event.is_timeout
+        attempt.has_case_mismatch = event.is_timeout
         return _switch_to_tcp(name_server, attempt, now_s)
     if attempt.transport is TCP and name_server.over_tcp_until_s > now_s:
         # The server does not answer over TCP: use UDP again.
         name_server.over_tcp_until_s = 0.0
-        if attempt.is_unechoed:
+        if attempt.has_case_mismatch:
             name_server.capabilities.remember(CASE, now_s)
     elif attempt.transport is TCP and attempt.is_recheck and not attempt.has_no_tcp:
         # TCP is unavailable, so settle for confirmation by a second UDP reply.

@@ -115,9 +115,9 @@ def _ask_servers(
             name_server = choose(delegation.servers, tries, delegation.apex, at_s, rng, kind)
             number = _NEVER if name_server is None else tries.get(name_server, 0)
             if number and not has_reply and delegation.glue:
-                addresses.doubt_glue(state, delegation)
+                addresses.discard_external_glue(state, delegation)
             if number and delegation.pending:
-                is_more = yield from addresses.look_up_more(state, delegation, depth)
+                is_more = yield from addresses.look_up_pending_servers(state, delegation, depth)
                 if is_more:
                     continue
             if name_server is None or number >= tries_max or state.now_s >= state.until_s:

@@ -16,13 +16,13 @@ class Attempt:
     - *scope*: the forwarded suffix (b"" for an authoritative server); None disables that test.
     - *is_recheck*: the query has already been repeated because of a suspicious reply.
     - *has_no_tcp*: that repetition failed over TCP.
-    - *is_unechoed*: UDP replies arrived, but none echoed the letter case of the question.
+    - *has_case_mismatch*: UDP replies arrived, but none echoed the letter case of the question.
     - *is_rejected*: the server has rejected a cookie or EDNS.
     """
 
     __slots__ = (
         "has", "has_cookie", "has_no_tcp", "is_cd", "is_rd", "is_recheck", "is_rejected",
-        "is_unechoed", "kind", "scope", "sent_s", "transport", "trial", "without",
+        "has_case_mismatch", "kind", "scope", "sent_s", "transport", "trial", "without",
     )  # fmt: skip
 
     def __init__(self, transport: Transport, without: int, is_rd: bool, is_cd: bool, kind: int):
@@ -32,7 +32,7 @@ class Attempt:
         self.has = 0
         self.is_rd = is_rd
         self.is_cd = is_cd
-        self.is_recheck = self.has_cookie = self.has_no_tcp = self.is_unechoed = False
+        self.is_recheck = self.has_cookie = self.has_no_tcp = self.has_case_mismatch = False
         self.is_rejected = False
         self.sent_s = 0.0
         self.scope: WireName | None = None

@@ -68,7 +68,7 @@ class Budget:
         self.queries = self.octets = self.restarts = self.referrals = 0
         self.checks = self.hashes = self.address_lookups = 0
 
-    def draw_query(self, now_s: float) -> None:
+    def charge_query(self, now_s: float) -> None:
         """Charge one query to a server, sent at *now_s*."""
         if now_s >= self.deadline_s:
             raise BudgetExceeded("time_max_s")
@@ -76,37 +76,37 @@ class Budget:
             raise BudgetExceeded("queries_max")
         self.queries += 1
 
-    def draw_octets(self, octets: int) -> None:
+    def charge_octets(self, octets: int) -> None:
         """Charge the size of a reply."""
         if self.octets + octets > self.limits.octets_max:
             raise BudgetExceeded("octets_max")
         self.octets += octets
 
-    def draw_restart(self) -> None:
+    def charge_restart(self) -> None:
         """Charge one restart of the resolution at the target of an alias."""
         if self.restarts >= self.limits.restarts_max:
             raise BudgetExceeded("restarts_max")
         self.restarts += 1
 
-    def draw_referral(self) -> None:
+    def charge_referral(self) -> None:
         """Charge one referral."""
         if self.referrals >= self.limits.referrals_max:
             raise BudgetExceeded("referrals_max")
         self.referrals += 1
 
-    def draw_check(self) -> None:
+    def charge_check(self) -> None:
         """Charge one signature verification (a public-key operation)."""
         if self.checks >= self.limits.checks_max:
             raise BudgetExceeded("checks_max")
         self.checks += 1
 
-    def draw_hashes(self, iterations: int) -> None:
+    def charge_hashes(self, iterations: int) -> None:
         """Charge the iterations of an NSEC3 hash."""
         if self.hashes + iterations > self.limits.nsec3_hashes_max:
             raise BudgetExceeded("nsec3_hashes_max")
         self.hashes += iterations
 
-    def draw_address_lookup(self) -> None:
+    def charge_address_lookup(self) -> None:
         """Charge the address lookup of a name server without glue."""
         if self.address_lookups >= self.limits.queries_max:
             raise BudgetExceeded("address_lookups")

@@ -149,7 +149,7 @@ class Trial:
         self._best: Rank | None = None
 
     @property
-    def is_hopeful(self) -> bool:
+    def has_improved(self) -> bool:
         """Whether omitting all suspect features has improved the server's response."""
         return self._best is not None
 

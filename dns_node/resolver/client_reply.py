@@ -96,7 +96,7 @@ def compose_reply(
     sent_flags = flags | query.flags & (RD | CD)
     if not is_do and not query.flags & AD:
         sent_flags &= ~AD
-    octets_max = client.find_room(edns) - len(opt)
+    octets_max = client.reply_size_limit(edns) - len(opt)
     octets = _fit(message, required_size_octets, query, sent_flags, opt, octets_max)
     reply = Reply(octets, has_cookie=bool(recurse.cookie), has_good_cookie=recurse.has_good_cookie)
     key = MessageKey(query.qname, query.qtype, query.qclass, is_do, is_cd, scope)

@@ -64,7 +64,7 @@ class IgnoredQueries:
         self._others = 0
 
     @property
-    def are_general(self) -> bool:
+    def suggest_outage(self) -> bool:
         """Whether the timeouts since the last reply suggest that the server is down, and not just
         dropping one kind of query. That is the case if they began with a query for type A, which
         every server answers, or affect several kinds."""
@@ -95,7 +95,7 @@ class IgnoredQueries:
 
     def note_reply(self, kind: int) -> bool:
         """Record a reply to a query of *kind*; return whether other kinds are still unanswered."""
-        if self._first is not None and self.are_general:
+        if self._first is not None and self.suggest_outage:
             # The server was completely unresponsive, which says nothing about any one kind.
             self._by_kind = {
                 each: queries for each, queries in self._by_kind.items() if queries.is_certain
@@ -116,7 +116,7 @@ class IgnoredQueries:
         """The latest end of backoff among all kinds of queries."""
         return max((unanswered.until_s for unanswered in self._by_kind.values()), default=0.0)
 
-    def are_certain(self, kind: int) -> bool:
+    def is_dropping(self, kind: int) -> bool:
         """Return whether the server is known to drop queries of *kind* while answering others."""
         unanswered = self._by_kind.get(kind)
         return unanswered is not None and unanswered.is_certain

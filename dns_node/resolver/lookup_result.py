@@ -24,13 +24,13 @@ from dns_node.resolver.response_kinds import (
 from dns_node.resolver.rrset_cache import RRsetCache
 from dns_node.resolver.rrset_entry import FoundRRset, RRsetKey, key_of
 from dns_node.resolver.settings import CacheSettings
-from dns_node.resolver.stale_entries import BESIDE_ALIAS
+from dns_node.resolver.stale_entries import CNAME_EXEMPT_TYPES
 from dns_node.resolver.validator.claim import ValidationResult
 from dns_node.wire.codes import NOERROR, NXDOMAIN, YXDOMAIN
 from dns_node.wire.names import NAME_OCTETS_MAX, ROOT
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import ANY, CNAME, NS, SOA
-from dns_node.wire.spelling import alias_by_dname
+from dns_node.wire.spelling import synthesize_cname
 
 TTL_S_MAX: Final = 0x7FFF_FFFF
 
@@ -70,7 +70,7 @@ def from_cache(
     found = cache.find(qname, qtype, now_s, allows_stale=allows_stale, route=route)
     if found is not None and not found.is_stale and _may_use(found, needs_validated):
         return _from_entry(found, found.kept, NOERROR)
-    if qtype not in BESIDE_ALIAS:
+    if qtype not in CNAME_EXEMPT_TYPES:
         alias = cache.find_alias(qname, now_s, allows_stale=allows_stale, rrtype=qtype, route=route)
         if alias is not None and _may_use(alias, needs_validated):
             aliased = _from_alias(qname, alias)
@@ -102,7 +102,7 @@ def _from_alias(qname: WireName, found: FoundRRset) -> LookupResult:
     target = qname[: -len(owned.owner)] + target
     if len(target) > NAME_OCTETS_MAX:
         return LookupResult(YXDOMAIN, (owned,), (), None, ttl_s, security, is_stale)
-    cname = OwnedRRset(qname, alias_by_dname(owned.rrset, target), security)
+    cname = OwnedRRset(qname, synthesize_cname(owned.rrset, target), security)
     return LookupResult(NOERROR, (owned, cname), (), target, ttl_s, security, is_stale)
 
 

@@ -11,7 +11,8 @@ The native core implements the same cache with the same behaviour:
 - A reply that is too long is sent without its additional section or, if that is not enough, with TC
   and no records.
 - When space is needed, the oldest entry is evicted. Entries used since they were last considered
-  get a second chance and move to the end of the queue, at most `SPARED_MAX` for each new entry.
+  get a second chance and move to the end of the queue, at most `SECOND_CHANCES_MAX` for each new
+  entry.
 - Expired entries are kept for another *stale_s*, unless space is needed. They are never sent
   directly. The native core passes the ones that it resolved itself to the resolver, which uses them
   for stale answers (RFC 8767).
@@ -34,7 +35,7 @@ from dns_node.wire.rrtypes import OPT
 ENTRY_SIZE_OCTETS: Final = 256
 """Fixed overhead of an entry, in addition to its name, its message and two octets per record."""
 
-SPARED_MAX: Final = 32
+SECOND_CHANCES_MAX: Final = 32
 """Maximum number of recently used entries that eviction skips for one new entry. This bounds the
 time of an insertion."""
 
@@ -240,7 +241,7 @@ class MessageCache:
         return len(found)
 
     def _evict(self, size_octets: int) -> None:
-        skips_left = SPARED_MAX
+        skips_left = SECOND_CHANCES_MAX
         while self.size_octets + size_octets > self.size_octets_max:
             oldest = next(iter(self._queue.values()))
             if oldest.is_used and skips_left:

@@ -168,7 +168,7 @@ class NameServer:
             return
         self.failed_s = now_s
         self.timeouts += 1
-        if self.timeouts >= SILENT_MAX and self.ignored.are_general:
+        if self.timeouts >= SILENT_MAX and self.ignored.suggest_outage:
             self.paused_until_s = now_s + pause_s(self.timeouts)
 
     def is_silent(self, since_s: float, now_s: float) -> bool:
@@ -212,9 +212,9 @@ class NameServer:
 
     def ignores(self, kind: int) -> bool:
         """Return whether the server has dropped queries of *kind* while answering others."""
-        return self.ignored is not None and self.ignored.are_certain(kind)
+        return self.ignored is not None and self.ignored.is_dropping(kind)
 
-    def is_asked_in_part(self, now_s: float) -> bool:
+    def has_partial_backoff(self, now_s: float) -> bool:
         """Return whether the server is in backoff for at least one kind of query."""
         return self.ignored is not None and self.ignored.last_until_s > now_s
 

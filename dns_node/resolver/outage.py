@@ -72,11 +72,11 @@ class Outage:
         is_fresh = self.shared[0] > (now_s + HOLD_S - EVERY_S) * 1000
         return (self._is_suspected or self.is_on(now_s)) and not is_fresh
 
-    def begin_look(self) -> None:
+    def begin_probe(self) -> None:
         """Record that a probe has started."""
         self._is_probing, self._is_suspected = True, False
 
-    def end_look(self, now_s: float, *, has_reply: bool | None) -> None:
+    def end_probe(self, now_s: float, *, has_reply: bool | None) -> None:
         """Record the result of a probe; *has_reply* is None when it was inconclusive."""
         self._is_probing = False
         self._next_probe_s = now_s + (AFTER_REPLY_S if has_reply else EVERY_S)

@@ -4,7 +4,7 @@
 from typing import Final, TypeGuard
 
 from dns_node.resolver import priming
-from dns_node.resolver.addresses import look_up_more, servers_of
+from dns_node.resolver.addresses import look_up_pending_servers, servers_of
 from dns_node.resolver.ask_zone import ask_zone
 from dns_node.resolver.credibility import Credibility
 from dns_node.resolver.delegation import Delegation, ds_question
@@ -76,7 +76,7 @@ def _forward_delegated(
     enabled.
     """
     if not local.servers:
-        yield from look_up_more(state, local, depth)
+        yield from look_up_pending_servers(state, local, depth)
     is_private = any(server.is_private for server in local.servers)
     is_direct = is_private or state.resolver.fallback is not None
     if is_direct:
@@ -152,7 +152,7 @@ def _descend(
                 known = name if exists else known
                 minimises = exists
                 continue
-        state.budget.draw_referral()
+        state.budget.charge_referral()
         above, delegation = delegation, store_referral(state, delegation, classified)
         if wants_glue and qname in delegation.glue:
             return classified, above, question
@@ -183,9 +183,9 @@ def _if_cached(state: ResolutionState, delegation: Delegation) -> Delegation | N
 def _parent_to_retry(state: ResolutionState, delegation: Delegation) -> Delegation | None:
     """Return the delegation of the parent zone, to ask it for a fresh referral. Return None if that
     was already tried for this client question."""
-    if state.has_asked_above:
+    if state.has_retried_parent:
         return None
-    state.has_asked_above = True
+    state.has_retried_parent = True
     state.step("asking the parent zone for other servers")
     return state.delegations.deepest(parent(delegation.apex), state.now_s)
 

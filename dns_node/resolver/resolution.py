@@ -8,7 +8,7 @@ that servers send makes it raise.
 from collections.abc import Iterable
 from typing import Final
 
-from dns_node.resolver.aliases import look_ahead, resolve_at_once
+from dns_node.resolver.aliases import look_ahead, resolve_from_cache
 from dns_node.resolver.budget import Budget, BudgetExceeded
 from dns_node.resolver.question import (
     Ask,
@@ -22,7 +22,7 @@ from dns_node.resolver.question import (
 )
 from dns_node.resolver.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.rrset_entry import RRsetEntry
-from dns_node.resolver.stale_answers import names_ahead
+from dns_node.resolver.stale_answers import unresolved_targets
 from dns_node.wire.codes import SERVFAIL
 from dns_node.wire.edns_codes import OTHER_ERROR
 
@@ -205,7 +205,7 @@ class Resolution:
     def _look_ahead(self, now_s: float) -> list[Action]:
         self._has_looked_ahead = True
         actions: list[Action] = []
-        for number, question in enumerate(names_ahead(self._main_task), 1):
+        for number, question in enumerate(unresolved_targets(self._main_task), 1):
             state = self._main_task.fork(self.budget)
             state.sought, state.next_number, state.is_refresh = (
                 question,
@@ -223,7 +223,7 @@ class Resolution:
         if self.outcome is not None or is_bogus:
             return []
         self._main_task.now_s = now_s
-        outcome = resolve_at_once(self._main_task)
+        outcome = resolve_from_cache(self._main_task)
         if outcome is None:
             return []
         return ([] if outcome.is_stale else self._close_all()) + self._deliver(outcome)

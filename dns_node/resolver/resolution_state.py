@@ -63,7 +63,7 @@ class ResolutionState:
       name is *sought*. *stale_target*: its target, if the expired data is an alias.
     - *may_ask*: if false, no queries are sent and only cached and local data is used.
     - *is_known_failure*: the failure came from the cache.
-    - *has_asked_above*: a parent zone was already asked for a fresh referral.
+    - *has_retried_parent*: a parent zone was already asked for a fresh referral.
     - *is_recalling*: the task is waiting for the result of a `Recall`, and for no server.
     - *until_s*: the deadline of the current strategy, such as forwarding. It is earlier than the
       budget's deadline if a fallback remains.
@@ -80,7 +80,7 @@ class ResolutionState:
         "doubted",
         "errors",
         "find_rrset",
-        "has_asked_above",
+        "has_retried_parent",
         "has_stale",
         "heard",
         "in_progress",
@@ -149,7 +149,7 @@ class ResolutionState:
         self.doubted: set[WireName] = set()
         self.spare: ClassifiedResponse | None = None
         self.has_stale = self.is_bogus = self.is_known_failure = self.is_spoof_proof = False
-        self.has_asked_above = self.is_recalling = self.is_renewing = False
+        self.has_retried_parent = self.is_recalling = self.is_renewing = False
         self.prepare = prepare
         self.may_ask = True
         self.stale_target: WireName | None = None
@@ -209,7 +209,7 @@ class ResolutionState:
     ) -> int:
         """Send *query* to *name_server*; return its number.  Raises BudgetExceeded."""
         budget = self.budget
-        budget.draw_query(self.now_s)
+        budget.charge_query(self.now_s)
         left_s = self.until_s - self.now_s
         if timeout_s > left_s:
             # The current strategy's deadline may have passed while the question's has not.

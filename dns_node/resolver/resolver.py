@@ -17,7 +17,7 @@ from dns_node.wire.rrset import WireName
 from dns_node.wire.transport import UDP
 
 
-class ShortcutServer(msgspec.Struct, frozen=True, gc=False):
+class FastPathServer(msgspec.Struct, frozen=True, gc=False):
     """A server that the native core may query directly: its round-trip time and the query features
     that it supports."""
 
@@ -28,7 +28,7 @@ class ShortcutServer(msgspec.Struct, frozen=True, gc=False):
     mixes_case: bool
 
 
-class ShortcutZone(msgspec.Struct, frozen=True, gc=False):
+class FastPathZone(msgspec.Struct, frozen=True, gc=False):
     """A zone whose servers are known to respond, so that the native core may query them directly
     until *expires_s*.
 
@@ -37,7 +37,7 @@ class ShortcutZone(msgspec.Struct, frozen=True, gc=False):
     """
 
     apex: WireName
-    servers: tuple[ShortcutServer, ...]
+    servers: tuple[FastPathServer, ...]
     expires_s: float
     is_forward: bool = False
     keys: tuple[ZoneKey, ...] | None = None
@@ -93,7 +93,7 @@ class Resolver(ResolverState):
         delegation = self.delegations.deepest(qname, now_s)
         return None if delegation is None or delegation.is_forwarder else delegation.apex
 
-    def shortcut_zone(self, qname: WireName, now_s: float) -> ShortcutZone | None:
+    def fast_path_zone(self, qname: WireName, now_s: float) -> FastPathZone | None:
         """Return the closest known zone that contains *qname*, with its working servers and its
         keys, so that the native core can query those servers without Python. Return None if the
         zone needs the full resolver."""
@@ -124,7 +124,7 @@ class Resolver(ResolverState):
                 and not known.timeouts
                 and known.server.transport_for(UDP) is UDP
                 # Only the Python resolver tracks the kinds of queries that a server drops.
-                and not known.is_asked_in_part(now_s)
+                and not known.has_partial_backoff(now_s)
                 and not known.is_lame(apex, now_s)
                 and not known.is_over_tcp(now_s)
                 # Only the Python resolver checks whether letter case caused a denial.
@@ -143,18 +143,18 @@ class Resolver(ResolverState):
             has_cookie = self.settings.has_cookies and not without & (COOKIE | EDNS)
             mixes_case = self.settings.mixes_case and not without & CASE
             servers.append(
-                ShortcutServer(
+                FastPathServer(
                     known.server, known.rtt_s, not without & EDNS, has_cookie, mixes_case
                 )
             )
-        return ShortcutZone(apex, tuple(servers), expires_s, delegation.is_forwarder, keys)
+        return FastPathZone(apex, tuple(servers), expires_s, delegation.is_forwarder, keys)
 
     def _has_anchor_below(self, apex: WireName) -> bool:
         """Return whether there is a trust anchor below *apex*."""
         owners = (owner for owner, _, _ in self.settings.trust_anchors)
         return any(owner != apex and is_subdomain(owner, apex) for owner in owners)
 
-    def note_shortcut(
+    def note_fast_path(
         self,
         server: Server,
         *,

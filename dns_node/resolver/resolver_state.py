@@ -57,7 +57,7 @@ class ResolverState:
         self.cache = RRsetCache(
             settings.cache.rrsets_mib << 20,
             settings.cache,
-            believes_unproven_nxdomain=not settings.validates,
+            trusts_unproven_nxdomain=not settings.validates,
         )
         self.validator = Validator(settings) if settings.validates else None
         self.group = b""

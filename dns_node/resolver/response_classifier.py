@@ -39,7 +39,7 @@ from dns_node.resolver.section_rrsets import (
     adopt_signatures,
     group_records,
     owned_rrset,
-    sorted_once,
+    sorted_unique,
 )
 from dns_node.wire.codes import AA, NOERROR, NXDOMAIN, RA, REFUSED, YXDOMAIN
 from dns_node.wire.edns_codes import (
@@ -58,7 +58,7 @@ from dns_node.wire.names import NAME_OCTETS_MAX, ROOT, ancestors, is_subdomain
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import AAAA, ANY, CNAME, DNAME, DS, NS, NSEC, NSEC3, RRSIG, SOA, A
 from dns_node.wire.soa import negative_ttl_s
-from dns_node.wire.spelling import alias_by_dname
+from dns_node.wire.spelling import synthesize_cname
 
 ALIASES_MAX: Final = 10
 """Maximum number of aliases followed within one response."""
@@ -131,7 +131,7 @@ class _Classifier:
     """The classification of one response."""
 
     __slots__ = (
-        "aliases", "authority", "believes_dname", "zone", "groups", "is_elsewhere", "is_forwarder",
+        "aliases", "authority", "trusts_dname", "zone", "groups", "is_elsewhere", "is_forwarder",
         "leaves_zone", "question", "response",
     )  # fmt: skip
 
@@ -146,7 +146,7 @@ class _Classifier:
     ):
         self.response, self.question, self.zone = response, question, zone
         self.is_elsewhere, self.leaves_zone = is_elsewhere, False
-        self.is_forwarder, self.believes_dname = is_forwarder, is_spoof_proof
+        self.is_forwarder, self.trusts_dname = is_forwarder, is_spoof_proof
         self.groups = group_records(response.answer, zone, question.qclass)
         adopt_signatures(self.groups, response.additional)
         self.authority: Groups = {}
@@ -175,7 +175,7 @@ class _Classifier:
             proofs = self._proofs() if any(owned.rrset.signatures for owned in found) else ()
             aliases, credibility = tuple(self.aliases), self._credibility(len(self.aliases) + 1)
             return PositiveAnswer(
-                aliases, target, proofs, credibility, self.believes_dname, answer=found
+                aliases, target, proofs, credibility, self.trusts_dname, answer=found
             )
         return self._negative(target)
 
@@ -200,7 +200,7 @@ class _Classifier:
             if not signatures:
                 return ()
             ttl_s = min(group.ttl_s for group in groups)
-            return (OwnedRRset(name, RRset(RRSIG, ttl_s, sorted_once(signatures))),)
+            return (OwnedRRset(name, RRset(RRSIG, ttl_s, sorted_unique(signatures))),)
         group = self.groups.get((name, qtype))
         return (owned_rrset(name, qtype, group),) if group is not None and group.rdatas else ()
 
@@ -223,7 +223,7 @@ class _Classifier:
                     return NameTooLong(
                         tuple(self.aliases), self._proofs(), self._credibility(len(self.aliases))
                     )
-                cname = alias_by_dname(dname.rrset, target)
+                cname = synthesize_cname(dname.rrset, target)
                 if asks_for_aliases:
                     # The question asks for the CNAME synthesized from the DNAME.
                     made = groups[name, CNAME] = Group(dname.rrset.ttl_s)
@@ -322,7 +322,7 @@ class _Classifier:
             target,
             self._proofs(),
             self._credibility(len(self.aliases)),
-            self.believes_dname,
+            self.trusts_dname,
         )
 
     def _soa(self, target: WireName) -> OwnedRRset | None:

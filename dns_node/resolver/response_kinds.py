@@ -19,7 +19,7 @@ class _Aliased(msgspec.Struct, frozen=True, gc=False):
     target: WireName
     proofs: tuple[OwnedRRset, ...]
     credibility: Credibility
-    believes_dname: bool = False
+    trusts_dname: bool = False
     block_code: int = 0
 
     @property
@@ -30,7 +30,7 @@ class _Aliased(msgspec.Struct, frozen=True, gc=False):
     def credibility_of(self, owned: OwnedRRset) -> Credibility:
         """Return the credibility of *owned*, an RRset of the answer or an alias."""
         is_dname = owned.rrset.rrtype == DNAME
-        if is_dname and not self.believes_dname and owned.security is not Security.SECURE:
+        if is_dname and not self.trusts_dname and owned.security is not Security.SECURE:
             return Credibility.ADDITIONAL
         return self.credibility
 

@@ -63,7 +63,7 @@ def probe_root_servers(resolver: ResolverState, now_s: float) -> Resolution | No
     outage = resolver.outage
     if not outage.is_due(now_s) or not resolver.hints.servers:
         return None
-    outage.begin_look()
+    outage.begin_probe()
     state = ResolutionState(resolver, Question(ROOT, NS), now_s, find_rrset, is_refresh=True)
     return Resolution(state, _probe(state, outage))
 
@@ -74,7 +74,7 @@ def probe_lost_servers(resolver: ResolverState, now_s: float) -> Iterator[Resolu
     for server_set in resolver.server_sets:
         # During an outage, `probe_root_servers` probes the root servers.
         if server_set.is_due(now_s) and not (server_set.is_root and resolver.outage.is_on(now_s)):
-            server_set.begin_look()
+            server_set.begin_probe()
             apex = server_set.delegation.apex
             question = Question(apex, NS if apex == ROOT else SOA)
             budget = Budget(_LIMITS, now_s)
@@ -109,7 +109,7 @@ def _probe(state: ResolutionState, outage: Outage) -> Subtask[Outcome]:
             if root.finding.cause in UNREACHABLE:
                 root.conclude(state.now_s, result if isinstance(result, Finding) else Finding())
     finally:
-        outage.end_look(state.now_s, has_reply=has_reply)
+        outage.end_probe(state.now_s, has_reply=has_reply)
     return Outcome(NOERROR)
 
 
@@ -118,7 +118,7 @@ def _probe_set(state: ResolutionState, server_set: ServerSet) -> Subtask[Outcome
     try:
         finding = yield from _diagnose(state, server_set)
     finally:
-        server_set.end_look(state.now_s, finding)
+        server_set.end_probe(state.now_s, finding)
     return Outcome(NOERROR)
 
 

@@ -9,8 +9,8 @@
 - Expired entries are kept for another `stale_max_s`, to be served if no server answers (RFC 8767),
   unless a newer answer supersedes them (`stale_entries`).
 - Entries occupy numbered slots. Eviction uses the CLOCK algorithm: a hand moves over the slots and
-  evicts entries that were not used since its last pass. At most `SPARED_MAX` used entries are
-  skipped for each new entry. `sweep` has its own hand and removes expired entries.
+  evicts entries that were not used since its last pass. At most `SECOND_CHANCES_MAX` used entries
+  are skipped for each new entry. `sweep` has its own hand and removes expired entries.
 
 Only class IN is cached.
 """
@@ -51,7 +51,7 @@ from dns_node.resolver.rrset_entry import (
 from dns_node.resolver.settings import CacheSettings
 from dns_node.resolver.stale_entries import (
     find_latest,
-    find_refuted,
+    find_superseded,
     is_alias,
     learnt_s_of,
     tombstone,
@@ -61,7 +61,7 @@ from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import A
 
 RRSET_SIZE_OCTETS_MAX: Final = 65_536
-SPARED_MAX: Final = 32
+SECOND_CHANCES_MAX: Final = 32
 DUE_DIVISOR: Final = 10
 """An entry becomes due for prefetch when it is used in the last 1/DUE_DIVISOR of its lifetime."""
 
@@ -77,7 +77,7 @@ _DNAME_SUFFIX: Final = b"\0\x27"
 class RRsetCache:
     """The RRset cache, limited to *size_octets_max*.
 
-    *settings* gives the limits for TTLs and stale data. Unless *believes_unproven_nxdomain* is set,
+    *settings* gives the limits for TTLs and stale data. Unless *trusts_unproven_nxdomain* is set,
     an NXDOMAIN covers the names below it only if it is DNSSEC-secure.
     """
 
@@ -86,11 +86,11 @@ class RRsetCache:
         size_octets_max: int,
         settings: CacheSettings = CacheSettings(),  # noqa: B008 (it is immutable)
         *,
-        believes_unproven_nxdomain: bool = True,
+        trusts_unproven_nxdomain: bool = True,
     ):
         self.size_octets_max = size_octets_max
         self.settings = settings
-        self.believes_unproven_nxdomain = believes_unproven_nxdomain
+        self.trusts_unproven_nxdomain = trusts_unproven_nxdomain
         self.hits = self.misses = self.evictions = 0
         self._clear()
 
@@ -157,7 +157,7 @@ class RRsetCache:
         key = failure_key(question, is_cd)
         return self._put(RRsetEntry(key, pack_failure(errors), now_s + ttl_s, FAILURE), now_s)
 
-    def put_hold(
+    def put_refresh_failure(
         self, question: Question, now_s: float, errors: tuple[ExtendedError, ...], *, is_cd: bool
     ) -> None:
         """Record that the expired data for *question* could not be refreshed. This starts the
@@ -176,7 +176,7 @@ class RRsetCache:
         """Store *entry*, which came from another worker or the native core, unless the cache has
         one at least as recent. Return whether it was stored."""
         learnt_s = learnt_s_of(entry)
-        return not self.knows_since(entry.key, learnt_s) and self._put(entry, learnt_s)
+        return not self.has_entry_since(entry.key, learnt_s) and self._put(entry, learnt_s)
 
     def _put(self, entry: RRsetEntry, now_s: float) -> bool:
         key, size_octets = entry.key, entry.size_octets
@@ -188,7 +188,7 @@ class RRsetCache:
                 return False
             self._remove(old)
         self._count(entry, 1)
-        for refuted in find_refuted(self._entries, entry, has_nxdomains=self._nxdomains > 0):
+        for refuted in find_superseded(self._entries, entry, has_nxdomains=self._nxdomains > 0):
             self._invalidate(refuted)
         if self.size_octets + size_octets > self.size_octets_max:
             self._evict(size_octets)
@@ -293,11 +293,11 @@ class RRsetCache:
         entry.state |= USED
         return unpack_failure(question, entry)
 
-    def find_hold(
+    def find_refresh_failure(
         self, question: Question, now_s: float, *, is_cd: bool, route: WireName
     ) -> ResolutionFailure | None:
-        """Return the recent failure to refresh the expired data for *question* (`put_hold`). Return
-        None if there is none, or if servers have answered since."""
+        """Return the recent failure to refresh the expired data for *question*
+        (`put_refresh_failure`). Return None if there is none, or if servers have answered since."""
         hold = self._entries.get(_hold_key(question, is_cd))
         if hold is None or now_s >= hold.expires_s:
             return None
@@ -310,7 +310,7 @@ class RRsetCache:
         """Return the entry under *key* as it is: live, expired or a tombstone."""
         return self._entries.get(key)
 
-    def knows_since(self, key: RRsetKey, since_s: float) -> bool:
+    def has_entry_since(self, key: RRsetKey, since_s: float) -> bool:
         """Return whether the entry under *key* was learnt at *since_s* or later."""
         entry = self._entries.get(key)
         return entry is not None and learnt_s_of(entry) >= since_s
@@ -324,9 +324,9 @@ class RRsetCache:
         credibility_min: Credibility = Credibility.ANSWER,
     ) -> RRsetEntry | None:
         """Return the latest entry about *owner* and *rrtype* if it may be served as stale."""
-        entries, believes = self._entries, self.believes_unproven_nxdomain
+        entries, believes = self._entries, self.trusts_unproven_nxdomain
         entry = find_latest(
-            entries, owner, rrtype, route, credibility_min, believes_unproven_nxdomain=believes
+            entries, owner, rrtype, route, credibility_min, trusts_unproven_nxdomain=believes
         )
         if entry is None or not entry.packed:
             return None
@@ -337,7 +337,7 @@ class RRsetCache:
         secure.
 
         Their ages need not be compared: storing newer data that is at least as secure invalidates
-        the NXDOMAIN (`find_refuted`).
+        the NXDOMAIN (`find_superseded`).
         """
         hiding = self._entries.get(owner + _WHOLE_NAME)
         return (
@@ -361,7 +361,7 @@ class RRsetCache:
                 and entry.state & CREDIBILITY_BITS >= credibility_min
                 and now_s < entry.expires_s
                 and entry.packed
-                and (ancestor == owner or self.believes_unproven_nxdomain or entry.is_secure)
+                and (ancestor == owner or self.trusts_unproven_nxdomain or entry.is_secure)
             ):
                 return self._found(entry, ancestor, now_s)
         return None
@@ -433,7 +433,7 @@ class RRsetCache:
         return len(found)
 
     def _evict(self, size_octets: int) -> None:
-        skips_left, slots = SPARED_MAX, self._slots
+        skips_left, slots = SECOND_CHANCES_MAX, self._slots
         while self.size_octets + size_octets > self.size_octets_max:
             self._hand %= len(slots)
             entry = slots[self._hand]

@@ -73,13 +73,13 @@ def adopt_signatures(groups: Groups, records: Iterable[Record]) -> None:
 
 def owned_rrset(owner: WireName, rrtype: int, found: Group) -> OwnedRRset:
     """Return the RRset of a group with its owner name."""
-    rdatas, signatures = sorted_once(found.rdatas), sorted_once(found.signatures)
+    rdatas, signatures = sorted_unique(found.rdatas), sorted_unique(found.signatures)
     spellings = found.spellings
     spelled = tuple(spellings.get(rdata, rdata) for rdata in rdatas) if spellings else ()
     return OwnedRRset(owner, RRset(rrtype, found.ttl_s, rdatas, signatures, b"", spelled))
 
 
-def sorted_once(rdatas: list[bytes]) -> tuple[bytes, ...]:
+def sorted_unique(rdatas: list[bytes]) -> tuple[bytes, ...]:
     """Return *rdatas* sorted and without duplicates."""
     if len(rdatas) < 2:
         return tuple(rdatas)

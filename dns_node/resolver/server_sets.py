@@ -165,11 +165,11 @@ class ServerSet:
             return False
         return self.is_lost or self.unanswered > 0
 
-    def begin_look(self) -> None:
+    def begin_probe(self) -> None:
         """Record that a probe has started."""
         self._is_probing = True
 
-    def end_look(self, now_s: float, finding: Finding | None) -> None:
+    def end_probe(self, now_s: float, finding: Finding | None) -> None:
         """Record that a probe has ended with the result *finding*, which is None if the probe was
         inconclusive."""
         self._is_probing = False

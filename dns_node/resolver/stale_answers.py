@@ -52,7 +52,7 @@ def _from_own_cache(state: ResolutionState, question: Question) -> LookupResult 
     )
 
 
-def use_at_once(
+def serve_without_waiting(
     state: ResolutionState, question: Question, stale: LookupResult
 ) -> LookupResult | None:
     """Return the expired result *stale* if it should be served without querying the servers, e.g.
@@ -63,7 +63,9 @@ def use_at_once(
         # The answer may arrive at any moment, and a cached reply would hide it.
         return msgspec.structs.replace(stale, ttl_s=0)
     route = state.delegations.route(question)
-    hold = resolver.cache.find_hold(question, state.now_s, is_cd=state.is_cd, route=route)
+    hold = resolver.cache.find_refresh_failure(
+        question, state.now_s, is_cd=state.is_cd, route=route
+    )
     if hold is None:
         return None
     for error in hold.errors:
@@ -82,10 +84,10 @@ def note_failure(state: ResolutionState, question: Question, asked_s: float) -> 
     # prevent an arbitrary target from being refreshed.
     if question is state.question or not is_cut_short:
         errors = tuple(state.errors.values())
-        resolver.cache.put_hold(question, state.now_s, errors, is_cd=state.is_cd)
+        resolver.cache.put_refresh_failure(question, state.now_s, errors, is_cd=state.is_cd)
 
 
-def names_ahead(state: ResolutionState) -> Iterator[Question]:
+def unresolved_targets(state: ResolutionState) -> Iterator[Question]:
     """Yield a question for each later name in the alias chain that has no fresh cached answer. The
     chain is followed through the cache, starting at the target of the expired alias that *state* is
     refreshing."""

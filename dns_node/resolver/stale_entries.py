@@ -25,7 +25,7 @@ from dns_node.wire.names import ancestors
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import ANY, CNAME, DNAME, KEY, NSEC, RRSIG
 
-BESIDE_ALIAS: Final = frozenset((CNAME, KEY, RRSIG, NSEC, ANY))
+CNAME_EXEMPT_TYPES: Final = frozenset((CNAME, KEY, RRSIG, NSEC, ANY))
 """Types for which an alias is not followed."""
 
 TOMBSTONE: Final = KIND_BITS
@@ -57,7 +57,7 @@ def find_latest(
     route: WireName,
     credibility_min: Credibility,
     *,
-    believes_unproven_nxdomain: bool,
+    trusts_unproven_nxdomain: bool,
 ) -> RRsetEntry | None:
     """Return the most recently received entry that applies to *owner* and *rrtype*, or None.
 
@@ -69,9 +69,9 @@ def find_latest(
         if len(name) < len(route):
             break
         denial = entries.get(key_of(name, WHOLE_NAME))
-        if denial is not None and (name == owner or believes_unproven_nxdomain or denial.is_secure):
+        if denial is not None and (name == owner or trusts_unproven_nxdomain or denial.is_secure):
             candidates.append(denial)
-        if rrtype not in BESIDE_ALIAS:
+        if rrtype not in CNAME_EXEMPT_TYPES:
             alias = entries.get(key_of(name, CNAME if name == owner else DNAME))
             if alias is not None and alias.state & KIND_BITS != NEGATIVE:
                 candidates.append(alias)
@@ -82,7 +82,7 @@ def find_latest(
     )
 
 
-def find_refuted(
+def find_superseded(
     entries: Mapping[RRsetKey, RRsetEntry], entry: RRsetEntry, *, has_nxdomains: bool
 ) -> Iterator[RRsetEntry]:
     """Yield the older entries that *entry* contradicts: any NXDOMAIN at or above its owner that is
@@ -95,6 +95,6 @@ def find_refuted(
         is_weak = denial is not None and denial.hides and denial.is_secure <= entry.is_secure
         if denial is not None and is_weak and learnt_s_of(denial) <= learnt_s_of(entry):
             yield denial
-    alias = None if rrtype in BESIDE_ALIAS else entries.get(key_of(owner, CNAME))
+    alias = None if rrtype in CNAME_EXEMPT_TYPES else entries.get(key_of(owner, CNAME))
     if alias is not None and not alias.state & KIND_BITS and alias.expires_s <= learnt_s_of(entry):
         yield alias

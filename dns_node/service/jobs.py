@@ -12,11 +12,11 @@ JOBS_MAX: Final = 100
 """Maximum number of jobs kept; the oldest finished jobs are dropped first."""
 RUNNING_MAX: Final = 10
 
-NoteProgress = Callable[[int, int | None], None]
+ProgressCallback = Callable[[int, int | None], None]
 """A progress callback, called with the units of work done and the total (None if unknown)."""
 
 
-def note_nothing(done: int, total: int | None) -> None:
+def ignore_progress(done: int, total: int | None) -> None:
     """A progress callback that does nothing."""
 
 

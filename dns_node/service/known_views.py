@@ -12,7 +12,7 @@ from dns_node.config.shared_settings import in_force
 from dns_node.config.stored_views import renamed_views
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.dns.answer.visibility import ZoneVisibility, visibility_in_force
+from dns_node.dns.answer.visibility import ZoneVisibility, effective_visibility
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import Overlay, ZoneHeader
 from dns_node.service.slices import Slices
@@ -57,7 +57,7 @@ def view_notes(snapshot: StoreSnapshot, apex: WireName) -> dict[str, list[str]]:
 
 def find_visibility(snapshot: StoreSnapshot, settings: Settings) -> ZoneVisibility:
     """Return which zones are visible to which views, according to *snapshot* and *settings*."""
-    return visibility_in_force(snapshot.setting(VIEWS), settings)
+    return effective_visibility(snapshot.setting(VIEWS), settings)
 
 
 def find_private(sections: Iterable[ViewSection]) -> dict[WireName, list[str]]:

@@ -19,7 +19,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.refusals import Refusals
 from dns_node.service.alarms import KEYS_LOST, Alarms
 from dns_node.service.changes.answer import (
-    TOLD_ONCE,
+    TOKEN_ALREADY_SHOWN,
     Answer,
     Done,
     JoinToken,
@@ -109,7 +109,7 @@ class NodeApi:
         """The settings in force."""
         return self.launch.settings
 
-    def find_silence(self) -> str:
+    def quiet_reason(self) -> str:
         """Return why this node must not send NOTIFY messages, zones or alarms to servers outside
         the cluster, or '' if it may. It must not before it has joined a cluster, or while the
         setting ``quiet`` is on."""
@@ -161,7 +161,7 @@ class NodeApi:
             return answer
         with self.store.snapshot() as snapshot:
             if operation and snapshot.token(put.token) is None:
-                return Refused.because(Code.CONFLICT, f"{TOLD_ONCE}.")
+                return Refused.because(Code.CONFLICT, f"{TOKEN_ALREADY_SHOWN}.")
         return JoinToken(token, expires_at_ms, str(self.launch.node.raft_loc), answer.revision)
 
     async def reserve_member(self, node: str, raft_loc: str, token: str, actor: Actor) -> Answer:

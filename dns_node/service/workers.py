@@ -24,7 +24,7 @@ from dns_node.transports.worker_control import (
 )
 from dns_node.transports.worker_requests import WorkerRequest
 
-SILENT_LOOKS: Final = 5
+MISSED_CHECKS_MAX: Final = 5
 """A worker counts as hanging after this many calls of `Workers.count_silence` with an unanswered
 ping."""
 
@@ -245,13 +245,13 @@ class Workers:
                 worker.missed_checks += 1
 
     def hanging(self) -> list[int]:
-        """Return the numbers of the workers that hang (see `SILENT_LOOKS`). A number stays in the
-        list until that worker, or the process that replaces it, responds."""
-        return [one.number for one in self._expected() if one.missed_checks >= SILENT_LOOKS]
+        """Return the numbers of the workers that hang (see `MISSED_CHECKS_MAX`). A number stays in
+        the list until that worker, or the process that replaces it, responds."""
+        return [one.number for one in self._expected() if one.missed_checks >= MISSED_CHECKS_MAX]
 
     def is_any_answering(self) -> bool:
         """Return whether a worker runs and does not hang."""
-        return any(one.pid and one.missed_checks < SILENT_LOOKS for one in self._expected())
+        return any(one.pid and one.missed_checks < MISSED_CHECKS_MAX for one in self._expected())
 
     def ended(self, number: int) -> None:
         """Record the supervisor's report that worker *number* has exited."""

@@ -9,7 +9,7 @@ from dns_node.dns.zone import node_row
 from dns_node.dns.zone.snapshot import Tally, ZoneHeader
 from dns_node.store import layout
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
-from dns_node.store.tallies import Tallying, tally_of
+from dns_node.store.tallies import TallyBuilder, tally_of
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import SOA
@@ -46,7 +46,7 @@ def compute_digest(snapshot: LmdbSnapshot) -> str:
 
 
 def _count(snapshot: LmdbSnapshot, zone_id: int) -> Tally:
-    tallying = Tallying(Tally())
+    tallying = TallyBuilder(Tally())
     prefix = layout.zone_id_prefix(zone_id)
     for key, row in snapshot.rows_of("names", prefix):
         if not key.startswith(prefix):

@@ -59,7 +59,7 @@ class RRsetDiff(msgspec.Struct, frozen=True, array_like=True):
     after: RRset | None
 
     @property
-    def is_of_signer(self) -> bool:
+    def is_signer_generated(self) -> bool:
         """Whether this difference consists only of DNSSEC signing data or a new serial."""
         return self.rrtype in OF_SIGNER or _unsigned(self.before) == _unsigned(self.after)
 

@@ -11,7 +11,7 @@ ROW_OCTETS: Final = 128
 """Estimated memory overhead of one cached row, in addition to its key and value."""
 
 
-class KnownRows:
+class RowCache:
     """Wraps the LMDB *transaction* and caches the results of `get`."""
 
     def __init__(self, transaction: Any = None):

@@ -35,7 +35,7 @@ def search_rows(
 
 class PastZone:
     """Reconstructs an earlier state of the zone at *apex* by undoing the changes that are passed to
-    `take_back`. *zone_id* is 0 and *serial* -1 if the zone did not exist then."""
+    `undo_change`. *zone_id* is 0 and *serial* -1 if the zone did not exist then."""
 
     def __init__(self, snapshot: LmdbSnapshot, apex: WireName):
         header = snapshot.zone(apex)
@@ -47,7 +47,7 @@ class PastZone:
         # The history does not list changes of the serial alone: the apex is always looked at.
         self._before: dict[WireName, dict[int, RRset | None]] = {apex: {}}
 
-    def take_back(self, change: ZoneDiff) -> None:
+    def undo_change(self, change: ZoneDiff) -> None:
         """Undo *change* in this reconstruction. Pass the changes oldest first."""
         if change.overlays or change.zone_id_before != change.zone_id_after:
             self._changes.append(replace(change, diff=()))
@@ -89,7 +89,7 @@ class PastZone:
     def overlays(self) -> dict[str, dict[WireName, Node]]:
         """Return the records that users had entered for the zone's views and pools at the earlier
         revision, by view name (pools share one entry)."""
-        return find_past_overlays(self._snapshot, self._apex, self._changes) if self.zone_id else {}
+        return past_overlays(self._snapshot, self._apex, self._changes) if self.zone_id else {}
 
     def changes_since(self) -> Iterator[RRsetDiff]:
         """Yield the RRset changes since the earlier revision. If the zone has since been deleted or
@@ -123,7 +123,7 @@ class PastZone:
         return found
 
 
-def find_past_overlays(
+def past_overlays(
     snapshot: LmdbSnapshot, apex: WireName, changes: Sequence[ZoneDiff]
 ) -> dict[str, dict[WireName, Node]]:
     """Return the user-edited records of each overlay of the zone at *apex*, by overlay name, as

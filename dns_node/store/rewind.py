@@ -16,7 +16,7 @@ from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import SOA
 
 
-def check_reach(snapshot: LmdbSnapshot, revision: int) -> None:
+def check_history_covers(snapshot: LmdbSnapshot, revision: int) -> None:
     """Raise InputError if the retained history can't restore *revision*."""
     meta = snapshot.meta()
     earliest = max(meta.history_horizon, 1) - 1
@@ -68,10 +68,10 @@ def rewind(transaction: WriteTransaction, revision: int) -> None:
     Changes that the history records only as text are not undone: members, tokens, imports of zone
     files. Neither are key-value changes whose history rows have been deleted.
 
-    The serials are wrong until `reseed` raises them. Raises InputError as `check_reach` does, and
-    StoreError when history and contents don't match.
+    The serials are wrong until `reseed` raises them. Raises InputError as `check_history_covers`
+    does, and StoreError when history and contents don't match.
     """
-    check_reach(transaction, revision)
+    check_history_covers(transaction, revision)
     keys_from = transaction.key_history().kept_from
     for number in range(transaction.revision(), revision, -1):
         row = transaction.history(number)

@@ -1,7 +1,7 @@
 """A caching snapshot for callers that read the same revision; it reads each row only once."""
 
 from dns_node.dns.zone.snapshot import ZoneHeader
-from dns_node.store.known_rows import KnownRows
+from dns_node.store.known_rows import RowCache
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import AccountRow, Meta, StageHeader
 from dns_node.wire.rrset import Node, WireName
@@ -13,7 +13,7 @@ class SharedReader(LmdbReader):
     def renew(self) -> None:
         """Move to the newest revision, and forget what was read; raises StoreError."""
         super().renew()
-        self._transaction = KnownRows(self._transaction)
+        self._transaction = RowCache(self._transaction)
         self._accounts: dict[str, AccountRow | None] = {}
         self._enclosing: dict[WireName, tuple[WireName, ZoneHeader] | None] = {}
         self._nodes: dict[tuple[int, WireName], Node | None] = {}

@@ -4,7 +4,7 @@ from dns_node.dns.zone import node_row
 from dns_node.dns.zone.snapshot import Tally, ZoneHeader
 
 
-class Tallying:
+class TallyBuilder:
     """Accumulates a zone's record counts and digest as rows are written and removed."""
 
     __slots__ = ("_names", "_records", "_cuts", "_dnames", "_wildcards", "_digest")

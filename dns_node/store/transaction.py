@@ -20,7 +20,7 @@ from dns_node.store import layout, rows
 from dns_node.store.history import HistoryRow, compose_history
 from dns_node.store.key_history import KeyHistory, compose_key_history, is_key_change
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
-from dns_node.store.tallies import Tallying
+from dns_node.store.tallies import TallyBuilder
 from dns_node.store.write_buffer import Summary, TableRows, WriteBuffer
 from dns_node.store.zone_totals import KEY as TOTALS
 from dns_node.store.zone_totals import ZoneTotals, compose_totals, parse_totals
@@ -200,7 +200,7 @@ class WriteTransaction(LmdbSnapshot):
     ) -> Tally:
         """Write the *changed* nodes under *zone_id*; a node that is None or empty is deleted.
         *tally* holds the zone's counts and digest before the change. Return the updated tally."""
-        tallying = Tallying(tally)
+        tallying = TallyBuilder(tally)
         names = self._tables.names
         for owner, node in changed.items():
             key = layout.compose_name_key(zone_id, owner)
@@ -243,7 +243,7 @@ class WriteTransaction(LmdbSnapshot):
         """Write *nodes* into *stage*, a zone's contents that are being uploaded over several log
         entries. An empty node is deleted. Return the updated counts and digest of the staged
         rows."""
-        tallying = Tallying(stage.tally)
+        tallying = TallyBuilder(stage.tally)
         names = self._tables.names
         for owner, node in nodes.items():
             key = layout.compose_name_key(stage.zone_id, owner)

@@ -9,12 +9,12 @@ import msgspec
 
 from dns_node.diagnostics.errors import StoreError
 from dns_node.store.key_history import KeyHistory
-from dns_node.store.known_rows import ROW_OCTETS, KnownRows
+from dns_node.store.known_rows import ROW_OCTETS, RowCache
 from dns_node.store.lmdb_snapshot import Tables
 from dns_node.store.rows import Meta
 from dns_node.store.zone_totals import ZoneTotals
 
-ROOM_OCTETS: Final = 1 << 20
+CACHE_OCTETS_MAX: Final = 1 << 20
 """Maximum size of the row cache; enough for a few thousand small changes."""
 
 TableRows = list[tuple[Any, dict[bytes, bytes | None]]]
@@ -37,7 +37,7 @@ class Summary(msgspec.Struct, frozen=True):
     is_swept: bool = False
 
 
-class WriteBuffer(KnownRows):
+class WriteBuffer(RowCache):
     """Runs successive write transactions on *tables* through a row cache. It offers the transaction
     interface that `LmdbSnapshot` uses.
 
@@ -67,7 +67,7 @@ class WriteBuffer(KnownRows):
         """Write a row, or delete it (None)."""
         self._known[table][key] = self._changed[table][key] = value
         self._octets += ROW_OCTETS + len(value or b"")
-        if self._octets > ROOM_OCTETS:
+        if self._octets > CACHE_OCTETS_MAX:
             self._flush()
 
     def put_all(self, tables: TableRows, octets: int) -> None:
@@ -77,7 +77,7 @@ class WriteBuffer(KnownRows):
             self._changed[table] |= rows
             octets += ROW_OCTETS * len(rows)
         self._octets += octets
-        if self._octets > ROOM_OCTETS:
+        if self._octets > CACHE_OCTETS_MAX:
             self._flush()
 
     def put_new(self, rows: list[tuple[bytes, bytes]], table: Any) -> None:
@@ -112,7 +112,7 @@ class WriteBuffer(KnownRows):
 
     def _flush(self) -> None:
         self._write(*self._changed)
-        if self._octets > ROOM_OCTETS:
+        if self._octets > CACHE_OCTETS_MAX:
             self._forget()
 
     def _write(self, *tables: Any) -> None:

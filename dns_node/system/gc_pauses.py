@@ -16,7 +16,7 @@ YOUNG_OBJECTS = 5000
 many objects, so they finish without triggering a collection."""
 
 
-def collect_seldom() -> None:
+def raise_gc_threshold() -> None:
     """Begin a collection only when `YOUNG_OBJECTS` have been added since the last one."""
     gc.set_threshold(YOUNG_OBJECTS, 2)
 

@@ -172,7 +172,7 @@ def _python_path() -> str:
     return os.pathsep.join([PACKAGE_ROOT, *filter(None, [os.environ.get("PYTHONPATH")])])
 
 
-def end_text(returncode: int) -> str:
+def exit_reason(returncode: int) -> str:
     """Describe how a child exited: ``exit status 1`` or ``signal 9 (SIGKILL)``."""
     if returncode >= 0:
         return f"exit status {returncode}"

@@ -8,7 +8,7 @@ DELAY_S_MAX = 30.0
 
 
 @dataclass(slots=True)
-class RestartPlan:
+class RestartBackoff:
     """Computes restart delays from how often a child has died recently.
 
     A child that ran for 10 s is restarted at once. If it dies again within 10 s of its start, the

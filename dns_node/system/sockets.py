@@ -134,7 +134,7 @@ def socket_address(host: str, port: int) -> tuple[str, int] | tuple[str, int, in
     return address, port, 0, index
 
 
-def without_missing(addresses: Places) -> Places:
+def without_unavailable_ipv6(addresses: Places) -> Places:
     """Return *addresses* without ``::1`` and ``::`` if this machine can't bind them: many
     containers lack ``::1``, and some kernels lack IPv6 altogether.
 

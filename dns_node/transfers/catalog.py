@@ -16,7 +16,7 @@ VERSION_2: Final = b"\x012"
 LABEL_DIGITS: Final = 32
 
 
-class BrokenCatalog(ValueError):
+class CatalogError(ValueError):
     """The zone is not a usable catalog (section 5.1); the message gives the reason."""
 
 
@@ -36,7 +36,7 @@ Catalogs = Mapping[WireName, Mapping[WireName, Member]]
 def read_members(
     catalog: WireName, nodes: Iterable[tuple[WireName, Node]]
 ) -> dict[WireName, Member]:
-    """Return the zones that the *catalog* with these *nodes* lists; raises BrokenCatalog."""
+    """Return the zones that the *catalog* with these *nodes* lists; raises CatalogError."""
     version: RRset | None = None
     owners: dict[WireName, WireName] = {}
     properties: dict[WireName, RRset] = {}
@@ -48,11 +48,11 @@ def read_members(
             continue
         elif parent(owner) == zones:
             if owners.setdefault(_only_name(node[PTR], "a member"), owner) != owner:
-                raise BrokenCatalog("it lists a zone twice")
+                raise CatalogError("it lists a zone twice")
         elif owner.startswith(COO):
             properties[parent(owner)] = node[PTR]
     if version is None or version.rdatas != (VERSION_2,):
-        raise BrokenCatalog("it does not declare schema version 2")
+        raise CatalogError("it does not declare schema version 2")
     members = {}
     for zone, owner in owners.items():
         coo = _only_name(properties[owner], "a coo property") if owner in properties else None
@@ -63,7 +63,7 @@ def read_members(
 
 def _only_name(rrset: RRset, what: str) -> WireName:
     if len(rrset.rdatas) != 1:
-        raise BrokenCatalog(f"{what} has several PTR records")
+        raise CatalogError(f"{what} has several PTR records")
     return rrset.rdatas[0]
 
 
@@ -73,7 +73,7 @@ def member_owner(catalog: WireName, member: WireName) -> WireName:
     return bytes((len(label),)) + label + ZONES + catalog
 
 
-def choose_lists(
+def assign_catalogs(
     listed: Iterable[WireName], catalogs: Catalogs, owners: Mapping[WireName, WireName]
 ) -> Iterator[tuple[WireName, WireName]]:
     """Yield (zone, catalog that owns it) for each member zone of *catalogs*.

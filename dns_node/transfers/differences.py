@@ -17,7 +17,7 @@ from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.store.history import HistoryRow, RRsetDiff, ZoneDiff, parse_history
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
-from dns_node.store.past_zone import find_past_overlays
+from dns_node.store.past_zone import past_overlays
 from dns_node.store.rows import compose_u64, parse_u64
 from dns_node.transfers.client_views import INTERFACE, has_views, moves_clients
 from dns_node.transfers.outgoing import Record, other_records, soa_record
@@ -210,7 +210,7 @@ def _may_be_of_other_view(
         has_moves = moves_clients(row)
     if not has_moves:
         return False
-    overlays = find_past_overlays(snapshot, apex, past.changes[::-1])
+    overlays = past_overlays(snapshot, apex, past.changes[::-1])
     return any(nodes for name, nodes in overlays.items() if name != POOLS)
 
 

@@ -17,7 +17,7 @@ COALESCED_S: Final = 1.0
 """Minimum interval between NOTIFY messages to one server for one zone."""
 FIRST_WAIT_S: Final = 0.5
 WAIT_S_MAX: Final = 900.0
-TELL_AGAIN: Final = 4
+RENOTIFY_AFTER_CHECKS: Final = 4
 """Number of SOA checks (about eight seconds) after which a notified server that is still behind is
 notified again."""
 REFUSED_ATTEMPTS: Final = 7
@@ -59,7 +59,7 @@ class TaskResult(msgspec.Struct, frozen=True):
     is_refused: bool = False
 
 
-class Copy(msgspec.Struct):
+class NotifyState(msgspec.Struct):
     """The state of one zone on one secondary server.
 
     *wanted* is the serial that the server should have, and *serial* the one it last reported (None
@@ -83,12 +83,12 @@ class Copy(msgspec.Struct):
         return self.serial is not None and not is_later(self.wanted, self.serial)
 
 
-class Notices:
+class NotifyScheduler:
     """The NOTIFY scheduler.  `zones` holds the state of each zone on each secondary, by apex and
     server."""
 
     def __init__(self) -> None:
-        self.zones: OrderedDict[WireName, dict[Secondary, Copy]] = OrderedDict()
+        self.zones: OrderedDict[WireName, dict[Secondary, NotifyState]] = OrderedDict()
         self._queue: list[tuple[float, int, WireName, Secondary]] = []
         self._number = 0
 
@@ -98,7 +98,7 @@ class Notices:
         states = self.zones.setdefault(apex, {})
         state = states.get(server)
         if state is None:
-            state = states[server] = Copy(serial)
+            state = states[server] = NotifyState(serial)
         elif state.wanted == serial and state.is_told:
             return
         state.wanted, state.is_told, state.attempts = serial, False, 0
@@ -111,7 +111,7 @@ class Notices:
         does not have *serial*.  Does nothing if the zone is already tracked for that server."""
         states = self.zones.setdefault(apex, {})
         if server not in states:
-            states[server] = Copy(serial, is_told=True)
+            states[server] = NotifyState(serial, is_told=True)
             self._schedule(apex, server, states[server], due_s)
 
     def keep_only(self, apex: WireName, servers: Iterable[Secondary]) -> None:
@@ -166,12 +166,14 @@ class Notices:
             state.is_told = True
             state.attempts = 0 if was_silent else state.attempts
         delay_s = min(FIRST_WAIT_S * 2**state.attempts, WAIT_S_MAX)
-        state.attempts = min(state.attempts + 1, 8 * TELL_AGAIN)
-        if task.kind == "soa" and state.attempts % TELL_AGAIN == 0:
+        state.attempts = min(state.attempts + 1, 8 * RENOTIFY_AFTER_CHECKS)
+        if task.kind == "soa" and state.attempts % RENOTIFY_AFTER_CHECKS == 0:
             state.is_told = False
         self._schedule(task.apex, task.server, state, now_s + delay_s)
 
-    def _schedule(self, apex: WireName, server: Secondary, state: Copy, due_s: float) -> None:
+    def _schedule(
+        self, apex: WireName, server: Secondary, state: NotifyState, due_s: float
+    ) -> None:
         state.due_s = due_s
         self._number += 1
         heapq.heappush(self._queue, (due_s, self._number, apex, server))

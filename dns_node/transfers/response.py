@@ -152,7 +152,7 @@ def compose_whole_zone(
     return map(frame, compose_messages(message_id, question, records))
 
 
-def datagram_room(message: Message, signature_octets: int) -> int:
+def datagram_size_max(message: Message, signature_octets: int) -> int:
     """Return the maximum size of a UDP reply to *message*, leaving room for OPT and for a signature
     of up to *signature_octets*."""
     size = UDP_OCTETS_MIN

@@ -6,7 +6,7 @@ from typing import Annotated, Final
 
 from msgspec import Meta, Struct
 
-from dns_node.transfers.notify_schedule import Copy, Notices, Secondary
+from dns_node.transfers.notify_schedule import NotifyScheduler, NotifyState, Secondary
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
@@ -53,9 +53,9 @@ class SecondaryState(Struct, frozen=True):
         return 0 if since_ms is None else max(0, now_ms - since_ms) // 1000
 
 
-def describe_states(notices: Notices, node: str) -> list[SecondaryState]:
+def describe_states(notices: NotifyScheduler, node: str) -> list[SecondaryState]:
     """Return the state of each server, those that are behind first."""
-    found: dict[Secondary, dict[WireName, Copy]] = {}
+    found: dict[Secondary, dict[WireName, NotifyState]] = {}
     for apex, copies in notices.zones.items():
         for server, copy in copies.items():
             found.setdefault(server, {})[apex] = copy
@@ -71,7 +71,7 @@ def describe_states(notices: Notices, node: str) -> list[SecondaryState]:
 
 
 def _describe(
-    name: str, server: Secondary, copies: dict[WireName, Copy], node: str
+    name: str, server: Secondary, copies: dict[WireName, NotifyState], node: str
 ) -> SecondaryState:
     behind = {apex: copy for apex, copy in copies.items() if copy.behind_since_s is not None}
     since_s = min((copy.behind_since_s or 0.0 for copy in behind.values()), default=None)

@@ -6,8 +6,8 @@ import re
 from dataclasses import dataclass
 from typing import Final
 
-from dns_node.diagnostics.utf8 import decode_saved
-from dns_node.wire.names import BadText, parse_name
+from dns_node.diagnostics.utf8 import decode_text_file
+from dns_node.wire.names import ParseError, parse_name
 from dns_node.wire.tsig import ALGORITHMS, TsigKey
 
 _KEY: Final = re.compile(
@@ -37,7 +37,7 @@ class TsigKeyText:
         try:
             secret = base64.b64decode(self.secret, validate=True)
             return TsigKey(parse_name(self.name), algorithm, secret)
-        except (BadText, binascii.Error) as error:
+        except (ParseError, binascii.Error) as error:
             raise BadKey(str(error)) from None
 
 
@@ -46,7 +46,7 @@ def read_key(path: str) -> TsigKey:
     if the file is unreadable or holds no valid key."""
     try:
         with open(path, "rb") as file:
-            match = _KEY.search(decode_saved(file.read(65_536)))
+            match = _KEY.search(decode_text_file(file.read(65_536)))
     except OSError as error:
         raise BadKey(f"{path} can't be read: {error.strerror}") from None
     if match is None:

@@ -515,7 +515,7 @@ class Answering:
             client = Client(address, port, transport)
             self._log_event(Event(now_s, client, local, query, reply, resolving_s=resolving_s))
 
-    def tell_pending(self, answers: "list[tuple[int, float, AnsweredQuery]]") -> None:
+    def log_resolved(self, answers: "list[tuple[int, float, AnsweredQuery]]") -> None:
         """Log queries that the native core answered after resolving them. Each item has the
         socket's descriptor, the seconds that the client waited, and the query with its reply."""
         for socket, waited_s, answer in answers:

@@ -9,8 +9,8 @@ from functools import partial
 from typing import Any
 
 from dns_node.system.pipe import make_pair
-from dns_node.system.process import end_text, start_helper
-from dns_node.system.restart_plan import RestartPlan
+from dns_node.system.process import exit_reason, start_helper
+from dns_node.system.restart_plan import RestartBackoff
 from dns_node.transports.control_channel import Channel
 
 _log = logging.getLogger("dns_node.processes")
@@ -76,7 +76,7 @@ class ChannelProcesses:
         self._reactor, self._module, self._purpose = reactor, module, purpose
         self._on_message = on_message
         self._running: dict[str, _ChannelProcess] = {}
-        self._plans: dict[str, RestartPlan] = {}
+        self._plans: dict[str, RestartBackoff] = {}
         self._next_s: dict[str, float] = {}
 
     def look(self, wanted: Mapping[str, ProcessStart]) -> None:
@@ -90,13 +90,13 @@ class ChannelProcesses:
                 delay_s = self._plans[name].on_death(self._reactor.seconds())
                 self._next_s[name] = self._reactor.seconds() + delay_s
                 what = f"{self._purpose} {name}"
-                _log.error("the process that %s ended: %s", what, end_text(status))
+                _log.error("the process that %s ended: %s", what, exit_reason(status))
         for name, start in wanted.items():
             if name not in self._running and self._reactor.seconds() >= self._next_s.get(name, 0.0):
                 self._begin(name, start)
 
     def _begin(self, name: str, start: ProcessStart) -> None:
-        plan = self._plans.setdefault(name, RestartPlan())
+        plan = self._plans.setdefault(name, RestartBackoff())
         plan.on_start(self._reactor.seconds())
         on_message = partial(self._take, name)
         try:

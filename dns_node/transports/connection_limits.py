@@ -45,7 +45,7 @@ class Connection(Protocol):
         """Whether a query on this connection is being answered."""
         ...
 
-    def give_way(self) -> None:
+    def evict_now(self) -> None:
         """Close and unregister this connection to make room for a new one."""
         ...
 
@@ -146,7 +146,7 @@ class ConnectionLimits(Generic[Held]):
             idlest, may_exceed = self._idlest_of_largest(place.netblock), not self._registered
         if idlest is not None:
             self._counters.add(_DISPLACED)
-            idlest.give_way()
+            idlest.evict_now()
         elif not may_exceed:
             self._counters.add(_REFUSED)
             return False

@@ -21,7 +21,7 @@ from dns_node.transports.doh import (
 from dns_node.transports.http.http2 import Http2
 from dns_node.transports.http.messages import Field, HttpResponse, refuse
 from dns_node.transports.http.server import Server, begin_server
-from dns_node.transports.plain_doh import Asked, PlainDoh
+from dns_node.transports.plain_doh import Asked, FastPathDoh
 from dns_node.transports.proxy_log import log_problem
 from dns_node.transports.tcp import PENDING_MAX, TcpConnection, TcpFactory
 from dns_node.transports.whole_queries import answer_all
@@ -60,8 +60,8 @@ class HttpsConnection(TcpConnection):
         self._buffer.clear()
         done = 0
         has_core = self.factory.answering.native is not None
-        if isinstance(http, PlainDoh) and has_core and self._may_answer and not self._alt_svc:
-            consumed, streams, queries = http.take_plain(octets)
+        if isinstance(http, FastPathDoh) and has_core and self._may_answer and not self._alt_svc:
+            consumed, streams, queries = http.read_fast_path(octets)
             if streams:
                 octets, done = octets[consumed:], len(streams)
                 self._answer_fast_path(http, streams, queries)
@@ -80,10 +80,10 @@ class HttpsConnection(TcpConnection):
         # The fast path treats the peer as the client, but a peer without TLS is always a proxy.
         has_fast_path = self.factory.answering.native is not None and not self._is_unencrypted
         if isinstance(http, Http2) and has_fast_path and (native := find_module()):
-            return PlainDoh(native)
+            return FastPathDoh(native)
         return http
 
-    def _answer_fast_path(self, http: PlainDoh, streams: list[int], queries: bytes) -> None:
+    def _answer_fast_path(self, http: FastPathDoh, streams: list[int], queries: bytes) -> None:
         """Answer the *queries* of the fast-path requests on *streams* with the native core.
         Requests that can't be answered this way fall back to the general HTTP/2 path."""
         answering = self.factory.answering
@@ -91,7 +91,7 @@ class HttpsConnection(TcpConnection):
         _, done, replies, end = answering.serve_stream(
             queries, self._client, self._local, len(streams)
         )
-        sent, sent_octets = http.respond_plainly(streams, replies)
+        sent, sent_octets = http.respond_fast_path(streams, replies)
         if sent < len(streams):
             asked = http.fall_back(streams, queries, sent)
             self._answer_asked(asked, self._client, (done - sent, replies[sent_octets:], end))

@@ -17,16 +17,16 @@ Asked = tuple[HttpRequest, bytes]
 """A request and the DNS message in it."""
 
 
-class PlainDoh(Http2[HttpRequest]):
-    """An HTTP/2 connection with the native fast path: `take_plain` reads requests,
-    `respond_plainly` answers them, and `fall_back` passes the rest to the general path. *native* is
-    the extension module."""
+class FastPathDoh(Http2[HttpRequest]):
+    """An HTTP/2 connection with the native fast path: `read_fast_path` reads requests,
+    `respond_fast_path` answers them, and `fall_back` passes the rest to the general path. *native*
+    is the extension module."""
 
     def __init__(self, native: Any, clock: Clock = time.time):
         super().__init__(HttpRequest, clock=clock)
         self._read, self._compose = native.read_doh_requests, native.compose_doh_responses
 
-    def take_plain(self, octets: bytes) -> tuple[int, list[int], bytes]:
+    def read_fast_path(self, octets: bytes) -> tuple[int, list[int], bytes]:
         """Parse the fast-path requests, if any, at the start of *octets*; the caller passes the
         rest to `receive`. Return the number of octets consumed, the stream IDs, and the
         length-prefixed queries."""
@@ -51,7 +51,7 @@ class PlainDoh(Http2[HttpRequest]):
             self._freed_octets += bodies_octets
         return consumed, streams, queries
 
-    def respond_plainly(self, streams: list[int], replies: bytes) -> tuple[int, int]:
+    def respond_fast_path(self, streams: list[int], replies: bytes) -> tuple[int, int]:
         """Send as many of the length-prefixed *replies* as the client's flow control allows. Return
         the number sent, and the number of octets of *replies* consumed."""
         date = format_date(int(self._clock()))

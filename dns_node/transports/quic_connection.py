@@ -139,7 +139,7 @@ class QuicConnection(ABC):
         except Exception as error:
             self._fail(error)
 
-    def give_way(self) -> None:
+    def evict_now(self) -> None:
         """Close immediately, because the connection is evicted or the worker exits."""
         try:
             self._close_now()

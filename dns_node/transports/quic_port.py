@@ -75,7 +75,7 @@ class Connection(Protocol):
         """Close gracefully."""
         ...
 
-    def give_way(self) -> None:
+    def evict_now(self) -> None:
         """Close now."""
         ...
 
@@ -138,7 +138,7 @@ class QuicPort:
         closed, so that they don't wait for a timeout. The socket itself is closed when the process
         exits."""
         for connection in set(self.routes.values()):
-            connection.give_way()
+            connection.evict_now()
 
     def doRead(self) -> None:  # noqa: N802
         """Called when datagrams wait."""

@@ -159,7 +159,7 @@ class TcpConnection(Protocol):
         """Whether a query is being answered and the client is reading its replies."""
         return not self._is_paused and (self._pending > 0 or self._next_batch is not None)
 
-    def give_way(self) -> None:
+    def evict_now(self) -> None:
         """Close this connection to make room for a new one."""
         self.factory.connections.forget(self)
         if has_unsent(self.transport):

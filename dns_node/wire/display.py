@@ -9,7 +9,7 @@ import unicodedata
 from functools import lru_cache
 from typing import Final
 
-from dns_node.wire.names import BadText, name_text, spell_name
+from dns_node.wire.names import ParseError, name_text, spell_name
 from dns_node.wire.plain_record import ADDRESSES
 from dns_node.wire.rdata import rdata_text, spell_master_rdata
 
@@ -41,7 +41,7 @@ def display_name(name: bytes) -> str:
     try:
         # Escapes have another meaning in Unicode text; without any, the labels were checked.
         return text if "\\" not in text or spell_name(text) == name else plain
-    except BadText:
+    except ParseError:
         return plain
 
 
@@ -51,7 +51,7 @@ def _u_label(a_label: str) -> str:
     try:
         text = a_label.removeprefix("xn--").encode().decode("punycode")
         is_valid = name_text(spell_name(text)) == f"{a_label}."
-    except (UnicodeError, BadText):
+    except (UnicodeError, ParseError):
         return a_label
     return text if is_valid and text.isprintable() and not _is_misleading(text) else a_label
 
@@ -72,7 +72,7 @@ def display_rdata(rrtype: int, rdata: bytes) -> str:
     try:
         if text == plain or spell_master_rdata(rrtype, text, signatures=True) == rdata:
             return text
-    except BadText:
+    except ParseError:
         pass
     return plain
 

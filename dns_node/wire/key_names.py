@@ -7,7 +7,7 @@ command, a token or ``dig -y``.
 
 from typing import Final
 
-from dns_node.wire.names import BadText, labels, parse_name
+from dns_node.wire.names import ParseError, labels, parse_name
 from dns_node.wire.rrset import WireName
 
 _PLAIN: Final = frozenset(b"abcdefghijklmnopqrstuvwxyz0123456789-_*/")
@@ -19,12 +19,12 @@ def key_text(name: WireName) -> str:
     return ".".join("".join(_TEXTS[octet] for octet in label) for label in labels(name)) or "."
 
 
-def spell_key(text: str) -> str:
+def canonical_key_name(text: str) -> str:
     """Return the canonical text of the key name *text*.  If *text* is not a valid domain name,
     return it in lower case."""
     try:
         return key_text(parse_name(text))
-    except BadText:
+    except ParseError:
         return text.lower()
 
 
@@ -32,5 +32,5 @@ def is_key_text(text: str) -> bool:
     """Return whether *text* is a key name in canonical text form."""
     try:
         return key_text(parse_name(text)) == text
-    except BadText:
+    except ParseError:
         return False

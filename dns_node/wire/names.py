@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator
 
 import msgspec
 
-from dns_node.diagnostics.utf8 import describe_octet
+from dns_node.diagnostics.utf8 import describe_invalid_utf8
 from dns_node.wire.rrset import WireName
 
 ROOT: WireName = b"\0"
@@ -29,11 +29,11 @@ _DOT = ord(".")
 _NAME_PLAIN = bytes((*_LABEL_PLAIN, _DOT))
 
 
-class BadText(ValueError):
+class ParseError(ValueError):
     """Invalid text for a name, type, TTL or record; ``str(error)`` is the reason, one line."""
 
 
-class BadName(BadText):
+class NameParseError(ParseError):
     """Invalid text for a domain name."""
 
 
@@ -46,9 +46,9 @@ def spell_name(text: str, origin: bytes | None = None) -> bytes:
     """Return the wire form of *text*, preserving case.
 
     A name without a final dot is relative to *origin*, or absolute if that is None.  ``@`` means
-    the origin, either alone or as the last label.  Raises BadName if a label is empty or over 63
-    octets, the name is over 255 octets (RFC 1035 section 2.3.4), or non-ASCII text is not a valid
-    IDN.
+    the origin, either alone or as the last label.  Raises NameParseError if a label is empty or
+    over 63 octets, the name is over 255 octets (RFC 1035 section 2.3.4), or non-ASCII text is not a
+    valid IDN.
     """
     if _PLAIN.fullmatch(text):
         absolute = text[-1] == "."
@@ -59,12 +59,14 @@ def spell_name(text: str, origin: bytes | None = None) -> bytes:
         wire += ROOT if absolute or origin is None else origin
     elif text == "@" or (text.endswith(".@") and not text.endswith("\\.@")):
         if origin is None:
-            raise BadName("@ stands for the origin, and there is none here; write the whole name")
+            raise NameParseError(
+                "@ stands for the origin, and there is none here; write the whole name"
+            )
         return spell_name(text[:-2], origin) if text[:-2] else origin
     else:
         wire = _parse_with_dnspython(text, origin)
     if len(wire) > NAME_OCTETS_MAX:
-        raise BadName(
+        raise NameParseError(
             f"{_shown(text)} is too long: the name has {len(wire)} octets in wire form,"
             f" at most {NAME_OCTETS_MAX} are allowed"
         )
@@ -76,19 +78,19 @@ def _parse_with_dnspython(text: str, origin: bytes | None) -> bytes:
     import dns.name
 
     if not text:
-        raise BadName("the name is empty")
+        raise NameParseError("the name is empty")
     if text == ".":
         return ROOT
     if not _SPELLED.fullmatch(text):
-        raise BadName(
+        raise NameParseError(
             f'{_shown(text)} is not a domain name: escape spaces and ()"; with a backslash'
         )
-    if why := describe_octet(text):
-        raise BadName(f"{_shown(text)} is not a domain name: {why}")
+    if why := describe_invalid_utf8(text):
+        raise NameParseError(f"{_shown(text)} is not a domain name: {why}")
     try:
         name = dns.name.from_text(text, None, dns.name.IDNA_2008_Practical)
     except (dns.exception.DNSException, ValueError) as error:
-        raise BadName(f"{_shown(text)} {_describe_error(error)}") from None
+        raise NameParseError(f"{_shown(text)} {_describe_error(error)}") from None
     own = tuple(label for label in name.labels if label)
     wire = b"".join(_LENGTH_OCTETS[len(label)] + label for label in own)
     return wire + (ROOT if name.is_absolute() or origin is None else origin)
@@ -175,16 +177,20 @@ def labels(name: WireName) -> tuple[bytes, ...]:
 def from_labels(parts: Iterable[bytes]) -> WireName:
     """Return the name made of *parts* (leftmost first, no root label), letters lower case.
 
-    Raises BadName when a label is empty or over 63 octets or the name is over 255.
+    Raises NameParseError when a label is empty or over 63 octets or the name is over 255.
     """
     wire = bytearray()
     for part in parts:
         if not 1 <= len(part) <= LABEL_OCTETS_MAX:
-            raise BadName(f"a label has {len(part)} octets; 1 to {LABEL_OCTETS_MAX} are allowed")
+            raise NameParseError(
+                f"a label has {len(part)} octets; 1 to {LABEL_OCTETS_MAX} are allowed"
+            )
         wire += _LENGTH_OCTETS[len(part)] + part.translate(_LOWER)
     wire += ROOT
     if len(wire) > NAME_OCTETS_MAX:
-        raise BadName(f"the name has {len(wire)} octets; at most {NAME_OCTETS_MAX} are allowed")
+        raise NameParseError(
+            f"the name has {len(wire)} octets; at most {NAME_OCTETS_MAX} are allowed"
+        )
     return bytes(wire)
 
 

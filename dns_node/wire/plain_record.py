@@ -14,7 +14,7 @@ import dns.exception
 import dns.ipv4
 import dns.ipv6
 
-from dns_node.wire.names import BadName, spell_name
+from dns_node.wire.names import NameParseError, spell_name
 from dns_node.wire.rrtypes import AAAA, CNAME, MX, NS, PTR, TXT, A
 
 _LINE = re.compile(
@@ -68,7 +68,7 @@ def plain_rdata(rrtype: int, text: str, origin: bytes) -> bytes | None:
                 return None
             return int(preference).to_bytes(2) + spell_name(exchange.strip(), origin)
         return spell_name(text, origin) if _NAME.fullmatch(text) else None
-    except BadName:
+    except NameParseError:
         return None
 
 

@@ -21,8 +21,8 @@ import dns.rdatatype
 import dns.rdtypes.ANY.LOC
 import dns.tokenizer
 
-from dns_node.diagnostics.utf8 import describe_octet, escape_octets
-from dns_node.wire.names import ROOT, BadName, BadText, spell_name
+from dns_node.diagnostics.utf8 import describe_invalid_utf8, escape_octets
+from dns_node.wire.names import ROOT, NameParseError, ParseError, spell_name
 from dns_node.wire.own_types import REPLACED_BY_MX
 from dns_node.wire.pasted_text import is_quoted, straighten_quotes
 from dns_node.wire.plain_record import ADDRESSES, TYPED, plain_rdata
@@ -63,19 +63,19 @@ _EMPTY_REASONS = ("", "Text input is malformed.", "Text input ended unexpectedly
 _SELF_EXPLAINING = (A, AAAA, NS, CNAME, PTR, DNAME)
 
 
-class BadType(BadText):
+class TypeParseError(ParseError):
     """The text is not a record type, or the type can't be stored in a zone."""
 
 
-class BadRdata(BadText):
+class RdataParseError(ParseError):
     """The text or octets are not valid rdata for their type."""
 
 
 def parse_type(text: str) -> int:
     """Return the number of a type mnemonic or of ``TYPEnnn`` (RFC 3597 section 5).
 
-    Meta types such as ANY are accepted too.  Raises BadType, whose message suggests the closest
-    mnemonic.
+    Meta types such as ANY are accepted too.  Raises TypeParseError, whose message suggests the
+    closest mnemonic.
     """
     try:
         return _known_type(text.upper())
@@ -83,7 +83,7 @@ def parse_type(text: str) -> int:
         pass
     near = difflib.get_close_matches(text.upper(), dns.rdatatype.RdataType.__members__, n=1)
     hint = f"; did you mean {near[0]}?" if near else "; write unknown types like TYPE65534"
-    raise BadType(f'"{text[:40]}" is not a record type{hint}')
+    raise TypeParseError(f'"{text[:40]}" is not a record type{hint}')
 
 
 @lru_cache(maxsize=128)
@@ -104,12 +104,14 @@ def is_meta_type(rrtype: int) -> bool:
 
 
 def check_data_type(rrtype: int, *, signatures: bool = False) -> None:
-    """Raise BadType if a zone can't store *rrtype*. Meta types are always rejected, and RRSIG is
-    rejected unless *signatures* is true."""
+    """Raise TypeParseError if a zone can't store *rrtype*. Meta types are always rejected, and
+    RRSIG is rejected unless *signatures* is true."""
     if is_meta_type(rrtype):
-        raise BadType(f"{type_text(rrtype)} is a meta type and can't be stored in a zone")
+        raise TypeParseError(f"{type_text(rrtype)} is a meta type and can't be stored in a zone")
     if rrtype == RRSIG and not signatures:
-        raise BadType("RRSIG records come from signing or from a signed zone file, not by hand")
+        raise TypeParseError(
+            "RRSIG records come from signing or from a signed zone file, not by hand"
+        )
 
 
 def parse_rdata(rrtype: int, text: str, origin: WireName | None = None) -> bytes:
@@ -124,8 +126,8 @@ def spell_rdata(rrtype: int, text: str, origin: bytes | None = None) -> bytes:
     generic form of RFC 3597, and the forms of the legacy zone file format (``zfX.txt``):
     ``["mx.example.", 5]`` for MX, ``["mname", "rname"]`` for SOA (with `SOA_TIMERS`), and unquoted
     TXT text, which is read literally as one string.  Strings over 255 octets are split.  TXT
-    strings need not be valid UTF-8.  Raises BadType if a zone can't store the type, and BadRdata if
-    *text* is invalid.
+    strings need not be valid UTF-8.  Raises TypeParseError if a zone can't store the type, and
+    RdataParseError if *text* is invalid.
     """
     text = text.strip()
     is_plain = rrtype in ADDRESSES or (rrtype in TYPED and TYPED[rrtype].fullmatch(text))
@@ -133,7 +135,7 @@ def spell_rdata(rrtype: int, text: str, origin: bytes | None = None) -> bytes:
         return plain
     check_data_type(rrtype)
     if "\n" in text:  # The following lines would be left out silently.
-        raise BadRdata("record data must be on one line")
+        raise RdataParseError("record data must be on one line")
     if text.startswith("[") and rrtype in (MX, SOA):
         return _parse_list(rrtype, text, origin)
     if rrtype not in (TXT, SPF) or is_quoted(text):
@@ -142,8 +144,8 @@ def spell_rdata(rrtype: int, text: str, origin: bytes | None = None) -> bytes:
     if rrtype in (TXT, SPF) and text and not text.startswith("\\#"):
         strings = _read_strings(rrtype, text) if '"' in text else [_octets(text)]
         return _compose_strings(rrtype, text, strings)
-    if why := describe_octet(text):
-        raise BadRdata(f"{type_text(rrtype)} data: {why}")
+    if why := describe_invalid_utf8(text):
+        raise RdataParseError(f"{type_text(rrtype)} data: {why}")
     octets = spell_master_rdata(rrtype, text, origin)
     _check_mailbox(rrtype, text)
     return octets
@@ -162,12 +164,12 @@ def spell_master_rdata(
     """Parse rdata in master file syntax (RFC 1035 section 5.1) into wire form, preserving case.
 
     Names are relative to *origin* (None: the root).  RRSIG is allowed only if *signatures* is true.
-    Raises BadType if a zone can't store the type, and BadRdata if *text* is invalid.
+    Raises TypeParseError if a zone can't store the type, and RdataParseError if *text* is invalid.
     """
     check_data_type(rrtype, signatures=signatures)
     if rrtype in REPLACED_BY_MX and not text.lstrip().startswith("\\#"):
         what = f"{type_text(rrtype)} is obsolete; write MX 0 {text.strip()[:60]}"
-        raise BadRdata(f"{what} (RFC 1035 section 3.3.4)")
+        raise RdataParseError(f"{what} (RFC 1035 section 3.3.4)")
     base = dns.name.root if origin is None else dns.name.from_wire(origin, 0)[0]
     try:
         rdata = dns.rdata.from_text(
@@ -183,9 +185,11 @@ def spell_master_rdata(
         reason = str(error)
         if isinstance(error, dns.exception.UnexpectedEnd) and text.count('"') % 2:
             reason = "a quote is not closed"
-        raise BadRdata(_format_error(rrtype, text.strip(), reason)) from None
+        raise RdataParseError(_format_error(rrtype, text.strip(), reason)) from None
     if len(octets) > RDATA_OCTETS_MAX:
-        raise BadRdata(f"{type_text(rrtype)} data of {len(octets)} octets; the limit is 65535")
+        raise RdataParseError(
+            f"{type_text(rrtype)} data of {len(octets)} octets; the limit is 65535"
+        )
     return octets
 
 
@@ -195,7 +199,8 @@ def canonical(rdata: dns.rdata.Rdata) -> bytes:
 
 
 def canonical_rdata(rrtype: int, octets: bytes) -> bytes:
-    """Return uncompressed wire rdata in canonical form; raises BadRdata when it is malformed."""
+    """Return uncompressed wire rdata in canonical form; raises RdataParseError when it is
+    malformed."""
     if len(octets) == _ADDRESS_OCTETS.get(rrtype):
         return octets
     check_data_type(rrtype, signatures=True)
@@ -213,7 +218,7 @@ def rdata_text(rrtype: int, rdata: bytes) -> str:
         text = _from_wire(rrtype, rdata).to_text(relativize=False)
         if rrtype in _PLAIN_TEXT or spell_master_rdata(rrtype, text, signatures=True) == rdata:
             return text
-    except (BadText, dns.exception.DNSException, ValueError):
+    except (ParseError, dns.exception.DNSException, ValueError):
         pass
     return _generic_text(rdata)
 
@@ -248,7 +253,7 @@ def _from_wire(rrtype: int, octets: bytes) -> dns.rdata.Rdata:
         reason = "embedded names must not be compressed"
     except (dns.exception.DNSException, ValueError) as error:
         reason = str(error)
-    raise BadRdata(f"{len(octets)} octets are not valid {type_text(rrtype)} data: {reason}")
+    raise RdataParseError(f"{len(octets)} octets are not valid {type_text(rrtype)} data: {reason}")
 
 
 def _parse_list(rrtype: int, text: str, origin: WireName | None) -> bytes:
@@ -270,12 +275,12 @@ def _parse_list(rrtype: int, text: str, origin: WireName | None) -> bytes:
         _check_mailbox(rrtype, f"{mname} {rname}")
         numbers = b"".join(n.to_bytes(4) for n in timers)
         return spell_name(mname, origin) + spell_name(rname, origin) + numbers
-    except BadText as error:
-        raise BadRdata(f"{type_text(rrtype)}: {error}") from None
+    except ParseError as error:
+        raise RdataParseError(f"{type_text(rrtype)}: {error}") from None
     except (ValueError, TypeError, RecursionError) as error:
         form = '["mx.example.", 10]' if rrtype == MX else '["ns.example.", "admin.example."]'
         reason = "" if isinstance(error, (json.JSONDecodeError, TypeError)) else f" ({error})"
-        raise BadRdata(
+        raise RdataParseError(
             f"{type_text(rrtype)} as a list looks like {form}, not {text[:60]}{reason}"
         ) from None
 
@@ -296,13 +301,13 @@ def _format_error(rrtype: int, text: str, reason: str) -> str:
 
 def replace_at_sign(rrtype: int, text: str, origin: WireName | None) -> str:
     """Remove a trailing ``.@`` from the names in the rdata *text*, making them relative to
-    *origin*.  Raises BadRdata if the text has such a name and *origin* is None."""
+    *origin*.  Raises RdataParseError if the text has such a name and *origin* is None."""
     layout = TYPES[rrtype].layout if rrtype in TYPES else None
     if layout is None or not layout.names or not _AT_END.search(text):
         return text
     if origin is None:
         what = "@ stands for the origin, and there is none here; write the whole name"
-        raise BadRdata(f"{type_text(rrtype)}: {what}")
+        raise RdataParseError(f"{type_text(rrtype)}: {what}")
     return _AT_END.sub("", text)
 
 
@@ -315,7 +320,7 @@ def has_at_sign(soa_text: str) -> bool:
 def _check_mailbox(rrtype: int, text: str) -> None:
     if rrtype == SOA and has_at_sign(text):
         mailbox = text.split()[1]
-        raise BadRdata(f"SOA: write the mailbox with a dot: {mailbox.replace('@', '.', 1)}")
+        raise RdataParseError(f"SOA: write the mailbox with a dot: {mailbox.replace('@', '.', 1)}")
 
 
 def _read_strings(rrtype: int, text: str) -> list[bytes]:
@@ -324,7 +329,7 @@ def _read_strings(rrtype: int, text: str) -> list[bytes]:
         return [token.unescape_to_bytes().value for token in tokenizer.get_remaining()]
     except (dns.exception.DNSException, ValueError) as error:
         quotes = "a quote is not closed" if text.count('"') % 2 else str(error)
-        raise BadRdata(_format_error(rrtype, text, quotes)) from None
+        raise RdataParseError(_format_error(rrtype, text, quotes)) from None
 
 
 def _octets(text: str) -> bytes:
@@ -332,24 +337,26 @@ def _octets(text: str) -> bytes:
     try:
         return text.encode("utf-8", "surrogateescape")
     except UnicodeEncodeError:
-        raise BadRdata("TXT: the text contains an unpaired surrogate") from None
+        raise RdataParseError("TXT: the text contains an unpaired surrogate") from None
 
 
 def _compose_strings(rrtype: int, text: str, strings: list[bytes]) -> bytes:
     if not strings:
-        raise BadRdata(_format_error(rrtype, text, "no string"))
+        raise RdataParseError(_format_error(rrtype, text, "no string"))
     octets = b""
     for string in strings:
         for at in range(0, len(string) or 1, STRING_OCTETS_MAX):
             part = string[at : at + STRING_OCTETS_MAX]
             octets += bytes((len(part),)) + part
     if len(octets) > RDATA_OCTETS_MAX:
-        raise BadRdata(f"{type_text(rrtype)} data of {len(octets)} octets; the limit is 65535")
+        raise RdataParseError(
+            f"{type_text(rrtype)} data of {len(octets)} octets; the limit is 65535"
+        )
     return octets
 
 
 __all__ = [
-    "ROOT", "BadName", "BadRdata", "BadText", "BadType", "SOA_TIMERS",
+    "ROOT", "NameParseError", "RdataParseError", "ParseError", "TypeParseError", "SOA_TIMERS",
     "canonical", "canonical_rdata", "check_data_type", "covered_type", "is_meta_type",
     "make_rrset", "parse_master_rdata", "parse_rdata", "parse_type", "rdata_text", "type_text",
 ]  # fmt: skip

@@ -92,7 +92,7 @@ def part_of(rrset: RRset, rdatas: tuple[bytes, ...]) -> RRset:
     return spell_like(RRset(rrset.rrtype, rrset.ttl_s, rdatas), rrset)
 
 
-def written_otherwise(rrset: RRset, other: RRset | None) -> RRset:
+def differing_records(rrset: RRset, other: RRset | None) -> RRset:
     """Return the records of *rrset* that are missing from *other* or differ there in letter
     case."""
     if other is None or other.spelled_owner != rrset.spelled_owner:
@@ -102,7 +102,7 @@ def written_otherwise(rrset: RRset, other: RRset | None) -> RRset:
     return part_of(rrset, tuple(rdata for rdata, written in pairs if written not in kept))
 
 
-def alias_by_dname(dname: RRset, target: WireName) -> RRset:
+def synthesize_cname(dname: RRset, target: WireName) -> RRset:
     """Return the CNAME to *target* synthesized from *dname*, with the DNAME's TTL and letter
     case."""
     spelled = tuple(target[: -len(each)] + each for each in dname.spelled_rdatas[:1])

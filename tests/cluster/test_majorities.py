@@ -5,11 +5,11 @@ from twisted.internet.defer import ensureDeferred
 from twisted.internet.task import Clock
 
 from dns_node.cluster.members.membership import check_removal, may_form
-from dns_node.cluster.replication.guard import Facts, Guard
+from dns_node.cluster.replication.guard import Guard, RaftState
 from dns_node.cluster.replication.log_compaction import Progress, find_visible
 from dns_node.cluster.replication.raft import ELECTION_MAX_S, RaftCore
 from dns_node.cluster.replication.raft_messages import Ack
-from dns_node.cluster.replication.reach import Reach
+from dns_node.cluster.replication.reach import Reachability
 from dns_node.cluster.replication.read_index import ReadIndex
 from dns_node.cluster.replication.status import ReplicaStatus
 from dns_node.features.members.health_rules import ClusterState
@@ -58,7 +58,7 @@ def test_a_voter_stands_for_election_if_it_reaches_a_majority(tmp_path, others, 
 
 def test_a_leader_has_contact_while_it_hears_a_majority(others, is_majority):
     guard, peers = Guard(1.0), frozenset(VOTERS) - {"0"}
-    facts = Facts(100.0, 5, 3, 3, True, True, peers, peers)
+    facts = RaftState(100.0, 5, 3, 3, True, True, peers, peers)
     for node in others:
         guard.receive(node, facts.term, Ack(6, reset=False, success=True), facts, LOG)
     assert guard.has_quorum_contact(facts, 1.0) == is_majority
@@ -88,7 +88,7 @@ class Leader:
     def find_voters(self):
         return set(VOTERS)
 
-    def takes_calls(self, node):
+    def supports_calls(self, node):
         return True
 
     def send(self, node, kind, body):
@@ -106,7 +106,7 @@ def test_a_read_waits_until_a_majority_confirms_the_leader(others, is_majority):
 
 def test_a_node_without_a_majority_is_cut_off(others, is_majority):
     missing = tuple(node for node in VOTERS if node not in f"0{others}")
-    assert Reach("0", missing, len(VOTERS)).is_cut_off(None) != is_majority
+    assert Reachability("0", missing, len(VOTERS)).is_cut_off(None) != is_majority
 
 
 def test_the_status_names_a_leader_only_while_it_reaches_a_majority(others, is_majority):

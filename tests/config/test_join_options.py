@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from dns_node.cluster.members.edge_names import is_made_up
+from dns_node.cluster.members.edge_names import is_generated_edge_name
 from dns_node.cluster.members.identity import open_identity
 from dns_node.cluster.members.join_options import find_join, for_ctl, with_name, with_token
 from dns_node.config.launch import Arguments, data_dir_of, prepare
@@ -30,7 +30,7 @@ def test_one_variable_names_the_cluster_and_the_token(monkeypatch, tmp_path, is_
 
 def test_a_node_without_an_id_is_an_edge_that_keeps_its_name(arguments, monkeypatch):
     launch = prepare(with_name(arguments))
-    assert launch.node.role == "edge" and is_made_up(launch.node.id)
+    assert launch.node.role == "edge" and is_generated_edge_name(launch.node.id)
     assert str(launch.node.query_loc[0]) == "0.0.0.0:53"
     other = prepare(with_name(arguments)).node
     assert other.id != launch.node.id and other.data_dir == launch.node.data_dir
@@ -46,7 +46,7 @@ def test_a_node_without_an_id_is_an_edge_that_keeps_its_name(arguments, monkeypa
 def test_the_name_of_an_edge_may_say_where_it_is(arguments, monkeypatch):
     monkeypatch.setenv("DNS_NODE_SITE", "paris")
     name = with_name(arguments).node_id
-    assert name.startswith("edge-paris-") and is_made_up(name)
+    assert name.startswith("edge-paris-") and is_generated_edge_name(name)
     monkeypatch.setenv("DNS_NODE_SITE", "Paris, France")
     with pytest.raises(InputError, match="DNS_NODE_SITE"):
         with_name(arguments)

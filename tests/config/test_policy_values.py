@@ -9,7 +9,7 @@ from dns_node.config.ineffective import find_unmet_dependencies
 from dns_node.config.recursion import RecursionSection
 from dns_node.config.recursion_policy import policy_shape
 from dns_node.config.shared_settings import LIVE
-from dns_node.config.typed_values import Reading
+from dns_node.config.typed_values import ParseContext
 from dns_node.resolver.service.policy_settings import make_policy
 from tests.resolver.policy.outcomes import positive
 from tests.resolver.policy.policy_zones import play, shown, zone_of
@@ -17,7 +17,7 @@ from tests.resolver.policy.policy_zones import play, shown, zone_of
 
 def read(**keys):
     """Return the section with these *keys*, and the reading with its problems and warnings."""
-    reading = Reading("/")
+    reading = ParseContext("/")
     return policy_shape().read(keys, "", reading), reading
 
 
@@ -51,7 +51,7 @@ def test_an_allowed_name_that_is_accepted_lifts_the_block(written, asked):
     ],
 )  # fmt: skip
 def test_a_rule_of_another_filter_is_reported_with_its_plain_name(written):
-    in_view = Reading("/")
+    in_view = ParseContext("/")
     view = {"name": "kids", "networks": ["192.0.2.1"], "allowed_names": [written]}
     LIVE["views"].shape.read([view], "views", in_view)
     for reading in (read(allowed_names=[written])[1], in_view):

@@ -10,16 +10,16 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.config.secret_input import WantedSecret, find_secret, parse_secret, read_secret
+from dns_node.config.secret_input import SecretSpec, find_secret, parse_secret, read_secret
 from dns_node.diagnostics.errors import InputError
 
-WANTED = WantedSecret("join token", "--token-file", "DNS_NODE_TOKEN")
+WANTED = SecretSpec("join token", "--token-file", "DNS_NODE_TOKEN")
 ROOT = Path(__file__).resolve().parents[2]
 
 READ = """
 import sys
-from dns_node.config.secret_input import WantedSecret, read_secret
-wanted = WantedSecret("join token", "--token-file", "DNS_NODE_TOKEN")
+from dns_node.config.secret_input import SecretSpec, read_secret
+wanted = SecretSpec("join token", "--token-file", "DNS_NODE_TOKEN")
 file = sys.argv[1] if len(sys.argv) > 1 else None
 secret = read_secret(wanted, file, is_new=True)
 print("read", ascii(secret), ascii("" if sys.stdin.isatty() else sys.stdin.readline()))

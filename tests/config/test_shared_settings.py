@@ -9,13 +9,13 @@ from dns_node.config.load import parse_settings
 from dns_node.config.shared_settings import (
     FILE_NAME,
     LIVE,
-    compose_copy,
+    compose_cached_settings,
     find_unreadable,
     in_force,
     is_in_file,
-    read_copy,
+    read_cached_settings,
 )
-from dns_node.config.typed_values import UNREADABLE, Reading
+from dns_node.config.typed_values import UNREADABLE, ParseContext
 
 NODES = {"0": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}}
 JSON = st.recursive(
@@ -53,7 +53,7 @@ def test_no_value_stops_a_node(shared):
     found = in_force(settings(), shared)
     for name, text in shared.items():
         try:
-            value = LIVE[name].shape.read(json.loads(text), name, Reading("/"))
+            value = LIVE[name].shape.read(json.loads(text), name, ParseContext("/"))
         except ValueError:
             continue
         here = found
@@ -65,8 +65,8 @@ def test_no_value_stops_a_node(shared):
 
 def test_a_value_that_can_not_be_used_leaves_the_others_in_force_and_is_named(tmp_path):
     stored = {"zone_templates": '{"\\udcff":["{zone} TXT x"],"a":[]}', "default_ttl_s": "60"}
-    (tmp_path / FILE_NAME).write_bytes(compose_copy(stored))
-    for shared in (stored, read_copy(str(tmp_path))):
+    (tmp_path / FILE_NAME).write_bytes(compose_cached_settings(stored))
+    for shared in (stored, read_cached_settings(str(tmp_path))):
         found = in_force(settings(), shared)
         assert (found.default_ttl_s, found.zone_templates) == (60, {"a": ()})
         assert [*find_unreadable(settings(), shared)] == ["zone_templates"]

@@ -7,7 +7,7 @@ from dns_node.config.ineffective import find_ineffective
 from dns_node.config.load import parse_settings
 from dns_node.config.new_zone_names import parse_mailbox
 from dns_node.config.shared_settings import LIVE
-from dns_node.config.typed_values import UNREADABLE, Reading
+from dns_node.config.typed_values import UNREADABLE, ParseContext
 from dns_node.integrations.backends.store_source import is_selected
 from dns_node.wire.names import labels
 
@@ -103,7 +103,7 @@ WORKING = [
 
 
 def read(key, value):
-    reading = Reading("/")
+    reading = ParseContext("/")
     return SHAPES[key].read(value, key, reading), reading
 
 

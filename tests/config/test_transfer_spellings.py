@@ -4,11 +4,11 @@ import pytest
 
 from dns_node.config.secondary_servers import parse_secondary
 from dns_node.config.shared_settings import ALL
-from dns_node.config.typed_values import Reading
+from dns_node.config.typed_values import ParseContext
 
 
 def objections(key, value):
-    reading = Reading("/")
+    reading = ParseContext("/")
     ALL[f"transfers.{key}"].shape.read(value, key, reading)
     return reading.problems, reading.warnings
 

@@ -8,7 +8,7 @@ import pytest
 from dns_node.config.ineffective import find_ineffective
 from dns_node.config.load import parse_settings
 from dns_node.config.recursion import route_list
-from dns_node.config.typed_values import Reading
+from dns_node.config.typed_values import ParseContext
 from dns_node.config.upstream import Upstream, upstream
 from tests.config.test_recursion import NODES, read, told
 
@@ -17,14 +17,14 @@ FORWARDING = {"mode": "forwarding"}
 
 def complaint(shape, value):
     """Return whether *value* keeps a node from starting, and the hint that it gets."""
-    reading = Reading("/")
+    reading = ParseContext("/")
     shape.read(value, "key", reading)
     [problem] = reading.problems or reading.warnings
     return bool(reading.problems), problem.hint
 
 
 def accepted(shape, value):
-    reading = Reading("/")
+    reading = ParseContext("/")
     found = shape.read(value, "key", reading)
     assert not reading.problems and not reading.warnings
     return found

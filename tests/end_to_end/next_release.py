@@ -25,7 +25,7 @@ EDITS = {
             "    key: str\n"
             "    to: str\n\n"
             f"    since = {NEXT_SCHEMA}\n\n"
-            "    def carry_out(self, draft: Draft) -> None:\n"
+            "    def execute(self, draft: Draft) -> None:\n"
             "        value = draft.snapshot.value(self.key)\n"
             "        if value is None:\n"
             '            draft.refuse(f"there is no key {self.key}")\n'

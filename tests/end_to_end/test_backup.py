@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from dns_node.cluster.members.membership_driver import LOOK_AROUND_S
+from dns_node.cluster.members.membership_driver import DISCOVERY_S
 from tests.end_to_end.cluster import ROOT, Cluster, environment
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.dns_client import NOT_YET
@@ -161,7 +161,7 @@ def test_emptied_nodes_that_start_first_found_no_cluster_beside_the_one_that_is_
         process.out.wait_for("Initializing raft")
     always(
         lambda: not any("Raft initialized" in line for p in started for line in p.out.since()),
-        LOOK_AROUND_S + 2,
+        DISCOVERY_S + 2,
         "they wait for the cluster",
     )
     cluster._spawn(0)

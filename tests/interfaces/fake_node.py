@@ -42,7 +42,7 @@ from dns_node.service.changes.host import Host
 from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.service.changes.validation import Validation
 from dns_node.service.features import Features
-from dns_node.service.jobs import NoteProgress, note_nothing
+from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.node import NodeApi
 from dns_node.service.status import NodeStatus, ReportedFields, WorkerStatus
 from dns_node.store.layout import STORE_SCHEMA
@@ -85,7 +85,7 @@ class FakeAccess:
             raise self.outage
 
     async def decide(self, node, actor, size_octets, decide, timeout_s):
-        decision = self._replica.machine.try_out(decide)
+        decision = self._replica.machine.run_and_roll_back(decide)
         return await self._replica.propose(decision) if isinstance(decision, Command) else decision
 
 
@@ -321,7 +321,7 @@ class FakeFiles:
 
     async def reload(
         self, path: str | None, options: Options = NO_OPTIONS, actor: Actor | None = None,
-        note_progress: NoteProgress = note_nothing,
+        note_progress: ProgressCallback = ignore_progress,
     ) -> LoadReport:  # fmt: skip
         """Return what the test said."""
         self.loaded.append((path, None))
@@ -329,7 +329,7 @@ class FakeFiles:
 
     async def load(
         self, path: str, mode: str | None, options: Options = NO_OPTIONS,
-        actor: Actor | None = None, note_progress: NoteProgress = note_nothing,
+        actor: Actor | None = None, note_progress: ProgressCallback = ignore_progress,
     ) -> LoadReport:  # fmt: skip
         """Return what the test said."""
         self.loaded.append((path, mode))

@@ -22,7 +22,7 @@ class HeldLog:
         return outcome
 
     def _apply(self, decide):
-        decision = self._replica.machine.try_out(decide)
+        decision = self._replica.machine.run_and_roll_back(decide)
         if not isinstance(decision, Command):
             return decision
         self.commands += 1

@@ -9,7 +9,7 @@ from dns_node.features.history.wording import TEXT_MAX
 from dns_node.interfaces.console.session import Session
 from dns_node.service.actions.replies import reply_to
 from dns_node.service.changes.answer import answer_to
-from dns_node.service.changes.consequences import NamesInherited, find_heirs
+from dns_node.service.changes.consequences import NamesInherited, find_inheriting_zones
 from tests.interfaces.fake_node import FakeNode, ask, dialog, made
 
 
@@ -87,7 +87,7 @@ def test_names_of_a_zone_that_goes_belong_to_the_zone_above_it(console: Session)
     apex = b"\x07example\x03com\0"
     done = Applied(9, True, ((b"\x04shop" + apex, -1), (apex, 7)))
     with console.talk.api.store.snapshot() as snapshot:
-        found = list(find_heirs(snapshot, done, is_resolving=True))
+        found = list(find_inheriting_zones(snapshot, done, is_resolving=True))
     assert found == [NamesInherited(((b"\x04shop" + apex, apex),))]
     said = reply_to(answer_to(done, tuple(found)), "DROP").lines
     assert said[0] == "names in shop.example.com. now belong to zone example.com."

@@ -11,7 +11,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.interfaces.console.session import Session
 from dns_node.service.actions.options import split_options
 from dns_node.service.changes.answer import Done
-from dns_node.service.changes.mass_removal import Loss, find_mass_removal
+from dns_node.service.changes.mass_removal import Loss, check_mass_removal
 from dns_node.service.changes.request import Edits, Options
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import ANY, TXT, A
@@ -106,7 +106,7 @@ def test_force_is_data_in_quotes_and_where_it_means_nothing(console: Session) ->
 def test_a_loss_is_judged_by_share_and_number(lost, records, percent):
     lost = min(lost, records)
     loss = Loss(records=((parse_name("example.com."), lost, records),))
-    problem = find_mass_removal(loss, percent)
+    problem = check_mass_removal(loss, percent)
     assert (problem is not None) == (lost >= 100 and lost / records > percent / 100)
     if problem is not None:
         shown = float(problem.what.partition("(")[2].partition(" %")[0])

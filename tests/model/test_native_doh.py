@@ -15,7 +15,7 @@ from dns_node.transports.framing import frame as with_length
 from dns_node.transports.framing import take_message
 from dns_node.transports.http.http2 import PREFACE, STREAMS_MAX, Http2
 from dns_node.transports.http.messages import HttpResponse
-from dns_node.transports.plain_doh import PlainDoh
+from dns_node.transports.plain_doh import FastPathDoh
 from tests.transports.http.test_http2 import ATTACKS, POST, frame
 
 pytestmark = pytest.mark.needs("native")
@@ -75,16 +75,20 @@ def clock():
 
 def compare(reads):
     """Give both the *reads*; return how many requests took the shortcut."""
-    server, definition, count = PlainDoh(find_module(), clock), Http2(HttpRequest, clock=clock), 0
+    server, definition, count = (
+        FastPathDoh(find_module(), clock),
+        Http2(HttpRequest, clock=clock),
+        0,
+    )
     for octets in [PREFACE + frame(4, 0, 0), *reads]:
-        consumed, streams, queries = server.take_plain(octets)
+        consumed, streams, queries = server.read_fast_path(octets)
         left = bytearray(queries)
         taken = [(stream, take_message(left)) for stream in streams]
         assert taken == receive(definition, octets[:consumed])
         if streams:
             replies = [*(reply_to(query) for _, query in taken), None]
             ready = b"".join(map(with_length, replies[: replies.index(None)]))
-            sent, sent_octets = server.respond_plainly(streams, ready)
+            sent, sent_octets = server.respond_fast_path(streams, ready)
             assert ready[:sent_octets] == b"".join(map(with_length, replies[:sent]))
             answer(server, server.fall_back(streams, queries, sent))
             count += sent

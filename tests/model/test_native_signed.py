@@ -77,7 +77,7 @@ class Signed:
             mixes_case=False, has_cookies=False,
         )  # fmt: skip
         self.world.play(self.resolver, Question(b"\4mail" + ZONE, A))
-        cut = self.resolver.shortcut_zone(b"\4mail" + ZONE, NOW_S)
+        cut = self.resolver.fast_path_zone(b"\4mail" + ZONE, NOW_S)
         assert cut is not None and cut.apex == ZONE
         self.keys = [(each.tag, each.rdata) for each in cut.keys]
 

@@ -16,7 +16,7 @@ from dns_node.dns.zone.master_file import read_master_file
 from dns_node.dns.zone.node_row import rows_digest
 from dns_node.dns.zone.nodes import PackedNodes
 from dns_node.dns.zone.packed_builder import PackedBuilder
-from dns_node.dns.zone.reading_limits import Allowance, FileLimits
+from dns_node.dns.zone.reading_limits import FileLimits, ReadBudget
 from dns_node.features.zone_files.import_plan import difference, find_difference
 from dns_node.native_module import CHOICE_VARIABLE, PYTHON, find_module
 from dns_node.wire.names import parse_name
@@ -87,7 +87,7 @@ def spoilt(text, spots):
 
 def read(text, records=None, *, origin=APEX, records_max=inf):
     """Return all that reading *text* comes to, and the contents."""
-    allowance = Allowance(FileLimits(records=records_max))
+    allowance = ReadBudget(FileLimits(records=records_max))
     try:
         found = read_master_file(
             "z", text, origin=origin, limits=LIMITS, allowance=allowance, records=records
@@ -126,7 +126,7 @@ def test_lines_behind_a_fault_are_not_handed_up():
         "e A 192.0.2\nf A 192.0.2.1\n"
     )
     builder = PackedBuilder(find_module().ZoneRecords())
-    handed_up = builder.lines(text, 0, Inherited(APEX), Allowance())
+    handed_up = builder.lines(text, 0, Inherited(APEX), ReadBudget())
     assert [number for number, _ in handed_up] == [4, 6, 9]
     assert len(builder.finish()) == 5
 

@@ -6,7 +6,7 @@ with a seed, which spreads more evenly.
 
 import struct
 
-from dns_node.dns.dnssec.nsec3 import hash_name, spell_hash
+from dns_node.dns.dnssec.nsec3 import encode_hash, hash_name
 from dns_node.wire.names import ancestors, is_subdomain
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import (
@@ -179,7 +179,7 @@ def add_chain(random, apex, rows, hashing=None):
     if random.randrange(4) == 0:
         names.add(wire([random.choice(ODD_LABELS)], random.choice(sorted(names))))
     labels = sorted(
-        spell_hash(hash_name(name, salt, iterations))
+        encode_hash(hash_name(name, salt, iterations))
         for name in sorted(names)
         if random.randrange(8)
     )

@@ -175,9 +175,9 @@ def test_a_resolution_that_is_given_up_forgets_its_asks_and_says_servfail():
 
 def test_a_reply_may_not_have_more_octets_than_the_budget_leaves():
     budget = Budget(Limits(octets_max=100), NOW_S)
-    budget.draw_octets(99)
+    budget.charge_octets(99)
     with pytest.raises(BudgetExceeded, match="received_kib"):
-        budget.draw_octets(2)
+        budget.charge_octets(2)
     assert budget.spent.octets == 99
 
 

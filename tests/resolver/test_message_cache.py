@@ -7,7 +7,7 @@ import pytest
 from dns_node.dns.answer.query import parse
 from dns_node.resolver.message_cache import (
     ENTRY_SIZE_OCTETS,
-    SPARED_MAX,
+    SECOND_CHANCES_MAX,
     MessageCache,
     MessageKey,
     Prefetch,
@@ -106,7 +106,7 @@ def test_it_never_holds_more_than_it_may_and_keeps_what_is_used():
         assert cache.put(key, reply_to(key), 60, 0.0)
         assert cache.size_octets <= cache.size_octets_max
         assert cache.find(used, 0.0)
-    assert 5 < len(cache) <= 10 < SPARED_MAX
+    assert 5 < len(cache) <= 10 < SECOND_CHANCES_MAX
 
 
 def test_flushing_by_name_subtree_and_all():

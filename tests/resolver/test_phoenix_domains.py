@@ -47,7 +47,7 @@ def test_no_cut_outlives_the_one_above_it(ttls_s, steps):
             if below is None or parent(apex) == ROOT:
                 continue
             assert above is not None and below.expires_s <= above.expires_s
-            native = resolver.shortcut_zone(parse_name(f"www.{name}"), world.now_s)
+            native = resolver.fast_path_zone(parse_name(f"www.{name}"), world.now_s)
             assert native is None or native.expires_s <= above.expires_s
             servers = resolver.cache.find(apex, 2, world.now_s)
             assert servers is None or world.now_s + servers.ttl_s < below.expires_s + 1

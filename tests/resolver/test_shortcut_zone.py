@@ -15,19 +15,19 @@ DS = (43, bytes.fromhex("4f660802") + bytes(32))
 def test_a_cut_whose_server_answered_may_be_asked_until_its_referral_is_over():
     world = small_world()
     resolver = world.resolver("192.0.2.1")
-    assert resolver.shortcut_zone(WWW, world.now_s) is None
+    assert resolver.fast_path_zone(WWW, world.now_s) is None
     world.play(resolver, question("www.example."))
-    cut = resolver.shortcut_zone(WWW, world.now_s)
+    cut = resolver.fast_path_zone(WWW, world.now_s)
     assert cut.apex == parse_name("example.")
     assert [each.server.address for each in cut.servers] == ["192.0.2.2"]
     assert 3590 < cut.expires_s - world.now_s <= 3600
-    resolver.note_shortcut(
+    resolver.note_fast_path(
         Server("192.0.2.2"), answered=5, failed=0, rtt_s=0.1, near_misses=0, now_s=world.now_s
     )
-    resolver.note_shortcut(
+    resolver.note_fast_path(
         Server("192.0.2.2"), answered=0, failed=1, rtt_s=0, near_misses=0, now_s=world.now_s
     )
-    assert resolver.shortcut_zone(WWW, world.now_s) is None
+    assert resolver.fast_path_zone(WWW, world.now_s) is None
 
 
 def test_a_cut_that_has_to_be_validated_may_not_be_asked():
@@ -35,7 +35,7 @@ def test_a_cut_that_has_to_be_validated_may_not_be_asked():
     anchors = ((parse_name("example."), *DS),)
     resolver = world.resolver("192.0.2.1", validates=True, trust_anchors=anchors)
     world.play(resolver, question("www.example."))
-    assert resolver.shortcut_zone(WWW, world.now_s) is None
+    assert resolver.fast_path_zone(WWW, world.now_s) is None
 
 
 def test_an_island_of_trust_below_a_cut_keeps_the_shortcut_away():
@@ -43,11 +43,11 @@ def test_an_island_of_trust_below_a_cut_keeps_the_shortcut_away():
     anchors = ((parse_name("c.example."), *DS),)
     resolver = world.resolver("192.0.2.1", validates=True, trust_anchors=anchors)
     world.play(resolver, question("www.example."))
-    assert resolver.shortcut_zone(WWW, world.now_s) is None
+    assert resolver.fast_path_zone(WWW, world.now_s) is None
     elsewhere = ((parse_name("c.test."), *DS),)
     resolver = world.resolver("192.0.2.1", validates=True, trust_anchors=elsewhere)
     world.play(resolver, question("www.example."))
-    assert resolver.shortcut_zone(WWW, world.now_s) is not None
+    assert resolver.fast_path_zone(WWW, world.now_s) is not None
 
 
 def test_a_forwarder_may_be_asked_as_such_and_one_over_tls_may_not():
@@ -56,7 +56,7 @@ def test_a_forwarder_may_be_asked_as_such_and_one_over_tls_may_not():
         route = Route(parse_name("example."), (Server("192.0.2.2"),), transport=transport)
         resolver = world.resolver("192.0.2.1", routes=(route,))
         world.play(resolver, question("www.example."))
-        cut = resolver.shortcut_zone(WWW, world.now_s)
+        cut = resolver.fast_path_zone(WWW, world.now_s)
         assert (cut is None) if transport is TLS else cut.is_forward
 
 
@@ -66,9 +66,9 @@ def test_a_server_that_ignores_a_type_is_left_to_the_definition_meanwhile():
     world.play(resolver, question("www.example."))
     server, https = resolver.name_servers.of(Server("192.0.2.2")), query_kind(65)
     for number in range(SILENT_MAX):
-        assert resolver.shortcut_zone(WWW, world.now_s) is not None
+        assert resolver.fast_path_zone(WWW, world.now_s) is not None
         server.note_failure(world.now_s + number, world.now_s + number, https)
         server.note_reply(0.01)
     assert server.ignores(https) and not server.is_paused(world.now_s)
-    assert resolver.shortcut_zone(WWW, world.now_s) is None
-    assert resolver.shortcut_zone(WWW, world.now_s + 60) is not None
+    assert resolver.fast_path_zone(WWW, world.now_s) is None
+    assert resolver.fast_path_zone(WWW, world.now_s + 60) is not None

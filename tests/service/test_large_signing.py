@@ -14,7 +14,7 @@ from dns_node.cluster.operations.zones import DropZone
 from dns_node.dns.dnssec.signing import pair_of
 from dns_node.features.dnssec import signed_by_us
 from dns_node.features.dnssec.commands import change_signing
-from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyWish
+from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyOptions
 from dns_node.service.access.rules import parse_rule
 from dns_node.service.changes import large_signing, large_zones, zone_signing
 from dns_node.service.changes.answer import Done, Refused
@@ -73,7 +73,7 @@ def publish(node, mode, options=FORCE):
 
 
 def order(node, what):
-    wish = KeyWish(given=(KEY,)) if what == "on" else ANY_KEYS
+    wish = KeyOptions(given=(KEY,)) if what == "on" else ANY_KEYS
     answer = asyncio.run(change_signing(node, ME, APEX, what, wish, FORCE))
     assert isinstance(answer, Done), answer
 

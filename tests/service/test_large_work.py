@@ -8,7 +8,7 @@ from twisted.internet.task import deferLater
 from twisted.trial.unittest import TestCase
 
 from dns_node.diagnostics.errors import StoreError
-from dns_node.service.changes.large_work import WAITING_MAX, LargeWork, Turns
+from dns_node.service.changes.large_work import WAITING_MAX, FairSemaphore, LargeWork
 
 
 class LargeWorkTest(TestCase):
@@ -18,7 +18,7 @@ class LargeWorkTest(TestCase):
 
     def test_whoever_has_much_work_delays_others_by_one_piece(self):
         async def story() -> None:
-            turns, done, gate = Turns(1), [], Deferred()
+            turns, done, gate = FairSemaphore(1), [], Deferred()
 
             async def work(actor: str) -> None:
                 async with turns.take(actor):

@@ -13,7 +13,7 @@ from twisted.trial.unittest import TestCase
 from dns_node.cluster.operations.members import PutMember
 from dns_node.config.nodes import ZoneFile
 from dns_node.config.shared_settings import in_force
-from dns_node.features.records.name_server_reminder import ZONES_PER_LOOK, NameServerWatch
+from dns_node.features.records.name_server_reminder import SCAN_ZONES_PER_STEP, NameServerWatch
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.interfaces.http.router import HttpRequest
 from dns_node.service.changes.host import Host, find_full_name
@@ -264,7 +264,7 @@ def reminder(node, watch=None):
 def test_zones_with_localhost_are_named_until_the_printed_cure_is_made(make_node):
     node = make_node()
     watch = NameServerWatch(node)
-    many = [f"ADD: a{n}.com NS ns.example.net" for n in range(ZONES_PER_LOOK)]
+    many = [f"ADD: a{n}.com NS ns.example.net" for n in range(SCAN_ZONES_PER_STEP)]
     say(node, "BEGIN", *many, "COMMIT")
     on_loopback(node, "ADD: www.example.com A 192.0.2.1")
     text = reminder(node, watch)

@@ -6,7 +6,7 @@ import pytest
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.interfaces.problems import problem_document
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.changes.answer import Refused, Way
+from dns_node.service.changes.answer import OverrideHint, Refused
 from dns_node.service.changes.leader_messages import Denied, encode, parse_decision
 
 RELEASED = {
@@ -26,7 +26,7 @@ def test_every_code_has_an_http_status(code: Code) -> None:
 
 @pytest.mark.parametrize("code", Code)
 def test_a_refusal_of_the_leader_arrives_whole(code: Code) -> None:
-    refused = Refused(code, (), (Way("force", "make it"),), rcode=8)
+    refused = Refused(code, (), (OverrideHint("force", "make it"),), rcode=8)
     assert parse_decision(encode(Denied.of(refused))).to_refused() == refused
 
 

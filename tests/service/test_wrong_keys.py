@@ -22,7 +22,7 @@ from dns_node.dns.dnssec.signing import (
 from dns_node.features.dnssec import wanted_keys
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.renewal import SignatureRenewer
-from dns_node.features.dnssec.wanted_keys import KeyWish, make_keys
+from dns_node.features.dnssec.wanted_keys import KeyOptions, make_keys
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import NO_OPTIONS, Edits
 from dns_node.service.changes.sealed_settings import seal_for_voters
@@ -55,7 +55,7 @@ def node(tmp_path, twins):
     made = FakeNode(tmp_path)
     made.store.keys = lambda: first_keyring()[1]
     assert isinstance(add(made, WWW), Done)
-    wish = KeyWish(given=twins[:1])
+    wish = KeyOptions(given=twins[:1])
     assert isinstance(asyncio.run(change_signing(made, ME, APEX, "on", wish, NO_OPTIONS)), Done)
     yield made
     made.close()
@@ -100,7 +100,7 @@ def test_signatures_are_told_apart_by_the_key_and_not_by_its_tag(twins):
     known = Signer(APEX, [old], now_s, lifetime).sign(WWW, RRSET, ())
     both = Signer(APEX, [new, old], now_s, lifetime).sign(WWW, RRSET, known)
     assert len(both) == 2 and known[0] in both
-    after = Signer(APEX, [new], now_s, lifetime, is_wary=True).sign(WWW, RRSET, known)
+    after = Signer(APEX, [new], now_s, lifetime, verifies_existing=True).sign(WWW, RRSET, known)
     assert after != known and after[0] in both
 
 

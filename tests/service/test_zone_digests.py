@@ -7,7 +7,7 @@ import pytest
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.dns.dnssec.records import has_type, name_end
-from dns_node.dns.zone.zone_digest import find_wrong_digest, parse_digests
+from dns_node.dns.zone.zone_digest import check_zone_digest, parse_digests
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.signed_by_us import plan_renewal
 from dns_node.features.dnssec.wanted_keys import ANY_KEYS
@@ -59,7 +59,7 @@ def check(node):
         rows = list(snapshot.walk(snapshot.zone(APEX).zone_id))
     apex = dict(rows)[APEX]
     assert len(parse_digests(apex)) == 1 and apex[ZONEMD].signatures
-    assert find_wrong_digest(APEX, apex, rows) == ""
+    assert check_zone_digest(APEX, apex, rows) == ""
     if NSEC in apex:
         rdata = apex[NSEC].rdatas[0]
         assert has_type(rdata[name_end(rdata, 0) :], ZONEMD)

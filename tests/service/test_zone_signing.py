@@ -16,7 +16,7 @@ from dns_node.dns.dnssec.signing import make_key
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.dnssec import commands as signing_orders
 from dns_node.features.dnssec.commands import change_signing
-from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyWish
+from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyOptions
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.preparation import is_quick
 from dns_node.service.changes.request import Edits, Options, Undo
@@ -220,7 +220,7 @@ def test_names_of_a_signed_zone_that_is_dropped_go_to_the_zone_above(node, is_si
 def test_a_key_that_is_given_replaces_the_one_of_before(node):
     order(node, "off")
     key = make_key(P256)
-    order(node, "on", KeyWish(given=(key,)))
+    order(node, "on", KeyOptions(given=(key,)))
     assert rdatas(node, APEX, DNSKEY) == (key.dnskey,)
 
 

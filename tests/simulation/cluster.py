@@ -39,7 +39,7 @@ class NodeReactor(Clock):
 class FakePeer:
     node: str
     fingerprint: str
-    takes_calls: bool = True
+    supports_calls: bool = True
 
 
 class Host:
@@ -52,7 +52,7 @@ class Host:
         self.replica: Replica | None = None
         self.machine: WatchedMachine | None = None
         self.executors: list[Executor] = []
-        self.takes_calls = True
+        self.supports_calls = True
         """False: it tells the others that it runs an older release."""
         self.lives = 0
         self.paused_until_s = self.down_until_s = 0.0
@@ -239,7 +239,7 @@ class Cluster:
     # The network
 
     def _peer(self, node: str) -> FakePeer:
-        return FakePeer(node, self.hosts[node].fingerprint, self.hosts[node].takes_calls)
+        return FakePeer(node, self.hosts[node].fingerprint, self.hosts[node].supports_calls)
 
     def _is_listening(self, node: str) -> bool:
         return self.hosts[node].replica is not None and not self.is_paused(node)

@@ -156,7 +156,7 @@ def test_a_new_leader_answers_no_read_before_it_knows_what_was_committed(new_clu
 def test_reads_see_every_change_beside_members_of_an_older_release(cluster, older):
     leader, late, other = lead(cluster)
     for node in [leader] if older == "leader" else [late, other]:
-        cluster.hosts[node].takes_calls = False
+        cluster.hosts[node].supports_calls = False
         cluster.replicas[node].access.receivers.clear()
         cluster.isolate(node)
     cluster.heal()
@@ -168,7 +168,7 @@ def test_reads_see_every_change_beside_members_of_an_older_release(cluster, olde
 
 def test_an_older_leader_gets_no_call(cluster):
     leader, follower, _ = lead(cluster)
-    cluster.hosts[leader].takes_calls = False
+    cluster.hosts[leader].supports_calls = False
     cluster.cut(leader, follower)
     cluster.heal()
     (found,) = finish(cluster, start(cluster.replicas[follower].access.calls.call("a", b"", 5)))

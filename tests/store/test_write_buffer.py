@@ -33,7 +33,7 @@ def test_a_buffer_is_the_table_with_all_writes_so_far(tmp_path_factory, script, 
     tables = Tables(tmp_path_factory.mktemp("store"), may_write=True)
     buffer, committed, rows = WriteBuffer(tables), {}, {}
     buffer.begin()
-    with patch.object(write_buffer, "ROOM_OCTETS", room_octets):
+    with patch.object(write_buffer, "CACHE_OCTETS_MAX", room_octets):
         for kind, key, value in script:
             if kind == "put":
                 buffer.put(key, value, tables.kv)

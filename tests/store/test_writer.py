@@ -8,7 +8,7 @@ import threading
 import pytest
 
 from dns_node.diagnostics.errors import StoreError
-from dns_node.dns.dnssec.nsec3 import LIST_BIT, Parameters, hash_name, list_name, spell_hash
+from dns_node.dns.dnssec.nsec3 import LIST_BIT, Parameters, encode_hash, hash_name, list_name
 from dns_node.dns.zone.snapshot import Tally, ZoneHeader
 from dns_node.store import lmdb_snapshot as lmdb_view
 from dns_node.store.reader import LmdbReader
@@ -236,7 +236,7 @@ def hashed_rows(count):
     """Return the NSEC3 records of *count* names of z.test, in random order, and their owners."""
     parameters = b"\1\0\0\0\0"
     owners = [
-        b"\x20" + spell_hash(hash_name(b"%d" % number, b"", 0)) + APEX for number in range(count)
+        b"\x20" + encode_hash(hash_name(b"%d" % number, b"", 0)) + APEX for number in range(count)
     ]
     return dict.fromkeys(owners, {NSEC3: RRset(NSEC3, 60, (parameters + b"\x14" + bytes(20),))})
 

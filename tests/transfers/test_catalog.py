@@ -6,9 +6,9 @@ from dns_node.dns.zone.owner import RELEASED, Secondary
 from dns_node.features.transfers.secondary_zone_list import plan
 from dns_node.transfers.catalog import (
     COO,
-    BrokenCatalog,
+    CatalogError,
     Member,
-    choose_lists,
+    assign_catalogs,
     member_owner,
     read_members,
 )
@@ -57,15 +57,15 @@ def test_the_members_are_the_ptr_records_two_labels_below_the_catalog():
     ],
 )
 def test_rfc9432_5_1_a_broken_catalog_is_not_used(nodes):
-    with pytest.raises(BrokenCatalog):
+    with pytest.raises(CatalogError):
         read_members(CATALOG, nodes)
 
 
 def test_a_zone_stays_with_the_catalog_that_has_it():
     catalogs = {CATALOG: members(A, B), OTHER: members(A, B, C)}
-    assert dict(choose_lists([], catalogs, {})) == {A: CATALOG, B: CATALOG, C: OTHER}
-    assert dict(choose_lists([B], catalogs, {A: OTHER})) == {A: OTHER, C: OTHER}
-    assert dict(choose_lists([], {CATALOG: members(A)}, {A: OTHER})) == {A: CATALOG}
+    assert dict(assign_catalogs([], catalogs, {})) == {A: CATALOG, B: CATALOG, C: OTHER}
+    assert dict(assign_catalogs([B], catalogs, {A: OTHER})) == {A: OTHER, C: OTHER}
+    assert dict(assign_catalogs([], {CATALOG: members(A)}, {A: OTHER})) == {A: CATALOG}
 
 
 def test_the_zones_of_a_catalog_go_with_their_entries_but_never_most_of_them():
@@ -150,7 +150,7 @@ def test_rfc9432_4_3_1_and_5_5_a_zone_moves_to_another_catalog(old, new, is_rese
 
 def test_a_zone_that_is_not_copied_yet_comes_from_the_catalog_that_it_was_handed_to():
     catalogs = {CATALOG: members(A, coo=OTHER), OTHER: members(A)}
-    assert dict(choose_lists([], catalogs, {})) == {A: OTHER}
+    assert dict(assign_catalogs([], catalogs, {})) == {A: OTHER}
 
 
 def test_rfc9432_5_2_a_clash_is_reported():

@@ -3,7 +3,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.transfers.notify_schedule import COALESCED_S, Notices, Secondary, TaskResult
+from dns_node.transfers.notify_schedule import COALESCED_S, NotifyScheduler, Secondary, TaskResult
 from dns_node.wire.names import parse_name
 
 NS2, NS3 = Secondary("192.0.2.2", 53), Secondary("192.0.2.3", 53, is_listed=False)
@@ -23,7 +23,7 @@ def play(notices, answer, until_s, now_s=1000.0, step_s=0.25):
 
 
 def test_a_server_that_follows_is_told_once_and_asked_once():
-    notices = Notices()
+    notices = NotifyScheduler()
     notices.want(NS2, APEX, 7, 1000)
     sent = play(notices, lambda task, _: TaskResult(7 if task.kind == "soa" else None), 5000)
     assert [kind for _, kind, _ in sent] == ["notify", "soa"]
@@ -31,7 +31,7 @@ def test_a_server_that_follows_is_told_once_and_asked_once():
 
 
 def test_many_changes_are_one_notice():
-    notices = Notices()
+    notices = NotifyScheduler()
     for serial in range(1, 100):
         notices.want(NS2, APEX, serial, 1000)
     (first,) = notices.take_due(1000, 10)
@@ -43,7 +43,7 @@ def test_many_changes_are_one_notice():
 
 
 def test_a_silent_server_is_told_again_ever_more_rarely_until_it_is_back():
-    notices = Notices()
+    notices = NotifyScheduler()
     notices.want(NS2, APEX, 7, 1000)
     times = [at for at, _, _ in play(notices, lambda *_: SILENCE, 20_000, step_s=1)]
     gaps = [later - at for at, later in zip(times, times[1:], strict=False)]
@@ -56,7 +56,7 @@ def test_a_silent_server_is_told_again_ever_more_rarely_until_it_is_back():
 
 
 def test_a_new_leader_tells_only_servers_that_are_behind():
-    notices = Notices()
+    notices = NotifyScheduler()
     notices.check(NS2, APEX, 7, 1000)
     notices.check(NS3, APEX, 7, 1000)
     sent = play(notices, lambda task, _: TaskResult(7 if task.server == NS2 else 6), 1010)
@@ -65,7 +65,7 @@ def test_a_new_leader_tells_only_servers_that_are_behind():
 
 
 def test_a_name_server_that_is_no_secondary_is_left_alone():
-    notices = Notices()
+    notices = NotifyScheduler()
     notices.want(NS3, APEX, 7, 1000)
     refusal = TaskResult(error="REFUSED", is_refused=True)
     assert len(play(notices, lambda *_: refusal, 20_000, step_s=5)) == 1
@@ -75,7 +75,7 @@ def test_a_name_server_that_is_no_secondary_is_left_alone():
 
 @given(st.lists(st.tuples(st.integers(0, 3), st.sampled_from(["want", "ok", "old", "silence"]))))
 def test_whatever_happens_a_server_gets_the_last_version_in_the_end(events):
-    notices, now_s, serial = Notices(), 1000.0, 1
+    notices, now_s, serial = NotifyScheduler(), 1000.0, 1
     notices.want(NS2, APEX, serial, now_s)
     for wait_s, event in events:
         now_s += wait_s

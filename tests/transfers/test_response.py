@@ -9,7 +9,7 @@ from dns_node.dns.zone.snapshot import Tally
 from dns_node.native_module import find_module
 from dns_node.store.writer import StoreWriter
 from dns_node.transfers.response import compose_whole_zone
-from dns_node.wire.names import BadName, from_labels, parse_name
+from dns_node.wire.names import NameParseError, from_labels, parse_name
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import MX, NS, SOA, A
 from dns_node.wire.spelling import fold_rdata, spelled_rrset
@@ -30,7 +30,7 @@ def below(name):
     for at in range(len(name)):
         try:
             return from_labels([*labels(name)[at:], b"example", b"com"])
-        except BadName:
+        except NameParseError:
             continue
     return APEX
 

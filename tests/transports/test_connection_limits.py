@@ -31,7 +31,7 @@ class Held:
         self.active_s = next(CLOCK)
         self.neighbours.move_to_end(self)
 
-    def give_way(self):
+    def evict_now(self):
         self.is_open = False
         self._limits.forget(self)
 

@@ -5,7 +5,7 @@ from hypothesis import strategies as st
 
 from dns_node.wire.names import (
     ROOT,
-    BadName,
+    NameParseError,
     ancestors,
     canonical_key,
     from_labels,
@@ -48,7 +48,7 @@ def test_a_name_reads_as_dnspython_reads_it(text):
 def test_any_text_is_a_name_or_a_one_line_error(text):
     try:
         name = parse_name(text)
-    except BadName as error:
+    except NameParseError as error:
         assert len(str(error).splitlines()) == 1 or "\n" in text or not text.isprintable()
     else:
         assert len(name) <= 255
@@ -126,10 +126,10 @@ def test_rfc5891_other_letters_become_a_labels(text, wire):
     ],
 )
 def test_a_bad_name_is_refused_with_the_reason(text, reason):
-    with pytest.raises(BadName, match=reason):
+    with pytest.raises(NameParseError, match=reason):
         parse_name(text)
 
 
 def test_a_relative_name_that_only_fits_without_its_origin_is_refused():
-    with pytest.raises(BadName, match="too long"):
+    with pytest.raises(NameParseError, match="too long"):
         parse_name(".".join(["a" * 60] * 4), EXAMPLE)

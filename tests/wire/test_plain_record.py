@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.wire.names import BadText
+from dns_node.wire.names import ParseError
 from dns_node.wire.rdata import spell_master_rdata, spell_rdata
 from dns_node.wire.rrtypes import AAAA, CNAME, MX, NS, PTR, TXT, A
 
@@ -33,7 +33,7 @@ def read(spell, *given):
     """Return what *spell* reads; None if it refuses."""
     try:
         return spell(*given)
-    except BadText:
+    except ParseError:
         return None
 
 

@@ -7,11 +7,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.wire.names import BadText, parse_name
+from dns_node.wire.names import ParseError, parse_name
 from dns_node.wire.rdata import (
     SOA_TIMERS,
-    BadRdata,
-    BadType,
+    RdataParseError,
+    TypeParseError,
     canonical_rdata,
     is_meta_type,
     make_rrset,
@@ -98,8 +98,8 @@ ADDRESS_TEXTS = st.one_of(
 def test_the_short_way_of_addresses_is_that_of_the_master_file(rrtype, text):
     try:
         rdata = parse_master_rdata(rrtype, text)
-    except BadText as error:
-        with pytest.raises(BadText, match=f"^{re.escape(str(error))}$"):
+    except ParseError as error:
+        with pytest.raises(ParseError, match=f"^{re.escape(str(error))}$"):
             parse_rdata(rrtype, text)
         return
     assert parse_rdata(rrtype, text) == rdata
@@ -114,7 +114,7 @@ def test_writing_never_fails_and_reads_back_what_is_well_formed(rrtype, octets):
         return
     try:
         rdata = canonical_rdata(rrtype, octets)
-    except BadRdata:
+    except RdataParseError:
         return
     assert parse_master_rdata(rrtype, rdata_text(rrtype, rdata), signatures=True) == rdata
     assert text
@@ -124,7 +124,7 @@ def test_writing_never_fails_and_reads_back_what_is_well_formed(rrtype, octets):
 def test_any_text_is_data_or_a_one_line_error(rrtype, text):
     try:
         rdata = parse_rdata(int(rrtype), text, ORIGIN)
-    except BadText as error:
+    except ParseError as error:
         assert str(error)
     else:
         assert canonical_rdata(int(rrtype), rdata) == rdata
@@ -159,9 +159,9 @@ def test_text_stays_text(text):
 
 
 def test_an_at_sign_behind_a_name_needs_an_origin():
-    with pytest.raises(BadRdata, match="@ stands for the origin"):
+    with pytest.raises(RdataParseError, match="@ stands for the origin"):
         parse_rdata(5, "www.@")
-    with pytest.raises(BadText, match="@ stands for the origin"):
+    with pytest.raises(ParseError, match="@ stands for the origin"):
         parse_name("_sip._tls.@")
     assert parse_name("_sip._tls.@", ORIGIN) == parse_name("_sip._tls.example.com")
 
@@ -227,21 +227,21 @@ def test_a_master_file_parts_words_without_quotes_into_strings():
     ],
 )
 def test_bad_data_are_refused_with_an_example_of_the_right_form(kind, text, message):
-    with pytest.raises(BadRdata) as refusal:
+    with pytest.raises(RdataParseError) as refusal:
         parse_rdata(parse_type(kind), text)
     assert message in str(refusal.value)
 
 
 @pytest.mark.parametrize("kind", ["ANY", "AXFR", "OPT", "TSIG", "TYPE0", "NXNAME", "RRSIG"])
 def test_types_of_messages_and_signatures_are_no_data_by_hand(kind):
-    with pytest.raises(BadType):
+    with pytest.raises(TypeParseError):
         parse_rdata(parse_type(kind), "\\# 0")
 
 
 def test_an_unknown_type_is_refused_with_the_nearest_one():
-    with pytest.raises(BadType, match="did you mean CNAME"):
+    with pytest.raises(TypeParseError, match="did you mean CNAME"):
         parse_type("CNAM")
-    with pytest.raises(BadType, match="TYPE65534"):
+    with pytest.raises(TypeParseError, match="TYPE65534"):
         parse_type("TYPE99999")
 
 
@@ -252,7 +252,7 @@ def test_types_read_back_and_case_does_not_matter():
 
 
 def test_names_inside_may_not_be_compressed():
-    with pytest.raises(BadRdata):
+    with pytest.raises(RdataParseError):
         canonical_rdata(15, b"\x00\x05\xc0\x00")
 
 

@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from dns_node.dns.dnssec.signing import compose_types
-from dns_node.wire.names import BadText
+from dns_node.wire.names import ParseError
 from dns_node.wire.rdata import rdata_text, spell_master_rdata
 from dns_node.wire.rrtypes import NSEC, NSEC3, RRSIG
 from tests.work import count_calls
@@ -41,7 +41,7 @@ def text_of_dnspython(rrtype, rdata):
     try:
         text = dns.rdata.from_wire("IN", rrtype, rdata, 0, len(rdata)).to_text()
         return text if spell_master_rdata(rrtype, text, signatures=True) == rdata else None
-    except (BadText, dns.exception.DNSException, ValueError):
+    except (ParseError, dns.exception.DNSException, ValueError):
         return None
 
 

@@ -55,7 +55,7 @@ class UsageError(Exception):
     """The command line is invalid; the text gives the reason."""
 
 
-class HelpWanted(Exception):
+class HelpRequested(Exception):
     """The user has asked for help."""
 
 
@@ -105,14 +105,14 @@ class _ParserState:
 
 
 def parse_words(words: Sequence[str]) -> QueryOptions:
-    """Parse the command line *words*. Raises UsageError if they are invalid, and HelpWanted for
+    """Parse the command line *words*. Raises UsageError if they are invalid, and HelpRequested for
     ``-h`` or ``--help``."""
     state = _ParserState()
     rest = list(words)
     while rest:
         word = rest.pop(0)
         if word in ("-h", "--help"):
-            raise HelpWanted
+            raise HelpRequested
         if word.startswith("@"):
             state.found.update(_server(word[1:]))
         elif word.startswith("+"):

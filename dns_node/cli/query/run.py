@@ -16,7 +16,7 @@ from dns_node.cli.query.exchange import (
     resolve_host,
     with_new_id,
 )
-from dns_node.cli.query.options import HELP, HelpWanted, QueryOptions, UsageError, parse_words
+from dns_node.cli.query.options import HELP, HelpRequested, QueryOptions, UsageError, parse_words
 from dns_node.cli.query.presentation import (
     Unreadable,
     as_json,
@@ -38,7 +38,7 @@ def run(words: Sequence[str]) -> int:
     """Run the command line; return the exit status."""
     try:
         options = parse_words(words)
-    except HelpWanted:
+    except HelpRequested:
         say(HELP.rstrip())
         return OK
     except UsageError as error:

@@ -13,7 +13,7 @@ from zope.interface import implementer
 
 
 @implementer(IHostnameResolver)
-class AnyAddress:
+class ShufflingResolver:
     """Resolves names as *resolver* does, with their addresses in random order."""
 
     def __init__(self, resolver: Any, rng: random.Random):

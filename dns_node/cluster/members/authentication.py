@@ -6,7 +6,7 @@ Every unknown peer gets the same refusal, which reveals nothing about the cluste
 from collections.abc import Iterable, Mapping
 
 from dns_node.cluster.members.hello import Peer, PeerRefusal
-from dns_node.cluster.operations.join_tokens import is_claim_good, token_id
+from dns_node.cluster.operations.join_tokens import token_id, verify_claim
 from dns_node.store.rows import Member
 
 UNKNOWN = PeerRefusal(
@@ -36,12 +36,12 @@ def evaluate_key(
         return None
     if kind == "join":
         return None if has_token else BAD_TOKEN
-    if kind == "raft" and peer.is_founder and (not members or is_kept_for_founder(member)):
+    if kind == "raft" and peer.is_founder and (not members or is_reserved_for_founder(member)):
         return None
     return OTHER_FOUNDING if peer.is_other_founder and not members else UNKNOWN
 
 
-def is_kept_for_founder(member: Member | None) -> bool:
+def is_reserved_for_founder(member: Member | None) -> bool:
     """Return whether *member*, a row of the member table, is reserved for an initial member of the
     cluster (a founder) that has not connected yet."""
     return member is not None and not member.fingerprint and not member.token
@@ -58,5 +58,5 @@ def find_token(peer: Peer, own: str, keys: Iterable[bytes]) -> bytes:
         return b""
     for key in keys:
         if token_id(key) == peer.token_id:
-            return key if is_claim_good(key, peer.claim, peer.fingerprint, own) else b""
+            return key if verify_claim(key, peer.claim, peer.fingerprint, own) else b""
     return b""

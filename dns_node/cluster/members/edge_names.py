@@ -23,6 +23,6 @@ def is_site(text: str) -> bool:
     return _SITE.fullmatch(text) is not None
 
 
-def is_made_up(node: str) -> bool:
+def is_generated_edge_name(node: str) -> bool:
     """Return whether the id *node* has the form that `make_edge_name` generates."""
     return _NAME.fullmatch(node) is not None

@@ -85,7 +85,7 @@ class Peer:
     claim: bytes = b""
     is_calm: bool = False
     is_mute: bool = False
-    takes_calls: bool = False
+    supports_calls: bool = False
     settings: tuple[tuple[str, int], ...] = ()
 
 
@@ -206,7 +206,7 @@ def peer_of(
         claim=hello.claim,
         is_calm=hello.calm,
         is_mute=hello.mute,
-        takes_calls=hello.calls,
+        supports_calls=hello.calls,
         settings=tuple(hello.settings.items()),
     )
 

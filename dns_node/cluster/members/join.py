@@ -16,7 +16,7 @@ from dns_node.cluster.members.join_reply import (
 )
 from dns_node.cluster.members.peer_links import PeerLinks
 from dns_node.cluster.members.side_channel import ChannelClosedError
-from dns_node.cluster.operations.join_tokens import is_claim_good, is_token, token_key
+from dns_node.cluster.operations.join_tokens import is_token, token_key, verify_claim
 from dns_node.diagnostics.errors import InputError, Problem, WireError
 
 DEADLINE_S = 60.0
@@ -87,7 +87,7 @@ async def _ask(links: PeerLinks, location: str, token: str) -> JoinReply:
         channel.close()
     ours, theirs = links.key.fingerprint, channel.peer.fingerprint
     match answer:
-        case Welcome(proof=proof) if not is_claim_good(token_key(token), proof, theirs, ours):
+        case Welcome(proof=proof) if not verify_claim(token_key(token), proof, theirs, ours):
             why = "the node there does not know the token; is it a token of that cluster?"
             return JoinRefused((why,))
     return answer

@@ -13,11 +13,11 @@ from pathlib import Path
 from typing import Final
 
 from dns_node.config.launch import UNNAMED, Arguments, JoinOptions, Launch, prepare
-from dns_node.config.secret_input import WantedSecret, find_secret, read_secret
+from dns_node.config.secret_input import SecretSpec, find_secret, read_secret
 from dns_node.diagnostics.errors import InputError, Problem
 
-TOKEN: Final = WantedSecret("join token", "--token-file", "DNS_NODE_JOIN_TOKEN")
-JOIN: Final = WantedSecret("address of a cluster", "--join", "DNS_NODE_JOIN")
+TOKEN: Final = SecretSpec("join token", "--token-file", "DNS_NODE_JOIN_TOKEN")
+JOIN: Final = SecretSpec("address of a cluster", "--join", "DNS_NODE_JOIN")
 ROLE: Final = "DNS_NODE_ROLE"
 SITE: Final = "DNS_NODE_SITE"
 """Environment variable for the location of an edge, which becomes part of its generated id."""
@@ -106,7 +106,7 @@ def with_token(launch: Launch, file: str | None, given: str = "") -> Launch:
     return replace(launch, join=replace(launch.join, token=read_secret(TOKEN, file)))
 
 
-def _is_in_environment(wanted: WantedSecret) -> bool:
+def _is_in_environment(wanted: SecretSpec) -> bool:
     """Return whether an environment variable holds the secret *wanted*, or names a file that
     does."""
     return any(os.environ.get(f"{wanted.variable}{end}") for end in ("", "_FILE"))

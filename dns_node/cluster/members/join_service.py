@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Mapping
 from msgspec.structs import replace
 
 from dns_node.cluster.members.authentication import BAD_TOKEN, evaluate_key, find_token
-from dns_node.cluster.members.edge_names import is_made_up
+from dns_node.cluster.members.edge_names import is_generated_edge_name
 from dns_node.cluster.members.hello import Peer, PeerRefusal
 from dns_node.cluster.members.join_reply import (
     JoinRefused,
@@ -19,10 +19,10 @@ from dns_node.cluster.members.membership import find_wanted_role
 from dns_node.cluster.members.side_channel import SideChannel
 from dns_node.cluster.operations.command import Applied, Rejected, Unknown
 from dns_node.cluster.operations.join_tokens import (
-    find_misfit,
-    find_whole,
-    is_from_there,
+    admits_address,
+    reconstruct_token,
     sign_claim,
+    token_role_mismatch,
 )
 from dns_node.cluster.operations.members import PutMember
 from dns_node.cluster.replication.cluster_log import ClusterLog
@@ -104,7 +104,7 @@ class JoinService:
             return Redirect(member.node, member.raft_loc)
         known, token = self._log.members().get(peer.node), self._find_token(peer)
         row = self._log.tokens().get(token)
-        whole = find_whole(token, peer.token_nonce, self._voters_keys()) if token else ""
+        whole = reconstruct_token(token, peer.token_nonce, self._voters_keys()) if token else ""
         if token and not whole:
             return TryLater(f"node {self._node} is the leader, but has no cluster key yet")
         if known is not None and known.fingerprint == peer.fingerprint:
@@ -156,10 +156,10 @@ class JoinService:
 def _token_mismatch(row: TokenRow, peer: Peer, role: str, known: Member | None) -> str:
     """Return why the join token of *row* does not admit *peer* with *role*; '' if it does."""
     host = split_location(peer.address)[0]
-    if not is_from_there(row, host):
+    if not admits_address(row, host):
         return f"the join token admits only nodes in {', '.join(row.networks)}, not {host}"
-    if row.is_reusable and known is not None and is_made_up(peer.node):
+    if row.is_reusable and known is not None and is_generated_edge_name(peer.node):
         # The edge that owns this id may be disconnected only while it looks for a new leader. An
         # edge that has lost its key generates a new id.
         return f"the name {peer.node} belongs to another edge"
-    return find_misfit(row, role, "" if known is None else known.role)
+    return token_role_mismatch(row, role, "" if known is None else known.role)

@@ -61,7 +61,7 @@ class _Listening(TLSMemoryBIOProtocol):
             if is_tls and len(self._first) < 5 + int.from_bytes(self._first[3:5], "big"):
                 return
             protocol: Any = self.wrappedProtocol
-            if not protocol.may_shake_hands():
+            if not protocol.may_start_handshake():
                 return
             self._has_begun = True
             data = bytes(self._first)

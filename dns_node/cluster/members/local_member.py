@@ -67,8 +67,8 @@ class LocalMember:
     *raft_listen* is the address to listen on, if it differs from *raft_loc*.
 
     *on_generation(done)* is called when a snapshot has replaced the store; it must make the workers
-    reopen the store and then call *done*. *is_cluster_near()* returns whether another node on this
-    machine belongs to a cluster. *snapshot_rate_octets_s()* returns the rate limit for sending
+    reopen the store and then call *done*. *has_local_cluster()* returns whether another node on
+    this machine belongs to a cluster. *snapshot_rate_octets_s()* returns the rate limit for sending
     snapshots (0: none).
 
     The node's key is in *data_directory*. Until the cluster exists, the founding secret is next to
@@ -89,7 +89,7 @@ class LocalMember:
         roles: Mapping[str, str] | None = None,
         raft_listen: str = "",
         *,
-        is_cluster_near: Callable[[], bool],
+        has_local_cluster: Callable[[], bool],
         snapshot_rate_octets_s: Callable[[], int],
     ):
         self._reactor, self._directory = reactor, data_directory
@@ -128,7 +128,7 @@ class LocalMember:
             voters_keys=self.keys.voters_keys,
             on_cluster=self._record_cluster,
             on_founded=self._forget_founding,
-            is_cluster_near=is_cluster_near,
+            has_local_cluster=has_local_cluster,
         )
         self.replica.followers.append(self.members.ticker)
         self._sender, self._receiver = self._transfers(snapshot_rate_octets_s)
@@ -237,24 +237,24 @@ class LocalMember:
         here = {self._node, *self.links.peers()}
         return {node: at for node, at in self.members.locations.items() if node not in here}
 
-    def say_calm(self, *, is_calm: bool) -> None:
+    def announce_calm(self, *, is_calm: bool) -> None:
         """Announce to the peers whether this node is free of alarms that they should display."""
         if is_calm != self._is_calm:
             self._is_calm = is_calm
-            self.links.say_hello()
+            self.links.send_hello()
 
-    def say_mute(self, *, is_mute: bool) -> None:
+    def announce_mute(self, *, is_mute: bool) -> None:
         """Announce to the peers whether all workers of this node are hung or keep crashing."""
         if is_mute != self._is_mute:
             self._is_mute = is_mute
-            self.links.say_hello()
+            self.links.send_hello()
 
-    def say_settings(self, checksums: dict[str, int]) -> None:
+    def announce_settings(self, checksums: dict[str, int]) -> None:
         """Announce to the peers the *checksums* of the configuration keys that must be equal on all
         members."""
         if checksums != self._checksums:
             self._checksums = checksums
-            self.links.say_hello()
+            self.links.send_hello()
 
     def is_mute(self, node: str) -> bool:
         """Return whether *node* (this node or a connected peer) reports that it answers no DNS

@@ -1,4 +1,4 @@
-"""Decide the next membership change from a `Situation`. No I/O.
+"""Decide the next membership change from a `MembershipState`. No I/O.
 
 The member table in the store is the desired membership. The leader updates the Raft voter set to
 match it, one change at a time. If a leader dies half-way, a row may have no Raft voter, or a voter
@@ -27,8 +27,8 @@ from dataclasses import dataclass, field
 
 from msgspec.structs import replace
 
-from dns_node.cluster.members.authentication import is_kept_for_founder
-from dns_node.cluster.members.edge_names import is_made_up
+from dns_node.cluster.members.authentication import is_reserved_for_founder
+from dns_node.cluster.members.edge_names import is_generated_edge_name
 from dns_node.cluster.members.hello import Peer, id_order
 from dns_node.cluster.operations.members import LEAVING, VOTING
 from dns_node.store.rows import Member
@@ -38,7 +38,7 @@ FOLLOWING = ("learner", "edge")
 
 
 @dataclass(frozen=True, slots=True)
-class Situation:
+class MembershipState:
     """The state of the cluster as seen by the leader *node*.
 
     *configured* maps the ids in the configuration to their 'host:port', *roles* to their configured
@@ -135,7 +135,7 @@ def find_locations(
     table = {
         node: member.raft_loc
         for node, member in members.items()
-        if member.raft_loc and not is_made_up(node)
+        if member.raft_loc and not is_generated_edge_name(node)
     }
     return {
         node: tuple(dict.fromkeys((location, configured.get(node, location))))
@@ -156,14 +156,14 @@ def find_founder(members: Mapping[str, Member], peers: Mapping[str, Peer]) -> Me
     """Return the updated row for an initial member that has connected for the first time, so that
     its key can be recorded; None if there is no such member."""
     for node, peer in sorted(peers.items()):
-        if peer.is_founder and is_kept_for_founder(members.get(node)):
+        if peer.is_founder and is_reserved_for_founder(members.get(node)):
             known = members[node]
             location = peer.raft_loc or known.raft_loc
             return Member(node, peer.fingerprint, known.role, location)
     return None
 
 
-def find_step(situation: Situation) -> MembershipStep | None:
+def find_step(situation: MembershipState) -> MembershipStep | None:
     """Return the next change that the leader should make, None when there is nothing to do."""
     if not situation.members:
         return _form(situation)
@@ -199,7 +199,7 @@ def check_removal(node: str, members: Mapping[str, Member], connected: frozenset
     return ""
 
 
-def _form(situation: Situation) -> BeginCluster:
+def _form(situation: MembershipState) -> BeginCluster:
     # The key of a founder that has never connected is unknown; it is recorded when the founder
     # connects.
     keys = {node: peer.fingerprint for node, peer in situation.peers.items() if peer.is_founder}
@@ -219,7 +219,7 @@ def _form(situation: Situation) -> BeginCluster:
     )
 
 
-def _find_leaving(situation: Situation) -> MembershipStep | None:
+def _find_leaving(situation: MembershipState) -> MembershipStep | None:
     leaving = {n for n, member in situation.members.items() if member.role == LEAVING}
     # A voter without a row was removed by hand.
     for node in sorted(leaving | (situation.voters - situation.members.keys()), key=id_order):
@@ -232,7 +232,7 @@ def _find_leaving(situation: Situation) -> MembershipStep | None:
     return None
 
 
-def _find_change_of(situation: Situation, member: Member) -> MembershipStep | None:
+def _find_change_of(situation: MembershipState, member: Member) -> MembershipStep | None:
     node, peer = member.node, situation.peers.get(member.node)
     has_vote = node in situation.voters
     if peer is not None and peer.cluster_uuid not in ("", situation.cluster_uuid):
@@ -263,7 +263,7 @@ def find_wanted_role(node: str, peer: Peer, roles: Mapping[str, str]) -> str:
     return peer.role if peer.role in FOLLOWING else roles.get(node, "voter")
 
 
-def _schema_upgrade(situation: Situation) -> UpgradeSchema | None:
+def _schema_upgrade(situation: MembershipState) -> UpgradeSchema | None:
     """Return a schema upgrade if all members, voting or not, are connected and support it."""
     if not all(_is_here(situation, node) for node in situation.members):
         return None
@@ -272,11 +272,11 @@ def _schema_upgrade(situation: Situation) -> UpgradeSchema | None:
     return UpgradeSchema(schema) if schema > situation.schema else None
 
 
-def _are_voters_connected(situation: Situation) -> bool:
+def _are_voters_connected(situation: MembershipState) -> bool:
     return all(_is_here(situation, node) for node in situation.voters)
 
 
-def _is_here(situation: Situation, node: str) -> bool:
+def _is_here(situation: MembershipState, node: str) -> bool:
     if node == situation.node:
         return True
     peer, member = situation.peers.get(node), situation.members.get(node)

@@ -17,10 +17,10 @@ from dns_node.cluster.members.membership import (
     BeginCluster,
     DropRow,
     HandOver,
+    MembershipState,
     MembershipStep,
     PutRow,
     RemoveVoter,
-    Situation,
     UpgradeSchema,
     find_founder,
     find_locations,
@@ -56,7 +56,7 @@ not have the founding secret."""
 REJECTION_HOLD_S = 10.0
 """Time for which a founder refrains from forming a cluster after an existing cluster has refused
 it."""
-LOOK_AROUND_S = 3.0
+DISCOVERY_S = 3.0
 """How long a founder looks for an existing cluster while some founders can't be reached."""
 KIND = "welcome"
 
@@ -73,7 +73,7 @@ class MembershipDriver:
     *fingerprint* identifies this node's key. *welcomed* is the member list from a welcome received
     before a restart. *on_cluster(uuid, members)* is called when the cluster is first known, and
     must record it durably before it returns. *on_founded()* is called once all founders have
-    joined. *is_cluster_near()* returns whether another node on this machine, running or not,
+    joined. *has_local_cluster()* returns whether another node on this machine, running or not,
     belongs to a cluster.
     """
 
@@ -93,13 +93,13 @@ class MembershipDriver:
         voters_keys: Callable[[], Iterable[bytes]],
         on_cluster: Callable[[str, tuple[Member, ...]], None],
         on_founded: Callable[[], None],
-        is_cluster_near: Callable[[], bool],
+        has_local_cluster: Callable[[], bool],
     ) -> None:
         self.cluster_uuid = cluster_uuid
         self.is_removed = False
         self.is_joining = False
         self._on_cluster, self._on_founded = on_cluster, on_founded
-        self._has_local_cluster = is_cluster_near
+        self._has_local_cluster = has_local_cluster
         self.removed: Event[[str]] = Event()
         """Emitted, with the text of the refusal, when the cluster reports that this node is no
         longer a member."""
@@ -129,7 +129,7 @@ class MembershipDriver:
         self._failed: MembershipStep | None = None
         self.locations: dict[str, tuple[str, ...]] = {}
         """The addresses of the members that this node should be connected to."""
-        self.ticker = Ticker(reactor, self.step, self._find_rest_s, STEP_S, AWAKE_S)
+        self.ticker = Ticker(reactor, self.step, self._idle_delay_s, STEP_S, AWAKE_S)
         """Runs `step`. Wake it when the log, the leader or a connection has changed."""
 
     def start(self) -> None:
@@ -217,7 +217,7 @@ class MembershipDriver:
         self._welcomed = {each.node: each for each in welcome.members}
         self._learn_cluster(welcome.cluster_uuid)
         self._log.form(frozenset(welcome.voters), welcome.members)
-        self._links.say_hello()
+        self._links.send_hello()
         self._dial()
         return True
 
@@ -257,7 +257,7 @@ class MembershipDriver:
 
     # Internal
 
-    def _find_rest_s(self, now_s: float) -> float:
+    def _idle_delay_s(self, now_s: float) -> float:
         is_trying = self._is_busy or self._failed or self._fault or self.port_problem
         return 0.0 if is_trying or self._close_since_s else until_next(now_s, RESTING_S)
 
@@ -283,18 +283,18 @@ class MembershipDriver:
         if cluster_uuid and cluster_uuid != self.cluster_uuid:
             self._on_cluster(cluster_uuid, tuple(self._table().values()))
             self.cluster_uuid = cluster_uuid
-            self._links.say_hello()
+            self._links.send_hello()
 
     def _try_to_form(self) -> None:
         peers, now_s = self._links.peers(), self._reactor.seconds()
         if self.cluster_uuid or now_s - self._rejected_at_s < REJECTION_HOLD_S:
             return
         is_one_missing = len(peers.keys() | {self._node}) < len(self._founders)
-        if is_one_missing and now_s - self._began_s < LOOK_AROUND_S:
+        if is_one_missing and now_s - self._began_s < DISCOVERY_S:
             return
         if may_form(self._node, self._founders, peers) and not self._has_local_cluster():
             self._log.form(frozenset(self._founders))
-            self._links.say_hello()
+            self._links.send_hello()
 
     def _welcome_founders(self) -> None:
         members, peers = self._log.members(), self._links.peers()
@@ -350,7 +350,7 @@ class MembershipDriver:
         )
 
     def _lead(self) -> None:
-        situation = Situation(
+        situation = MembershipState(
             self._node,
             self.cluster_uuid,
             self._configured,

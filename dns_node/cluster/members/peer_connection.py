@@ -40,7 +40,7 @@ class ConnectionOwner(Protocol):
         *connection*."""
         ...
 
-    def may_shake_hands(self, connection: "PeerConnection") -> bool:
+    def may_start_handshake(self, connection: "PeerConnection") -> bool:
         """Return whether to begin the TLS handshake; if not, the owner ends the connection."""
         ...
 
@@ -127,9 +127,9 @@ class PeerConnection(TwistedProtocol):
         self._timer = self.owner.reactor.callLater(HELLO_TIMEOUT_S, self._on_no_hello)
         self.owner.connection_made(self)
 
-    def may_shake_hands(self) -> bool:
+    def may_start_handshake(self) -> bool:
         """Return whether to begin the TLS handshake of a peer that has dialed this node."""
-        return self.owner.may_shake_hands(self)
+        return self.owner.may_start_handshake(self)
 
     def handshakeCompleted(self) -> None:
         """Record the fingerprint of the peer's verified key, and send the hello if this node
@@ -139,7 +139,7 @@ class PeerConnection(TwistedProtocol):
             self.owner.report(self, "tls_failed", "has a certificate that can't be read")
             self.abort()
         elif self.dialed_node is not None:
-            self.say_hello()
+            self.send_hello()
 
     def dataReceived(self, data: bytes) -> None:
         """Pass on each complete frame; malformed octets end the connection."""
@@ -187,7 +187,7 @@ class PeerConnection(TwistedProtocol):
         self._has_sent = True
         return self._send_frame(DATA, octets)
 
-    def say_hello(self) -> None:
+    def send_hello(self) -> None:
         """Send the peer a `Hello` message with this node's identity and current state."""
         self._send_frame(HELLO, compose_hello(self.owner.our_hello(self)))
 

@@ -196,10 +196,10 @@ class PeerLinks:
         requests outside Raft."""
         return self._sides.channels()
 
-    def say_hello(self) -> None:
+    def send_hello(self) -> None:
         """Send all connected peers a new hello, after this node's role or cluster has changed."""
         for connection in list(self._live.values()):
-            connection.say_hello()
+            connection.send_hello()
 
     def refuse(self, node: str, code: str, text: str) -> None:
         """Send *node* a refusal and disconnect it. `admit` must reject its later connections."""
@@ -249,10 +249,10 @@ class PeerLinks:
                 self.counts["strangers_pushed_out"] += 1
                 self._connections[evicted].abort()
 
-    def may_shake_hands(self, connection: PeerConnection) -> bool:
+    def may_start_handshake(self, connection: PeerConnection) -> bool:
         """Return whether to begin the TLS handshake of an unknown peer; if not, end its
         connection."""
-        if self._unauthenticated.may_shake_hands(connection.number):
+        if self._unauthenticated.may_start_handshake(connection.number):
             return True
         self.report(connection, "handshakes_refused", "started too many handshakes")
         connection.abort()
@@ -292,7 +292,7 @@ class PeerLinks:
             return
         self._unauthenticated.remove(connection.number)
         if not is_dialed:
-            connection.say_hello()
+            connection.send_hello()
         if kind == "raft":
             self._join(connection, peer)
         else:
@@ -393,7 +393,7 @@ class PeerLinks:
             is_full = len(self._live) >= PEERS_MAX and peer.node not in self._live
             is_full = is_full and not self._callbacks.is_needed(peer)
         else:
-            is_full = not self._sides.has_room_for(peer, self._callbacks.is_needed(peer))
+            is_full = not self._sides.has_capacity_for(peer, self._callbacks.is_needed(peer))
         return PeerRefusal("busy", "too many connections; try again later") if is_full else None
 
     def _refuse(self, connection: PeerConnection, theirs: Hello, refusal: PeerRefusal) -> None:

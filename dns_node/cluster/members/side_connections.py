@@ -27,7 +27,7 @@ class SideConnections:
         """Return the open channels."""
         return list(self._channels.values())
 
-    def has_room_for(self, peer: Peer, is_needed: bool) -> bool:
+    def has_capacity_for(self, peer: Peer, is_needed: bool) -> bool:
         """Return whether *peer* may open another channel. There is a limit per peer and a total
         limit; a peer with *is_needed* is exempt from the total limit."""
         own = sum(each.peer.fingerprint == peer.fingerprint for each in self._channels.values())

@@ -16,7 +16,7 @@ from dns_node.wire.netblock import address_octets, netblock
 PLACES = 64
 """Number of connection slots shared by all networks without a known member. Each member's network
 and each member's address has the same number of slots for itself."""
-PLACES_OF_NETWORK = 16
+SLOTS_PER_NETWORK = 16
 HANDSHAKES_PER_S = 20
 """Maximum number of TLS handshakes per second from one network; each costs about a millisecond."""
 MEMBER_HANDSHAKES_PER_S = 200
@@ -62,13 +62,13 @@ class UnauthenticatedPeers:
         same = [each for each, other in self._waiting.items() if other == origin]
         others = [each for each, other in self._waiting.items() if other not in self.homes]
         self._waiting[number] = origin
-        if len(same) >= (PLACES if origin in self.homes else PLACES_OF_NETWORK):
+        if len(same) >= (PLACES if origin in self.homes else SLOTS_PER_NETWORK):
             return self._evict(same)
         if origin not in self.homes and len(others) >= PLACES:
             return self._evict(others)
         return None
 
-    def may_shake_hands(self, number: int) -> bool:
+    def may_start_handshake(self, number: int) -> bool:
         """Return whether the handshake on connection *number*, which has sent its first message,
         may begin now."""
         origin = self._waiting.get(number)

@@ -213,7 +213,7 @@ def find_malformed_value(command: Command, *, are_operations_sound: bool = False
             return f"{type(condition).__name__}: malformed"
     if not are_operations_sound:
         for operation in command.operations:
-            if fault := operation.find_fault():
+            if fault := operation.validation_error():
                 return f"{type(operation).__name__}: {fault}"
     return ""
 

@@ -53,13 +53,13 @@ class PutComments(LogOperation, frozen=True, tag="comments"):
     is_for_voters = False
     is_small = is_repeatable = True
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         is_sound = all(is_name(owner) and 0 <= kind < 1 << 16 for owner, kind, _ in self.comments)
         if not is_sound or not (self.zone is None or is_name(self.zone)):
             return "a name or a type is malformed"
         return "there are too many comments" if len(self.comments) > AT_ONCE_MAX else ""
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         for owner, rrtype, text in self.comments:
             if (why := self._put(draft, owner, rrtype, lines_of(text))) and not self.is_of_file:
                 draft.refuse(f"no comment on {rrset_name(owner, rrtype)}: {why}.")
@@ -166,7 +166,7 @@ def zones_of(row: HistoryRow) -> list[WireName]:
     return list(dict.fromkeys([*(zone.apex for zone in row.zones), *commented]))
 
 
-def bring_comments_back(
+def restore_comments(
     snapshot: StoreSnapshot, apex: WireName, rows: Iterable[HistoryRow]
 ) -> Iterator[PutKey | DeleteKey]:
     """Yield the operations that restore the comments and disabled records of the zone at *apex* to

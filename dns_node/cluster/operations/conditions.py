@@ -34,7 +34,7 @@ class Condition(msgspec.Struct, frozen=True, array_like=True):
     since: ClassVar[int] = 1
     """The schema that introduced this precondition."""
 
-    def find_objection(self, snapshot: StoreSnapshot) -> str:
+    def rejection_reason(self, snapshot: StoreSnapshot) -> str:
         """Return why the condition is not met, or '' if it is met."""
         raise NotImplementedError
 
@@ -57,7 +57,7 @@ class StoreRevisionIs(Condition, frozen=True, tag="rev"):
 
     revision: int
 
-    def find_objection(self, snapshot: StoreSnapshot) -> str:
+    def rejection_reason(self, snapshot: StoreSnapshot) -> str:
         at = snapshot.revision()
         return (
             "" if at == self.revision else f"if-revision={self.revision}, but the store is at {at}"
@@ -70,7 +70,7 @@ class ZoneSerialIs(Condition, frozen=True, tag="serial"):
     apex: WireName
     serial: int
 
-    def find_objection(self, snapshot: StoreSnapshot) -> str:
+    def rejection_reason(self, snapshot: StoreSnapshot) -> str:
         header, name = snapshot.zone(self.apex), name_text(self.apex)
         if header is None:
             return f"there is no zone {name}"
@@ -89,7 +89,7 @@ class RRsetIs(Condition, frozen=True, tag="is"):
     rrtype: int
     rrset: RRset | None
 
-    def find_objection(self, snapshot: StoreSnapshot) -> str:
+    def rejection_reason(self, snapshot: StoreSnapshot) -> str:
         header = snapshot.zone(self.apex)
         node = None if header is None else snapshot.node(header.zone_id, self.owner)
         now = None if node is None else node.get(self.rrtype)
@@ -120,7 +120,7 @@ class OverlayHas(Condition, frozen=True, tag="layer"):
 
     since = 3
 
-    def find_objection(self, snapshot: StoreSnapshot) -> str:
+    def rejection_reason(self, snapshot: StoreSnapshot) -> str:
         header = snapshot.zone(self.apex)
         overlay = header and header.overlay(self.overlay)
         now = ((overlay and snapshot.node(overlay.zone_id, self.owner)) or {}).get(self.rrtype)
@@ -155,7 +155,7 @@ class ViewShows(Condition, frozen=True, tag="shows"):
         own = (overlay and snapshot.node(overlay.zone_id, owner)) or {}
         return cls(apex, view_name, owner, rrtype, _comparable(merge(base, own).get(rrtype)))
 
-    def find_objection(self, snapshot: StoreSnapshot) -> str:
+    def rejection_reason(self, snapshot: StoreSnapshot) -> str:
         now = self.now(snapshot, self.apex, self.view_name, self.owner, self.rrtype).rrset
         if now == _comparable(self.rrset):
             return ""
@@ -178,7 +178,7 @@ class ZoneIs(Condition, frozen=True, tag="zone"):
     zone_id: int | None
     serial: int | None = None
 
-    def find_objection(self, snapshot: StoreSnapshot) -> str:
+    def rejection_reason(self, snapshot: StoreSnapshot) -> str:
         header, name = snapshot.zone(self.apex), name_text(self.apex)
         if self.zone_id is None:
             return "" if header is None else f"zone {name} exists by now"
@@ -203,7 +203,7 @@ class ZoneIsFrom(Condition, frozen=True, tag="from"):
         """Return the condition that the zone at *apex* is absent or belongs to *owner*."""
         return cls(apex, owner_prefix(owner))
 
-    def find_objection(self, snapshot: StoreSnapshot) -> str:
+    def rejection_reason(self, snapshot: StoreSnapshot) -> str:
         header, name = snapshot.zone(self.apex), name_text(self.apex)
         if header is None or header.origin.startswith(self.origin):
             return ""
@@ -217,7 +217,7 @@ class KeyIs(Condition, frozen=True, tag="key"):
     key: str
     value: str | None
 
-    def find_objection(self, snapshot: StoreSnapshot) -> str:
+    def rejection_reason(self, snapshot: StoreSnapshot) -> str:
         now = snapshot.value(self.key)
         if now == self.value:
             return ""
@@ -230,7 +230,7 @@ class SettingIs(Condition, frozen=True, tag="setting"):
     name: str
     value: str | None
 
-    def find_objection(self, snapshot: StoreSnapshot) -> str:
+    def rejection_reason(self, snapshot: StoreSnapshot) -> str:
         now, default = snapshot.setting(self.name), "the default"
         if now == self.value:
             return ""
@@ -245,7 +245,7 @@ class SecretIs(Condition, frozen=True, tag="secret"):
     name: str
     sealed: str | None
 
-    def find_objection(self, snapshot: StoreSnapshot) -> str:
+    def rejection_reason(self, snapshot: StoreSnapshot) -> str:
         is_same = snapshot.secret(self.name) == self.sealed
         return "" if is_same else f"the secret {self.name} has changed meanwhile"
 
@@ -256,7 +256,7 @@ class AccountIs(Condition, frozen=True, tag="account"):
     name: str
     account: AccountRow | None
 
-    def find_objection(self, snapshot: StoreSnapshot) -> str:
+    def rejection_reason(self, snapshot: StoreSnapshot) -> str:
         is_same = snapshot.account(self.name) == self.account
         return "" if is_same else f"the account {self.name} has changed meanwhile"
 
@@ -270,7 +270,7 @@ class RightsAre(Condition, frozen=True, tag="rights"):
     rules: tuple[str, ...]
     proof: str = ""
 
-    def find_objection(self, snapshot: StoreSnapshot) -> str:
+    def rejection_reason(self, snapshot: StoreSnapshot) -> str:
         row = snapshot.account(self.name)
         is_same = row is not None and (row.identity, row.rules) == (self.identity, self.rules)
         if is_same and row and self.proof in ("", row.token_hash, row.password):
@@ -286,7 +286,7 @@ class IsInZone(Condition, frozen=True, tag="in"):
     apex: WireName | None
     has_signatures: bool | None = None
 
-    def find_objection(self, snapshot: StoreSnapshot) -> str:
+    def rejection_reason(self, snapshot: StoreSnapshot) -> str:
         found, name = snapshot.enclosing_zone(self.owner), name_text(self.owner)
         if (None if found is None else found[0]) != self.apex:
             return f"{name} belongs to another zone by now"
@@ -318,7 +318,7 @@ def find_unmet(snapshot: StoreSnapshot, preconditions: tuple[Precondition, ...])
     """Return an error message for each failed precondition, truncated after `wording.LINES_MAX`."""
     found: list[str] = []
     for condition in preconditions:
-        objection = condition.find_objection(snapshot)
+        objection = condition.rejection_reason(snapshot)
         if objection and not add_line(found, objection):
             break
     return found

@@ -32,7 +32,7 @@ class DraftZone:
 
     __slots__ = (
         "apex", "published", "zone_id", "tally", "flags", "kind", "origin", "nodes", "originals",
-        "touched_by", "serial_wish", "serial_floor", "created_from", "is_imported",
+        "touched_by", "requested_serial", "serial_floor", "created_from", "is_imported",
         "file_serial", "is_copy", "overlays", "overlay_nodes", "signed_rows",
     )  # fmt: skip
 
@@ -42,7 +42,7 @@ class DraftZone:
         self.nodes: dict[WireName, dict[int, RRset]] = {}
         self.originals: dict[WireName, Node | None] = {}
         self.touched_by: dict[WireName, int] = {}
-        self.serial_wish = 0
+        self.requested_serial = 0
         self.serial_floor = 0
         self.file_serial: int | None = None
         self.created_from: ZoneTemplate | None = None
@@ -92,7 +92,7 @@ class DraftZone:
         self.nodes.clear()
         self.originals.clear()
         self.touched_by.clear()
-        self.serial_wish = self.serial_floor = 0
+        self.requested_serial = self.serial_floor = 0
         self.file_serial = self.created_from = None
         self.is_imported = self.is_copy = False
 
@@ -171,7 +171,7 @@ class Draft:
         self.effects.next_zone_id += 1
         return zone_id
 
-    def give_up_rows(
+    def release_rows(
         self, zone_id: int, apex: WireName = b"", header: ZoneHeader | None = None
     ) -> None:
         """Mark the rows stored under *zone_id* as no longer in use. If the zone's *header* is

@@ -129,7 +129,7 @@ def _evaluate(store: StoreSnapshot, command: Command) -> tuple[Outcome, Effects]
             proposed_at_ms=command.proposed_at_ms,
         )
         for draft.number, operation in enumerate(command.operations, 1):
-            operation.carry_out(draft)
+            operation.execute(draft)
         evaluated = finalize(draft, command, store)
     if wrong := find_signed_change(snapshot, command, evaluated[1]):
         return Rejected((wrong,)), Effects()

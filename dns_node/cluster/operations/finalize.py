@@ -59,7 +59,7 @@ def finalize(draft: Draft, command: Command, store: ZoneSnapshot) -> tuple[Outco
         return Rejected(tuple(draft.problems)), Effects()
     for zone_id, zone in draft.staged.items():
         if zone.zone_id != zone_id:  # A later operation has replaced the rows again.
-            draft.give_up_rows(zone_id)
+            draft.release_rows(zone_id)
     if draft.meta.schema >= COMMENTS_SINCE:
         remove_orphans(draft, diffs)
     keys, settings = _key_diffs(draft.keys), _key_diffs(draft.settings)
@@ -126,7 +126,7 @@ def _finalize_zone(
     _check(draft, command, zone, changed)
     edits = find_overlay_edits(draft, zone) if zone.overlay_nodes else {}
     published = zone.published
-    wishes_later = published is not None and is_later(zone.serial_wish, published.serial)
+    wishes_later = published is not None and is_later(zone.requested_serial, published.serial)
     is_changed = changed or edits or zone.is_new or wishes_later
     if (edits or zone.overlays) and (is_changed or is_secondary(zone)):
         check_may_have_overlays(draft, zone)
@@ -195,7 +195,7 @@ def _withdraw(draft: Draft, zone: DraftZone) -> ZoneDiff | None:
     published = zone.published
     if published is None:
         return None
-    draft.give_up_rows(published.zone_id, zone.apex, published)
+    draft.release_rows(published.zone_id, zone.apex, published)
     draft.effects.retired[zone.apex] = published.serial
     draft.effects.zones.append(ZoneChange(zone.apex, None, None))
     return ZoneDiff(zone.apex, published.serial, GONE, published.zone_id, 0)
@@ -357,7 +357,7 @@ def _publish(
         if published is not None:
             left = () if zone.overlays == published.overlays else published.overlays
             former = msgspec.structs.replace(published, overlays=left)
-            draft.give_up_rows(published.zone_id, zone.apex, former)
+            draft.release_rows(published.zone_id, zone.apex, former)
         is_restored = draft.snapshot.dead_zone(zone.zone_id) is not None
         if is_restored:
             draft.effects.dead[zone.zone_id] = None
@@ -411,7 +411,7 @@ def _serial(
         return own
     if zone.file_serial is not None:
         return _serial_for_file(draft, zone, zone.file_serial)
-    floors = (command.serial_floor, zone.serial_wish)
+    floors = (command.serial_floor, zone.requested_serial)
     used = [] if zone.published is None else [zone.published.serial]
     if zone.is_new:
         retired = draft.snapshot.retired_serial(zone.apex)

@@ -18,7 +18,7 @@ _OF_SIGNING: Final = frozenset({NSEC, DNSKEY, NSEC3, NSEC3PARAM, CDS, CDNSKEY, Z
 """The record types that a zone has because it is signed.  (DS records are about other zones.)"""
 
 
-def may_exchange(draft: Draft, zone: DraftZone) -> bool:
+def may_replace_zone(draft: Draft, zone: DraftZone) -> bool:
     """Return whether the command may change or replace *zone*. For a secondary zone, reject the
     command and return False."""
     if not zone.is_there or not is_secondary(zone):
@@ -37,7 +37,7 @@ def may_change(draft: Draft, zone: DraftZone) -> bool:
     An externally signed zone can be changed only with ``force``, which first removes all its DNSSEC
     records.  A secondary zone can't be changed at all.
     """
-    if not may_exchange(draft, zone):
+    if not may_replace_zone(draft, zone):
         return False
     if not is_signed(draft.node(zone, zone.apex)):
         return True

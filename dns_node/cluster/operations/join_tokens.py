@@ -78,7 +78,7 @@ def make_token(voters_key: bytes, nonce: bytes) -> str:
     return (nonce + code[:NONCE_OCTETS]).hex()
 
 
-def is_in_time(row: TokenRow, now_ms: int) -> bool:
+def is_unexpired(row: TokenRow, now_ms: int) -> bool:
     """Return whether the token of *row* is still valid at *now_ms* (cluster time). A token whose
     expiry is further away than the maximum lifetime is invalid, because it was created by a node
     whose clock was ahead."""
@@ -88,7 +88,7 @@ def is_in_time(row: TokenRow, now_ms: int) -> bool:
     return 0 < row.expires_at_ms - now_ms <= ttl_s_max * 1000
 
 
-def find_misfit(row: TokenRow, role: str, known_role: str) -> str:
+def token_role_mismatch(row: TokenRow, role: str, known_role: str) -> str:
     """Return why the token of *row* does not admit a node with *role*, or '' if it does.
     *known_role* is the role of the existing member with the same node id ('' if there is none)."""
     if row.role not in ("", role):
@@ -98,7 +98,7 @@ def find_misfit(row: TokenRow, role: str, known_role: str) -> str:
     return ""
 
 
-def is_from_there(row: TokenRow, address: str) -> bool:
+def admits_address(row: TokenRow, address: str) -> bool:
     """Return whether the token of *row* admits nodes that connect from the IP *address*."""
     return not row.networks or Networks(row.networks).lists(address)
 
@@ -108,7 +108,7 @@ def token_nonce(token: str) -> bytes:
     return bytes.fromhex(token.strip())[:NONCE_OCTETS]
 
 
-def find_whole(key: bytes, nonce: bytes, voters_keys: Iterable[bytes]) -> str:
+def reconstruct_token(key: bytes, nonce: bytes, voters_keys: Iterable[bytes]) -> str:
     """Reconstruct the token with the public key *key* from its *nonce* and one of the
     *voters_keys*.  Return '' if none of them produces it."""
     if len(nonce) != NONCE_OCTETS:
@@ -139,7 +139,7 @@ def sign_claim(token: str, signer: str, other: str) -> bytes:
     return _private_key(token).sign(_statement(b"join", signer, other))
 
 
-def is_claim_good(key: bytes, signature: bytes, signer: str, other: str) -> bool:
+def verify_claim(key: bytes, signature: bytes, signer: str, other: str) -> bool:
     """Verify a *signature* from `sign_claim` against the token's public key *key*."""
     try:
         public_key = Ed25519PublicKey.from_public_bytes(key)

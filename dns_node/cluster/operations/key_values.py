@@ -17,7 +17,7 @@ class PutKey(LogOperation, frozen=True, tag="put"):
 
     is_small = is_repeatable = True
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         set_key(draft, self.key, self.value)
 
     def may_come_from(self, node: str) -> bool:
@@ -34,7 +34,7 @@ class DeleteKey(LogOperation, frozen=True, tag="del"):
 
     is_small = is_repeatable = True
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         set_key(draft, self.key, None)
 
     def may_come_from(self, node: str) -> bool:

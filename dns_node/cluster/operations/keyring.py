@@ -70,7 +70,7 @@ def may_have(keyring: Keyring, role: str | None, wanted: str) -> bool:
     return wanted == keyring.members or (wanted == keyring.voters and role == "voter")
 
 
-def has_left_a_voter(keyring: Keyring) -> bool:
+def was_voter_removed(keyring: Keyring) -> bool:
     """Return whether a removed member still knows the current voters' key."""
     return any(role not in ("learner", "edge") for _, role in keyring.stale)
 

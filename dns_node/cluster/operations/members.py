@@ -9,7 +9,7 @@ from dns_node.cluster.operations.join_tokens import (
     KEY_OCTETS,
     TOKEN_NETWORKS_MAX,
     TOKEN_ROLES,
-    find_misfit,
+    token_role_mismatch,
 )
 from dns_node.cluster.operations.needs import AuthorizationContext, Need
 from dns_node.cluster.operations.operation import LogOperation, UnknownSchemaError
@@ -38,12 +38,12 @@ class FormCluster(LogOperation, frozen=True, tag="form"):
 
     is_essential = True
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         return (
             "" if all(is_id(member.node) for member in self.members) else "a node id is malformed"
         )
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         known = draft.meta.cluster_uuid
         if known == self.cluster_uuid:
             draft.note(f"the cluster {known} has formed already")
@@ -71,12 +71,12 @@ class PutMember(LogOperation, frozen=True, tag="member"):
 
     is_essential = True
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         sizes = {len(self.token), len(self.member.token)}
         is_right = is_id(self.member.node) and sizes <= {0, KEY_OCTETS}
         return "" if is_right else "node id or token is malformed"
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         member = self.member
         known = draft.snapshot.member(member.node)
         if self.token:
@@ -87,7 +87,7 @@ class PutMember(LogOperation, frozen=True, tag="member"):
                     "another with JOIN-TOKEN."
                 )
                 return
-            if why := find_misfit(token, member.role, "" if known is None else known.role):
+            if why := token_role_mismatch(token, member.role, "" if known is None else known.role):
                 draft.refuse(f"node {member.node}: {why}.")
                 return
             if not token.is_reusable:
@@ -126,10 +126,10 @@ class DropMember(LogOperation, frozen=True, tag="unmember"):
 
     is_essential = True
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         return "" if is_id(self.node) else "the node id is malformed"
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         known = draft.snapshot.member(self.node)
         if known is None:
             draft.note(f"not there: member {self.node}")
@@ -155,7 +155,7 @@ def _revoke_invitations(draft: Draft, role: str) -> None:
     places = [member.node for member in draft.snapshot.members() if not member.fingerprint]
     draft.effects.members.update(dict.fromkeys(places))
     if list(draft.snapshot.tokens()):
-        DropTokens().carry_out(draft)
+        DropTokens().execute(draft)
     if places:
         draft.others.append(f"no place is reserved any more for {', '.join(places)}")
 
@@ -169,14 +169,14 @@ class PutToken(LogOperation, frozen=True, tag="token"):
     role: str = ""
     networks: tuple[str, ...] = ()
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         is_right = len(self.token) == KEY_OCTETS and 0 <= self.expires_at_ms < 1 << 63
         is_right = is_right and self.role in TOKEN_ROLES
         is_right = is_right and len(self.networks) <= TOKEN_NETWORKS_MAX
         is_right = is_right and all(map(_is_network, self.networks))
         return "" if is_right else "the token or one of its limits is malformed"
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         row = TokenRow(self.expires_at_ms, self.is_reusable, self.role, self.networks)
         draft.effects.tokens[self.token] = row
         draft.others.append(f"join token made{' for several nodes' if row.is_reusable else ''}")
@@ -195,7 +195,7 @@ def _is_network(text: str) -> bool:
 class DropTokens(LogOperation, frozen=True, tag="untoken"):
     """Delete all join tokens."""
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         tokens = [token for token, _ in draft.snapshot.tokens()]
         draft.effects.tokens.update(dict.fromkeys(tokens))
         if tokens:
@@ -215,10 +215,10 @@ class RaiseSchema(LogOperation, frozen=True, tag="schema"):
 
     is_essential = True
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         return "" if 0 < self.schema <= U8_MAX else "there is no such schema"
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         if self.schema > STORE_SCHEMA:
             what = f"the cluster has switched to schema {self.schema}"
             raise UnknownSchemaError(
@@ -245,12 +245,12 @@ class Trim(LogOperation, frozen=True, tag="trim"):
 
     is_essential = True
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         is_right = all(len(token) == KEY_OCTETS for token in self.tokens)
         is_right = is_right and all(map(is_stage, self.stages))
         return "" if is_right else "token or stage is malformed"
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         meta = draft.meta
         newest = meta.revision + 1 - NEWEST_KEPT
         revision = max(meta.history_horizon, min(self.history_revision, newest))
@@ -261,7 +261,7 @@ class Trim(LogOperation, frozen=True, tag="trim"):
             if stage is not None and name not in draft.effects.stages:
                 draft.effects.stages[name] = StageChange(None)
                 for zone_id in filter(None, (stage.zone_id, stage.shadow_zone_id)):
-                    draft.give_up_rows(zone_id)
+                    draft.release_rows(zone_id)
         ended = [token for token in self.tokens if draft.snapshot.token(token) is not None]
         draft.effects.tokens.update(dict.fromkeys(ended))
         if ended:

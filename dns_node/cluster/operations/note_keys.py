@@ -12,7 +12,7 @@ from typing import Final
 from dns_node.cluster.operations.needs import SIGNING, Need, plain
 from dns_node.config.views_section import VIEW_NAME
 from dns_node.store.rows import KEY_OCTETS_MAX, NOTE_PREFIX
-from dns_node.wire.names import BadText, name_text, parse_name
+from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rdata import parse_type, type_text
 from dns_node.wire.rrset import WireName
 
@@ -76,7 +76,7 @@ def parse_key(key: str) -> Subject | None:
         if len(fields) == 2:
             return apex, None, None
         return apex, parse_name(fields[2]), parse_type(fields[3])
-    except BadText:
+    except ParseError:
         return None
 
 

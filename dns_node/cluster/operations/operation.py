@@ -63,13 +63,13 @@ class LogOperation(msgspec.Struct, frozen=True, array_like=True):
     """The operation is internal to the cluster and is allowed even when the disk is nearly full,
     because it changes few rows or frees space."""
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         """Describe the first malformed value, or return '' if there is none.  Interfaces build
         well-formed operations, but all nodes must reject a malformed one (from a bug or another
         release) identically."""
         return ""
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         """Execute the operation on *draft*, or call `Draft.refuse` to reject the command."""
         raise NotImplementedError
 
@@ -135,7 +135,7 @@ class LogOperation(msgspec.Struct, frozen=True, array_like=True):
         return None
 
     @property
-    def is_of_signer(self) -> bool:
+    def is_signer_generated(self) -> bool:
         """Whether the operation restores records that the zone's signer generates itself."""
         return False
 
@@ -143,7 +143,7 @@ class LogOperation(msgspec.Struct, frozen=True, array_like=True):
         """Return the operation without DNSSEC records, for a zone that this cluster signs."""
         return self
 
-    def beside_signed_rows(self) -> Self | None:
+    def remainder_after_signing(self) -> Self | None:
         """Return the part of this operation that must still be logged after the signer has replaced
         its record changes with signed ones (`PutSigned`); None if there is no such part."""
         return None

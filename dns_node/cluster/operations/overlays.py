@@ -7,7 +7,7 @@ from typing import Final, Self
 from msgspec.structs import replace
 
 from dns_node.cluster.operations.draft import Draft, DraftZone
-from dns_node.cluster.operations.foreign_zones import may_exchange
+from dns_node.cluster.operations.foreign_zones import may_replace_zone
 from dns_node.cluster.operations.needs import AuthorizationContext, Need, ZoneFound, plain
 from dns_node.cluster.operations.operation import ITEM_OCTETS, RECORDS_MIN, SLOW, LogOperation
 from dns_node.cluster.operations.records import Add, Remove, Replace, edit_node, zone_of
@@ -39,7 +39,7 @@ class _OverlayOperation(LogOperation, frozen=True):
     is_for_voters = False
     is_repeatable = True
 
-    def beside_signed_rows(self) -> Self:
+    def remainder_after_signing(self) -> Self:
         return self
 
 
@@ -63,10 +63,10 @@ class InView(_OverlayOperation, frozen=True, tag="in view"):
         """The record type of the edit."""
         return self.edit.rrtype
 
-    def find_fault(self) -> str:
-        return self.edit.find_fault() if _is_view(self.view_name) else _BAD_VIEW
+    def validation_error(self) -> str:
+        return self.edit.validation_error() if _is_view(self.view_name) else _BAD_VIEW
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         edit = self.edit
         zone = _zone_for(draft, edit)
         if zone is None:
@@ -147,10 +147,10 @@ class Hide(_OverlayOperation, frozen=True, tag="hide"):
     def _removal(self) -> Remove:
         return Remove(self.owner, self.rrtype, zone=self.zone)
 
-    def find_fault(self) -> str:
-        return self._removal.find_fault() if _is_view(self.view_name) else _BAD_VIEW
+    def validation_error(self) -> str:
+        return self._removal.validation_error() if _is_view(self.view_name) else _BAD_VIEW
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         zone = _zone_for(draft, self._removal)
         if zone is None:
             return
@@ -194,7 +194,7 @@ class PutInOverlay(_OverlayOperation, frozen=True, tag="layer"):
     overlay: str
     rrsets: tuple[tuple[WireName, int, RRset | None], ...]
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         if self.overlay != POOLS and not _is_view(self.overlay):
             return _BAD_VIEW
         for owner, rrtype, rrset in self.rrsets:
@@ -214,9 +214,9 @@ class PutInOverlay(_OverlayOperation, frozen=True, tag="layer"):
             return all(len(rdata) == 2 for rdata in rrset.rdatas)
         return not is_meta_type(rrset.rrtype) and rrset.rrtype not in _NOT_IN_VIEWS
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         zone = _named(draft, self.apex, (owner for owner, _, _ in self.rrsets))
-        if zone is None or not may_exchange(draft, zone):
+        if zone is None or not may_replace_zone(draft, zone):
             return
         zone.flags &= ~AUTO
         for owner, rrtype, rrset in self.rrsets:
@@ -274,7 +274,7 @@ class PutPublished(LogOperation, frozen=True, tag="published"):
 
     since = OVERLAYS_SINCE
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         if not is_name(self.apex) or not all(is_name(owner) for _, owner, _ in self.rows):
             return "an owner is malformed"
         if not all(overlay == POOLS or _is_view(overlay) for overlay, _, _ in self.rows):
@@ -282,7 +282,7 @@ class PutPublished(LogOperation, frozen=True, tag="published"):
         rows = tuple((owner, rrset) for _, owner, rrsets in self.rows for rrset in rrsets)
         return find_bad_row(rows, rows)
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         zone = _named(draft, self.apex, (owner for _, owner, _ in self.rows))
         if zone is None:
             return
@@ -364,7 +364,7 @@ def _zone_for(draft: Draft, edit: Add | Remove | Replace) -> DraftZone | None:
             f"{name_text(owner)} lies in no zone of this cluster, and a view only differs from "
             "one. Create the zone first."
         )
-    if zone is None or not may_exchange(draft, zone):
+    if zone is None or not may_replace_zone(draft, zone):
         return None
     zone.flags &= ~AUTO
     return zone

@@ -13,7 +13,7 @@ from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.note_keys import parse_key, record_key, zone_key
 from dns_node.cluster.operations.note_values import RecordNote, parse_note
 from dns_node.store.rows import KEY_OCTETS_MAX, VALUE_OCTETS_MAX, StoreSnapshot
-from dns_node.wire.names import BadText, name_text
+from dns_node.wire.names import ParseError, name_text
 from dns_node.wire.rdata import rdata_text, spell_rdata
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.spelling import fold_rdata
@@ -38,7 +38,7 @@ def disabled_records(note: RecordNote, rrtype: int, served: RRset | None) -> lis
     for text in note.disabled:
         try:
             spelled = spell_rdata(rrtype, text)
-        except BadText:
+        except ParseError:
             continue
         rdata = fold_rdata(rrtype, spelled)
         if served is None or rdata not in served.rdatas:
@@ -82,13 +82,13 @@ def search_record_notes(
 def write(
     snapshot: StoreSnapshot, key: str | None, note: msgspec.Struct
 ) -> Iterator[PutKey | DeleteKey]:
-    """Yield the operation that stores *note* at *key*, unless it is unchanged.  Raises BadText if
-    the note is too long."""
+    """Yield the operation that stores *note* at *key*, unless it is unchanged.  Raises ParseError
+    if the note is too long."""
     octets = msgspec.json.encode(note)
     if len(octets) > VALUE_OCTETS_MAX and isinstance(note, RecordNote):
         octets = msgspec.json.encode(replace(note, given={}))  # Only the spelling is lost.
     if len(octets) > VALUE_OCTETS_MAX:
-        raise BadText(f"comments and disabled records exceed {VALUE_OCTETS_MAX} octets")
+        raise ParseError(f"comments and disabled records exceed {VALUE_OCTETS_MAX} octets")
     if key is None:
         return
     value, before = octets.decode(), snapshot.value(key)

@@ -170,18 +170,18 @@ class Add(_RecordOperation, frozen=True, tag="add"):
         spelling = new.spelled_owner, new.spelled_rdatas
         return cls(owner.lower(), rrtype, ttl_s, new.rdatas, default_ttl_s, *spelling)
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         return _find_bad_value(self)
 
     def find_added_names(self) -> Iterable[WireName]:
         return (self.owner,)
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         owner, rrtype = self.owner, self.rrtype
         if rrtype == SOA:
             # A zone has one SOA, so adding another one replaces it (RFC 2136 section 3.4.2.2).
             written = self.spelled_owner or owner, rrtype, self.ttl_s, _records(self).written_rdatas
-            Replace.of(*written, self.default_ttl_s).in_zone(self.zone).carry_out(draft)
+            Replace.of(*written, self.default_ttl_s).in_zone(self.zone).execute(draft)
             return
         zone = _zone_to_write(draft, self)
         if zone is None:
@@ -208,14 +208,14 @@ class Remove(_RecordOperation, frozen=True, tag="remove"):
 
     may_add = False
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         is_right = _has_names(self) and is_record(self.rrtype, 0, ())
         return "" if is_right else "owner or type is malformed"
 
     def count_removed(self) -> int:
         return RECORDS_MIN if self.rdatas is None else len(self.rdatas)
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         owner, rrtype = self.owner, self.rrtype
         zone = zone_of(draft, self)
         here = draft.node(zone, owner) if zone is not None else None
@@ -273,7 +273,7 @@ class Replace(_RecordOperation, frozen=True, tag="replace"):
         spelling = new.spelled_owner, new.spelled_rdatas
         return cls(owner.lower(), rrtype, ttl_s, new.rdatas, default_ttl_s, apex, *spelling)
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         if self.apex is not None and not is_name(self.apex):
             return _BAD_NAME
         return _find_bad_value(self)
@@ -283,7 +283,7 @@ class Replace(_RecordOperation, frozen=True, tag="replace"):
         return self.apex is not None
 
     @property
-    def is_of_signer(self) -> bool:
+    def is_signer_generated(self) -> bool:
         return self.apex is not None and self.rrtype in OF_SIGNER
 
     def find_apex(self, authorization: AuthorizationContext) -> WireName | None:
@@ -301,12 +301,12 @@ class Replace(_RecordOperation, frozen=True, tag="replace"):
     def count_removed(self) -> int:
         return RECORDS_MIN
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         if self.apex is not None:
             zone = _named_zone(draft, self.owner, self.apex)
             zone = zone if zone and may_change(draft, zone) else None
         elif not self.rdatas:
-            Remove(self.owner, self.rrtype, zone=self.zone).carry_out(draft)
+            Remove(self.owner, self.rrtype, zone=self.zone).execute(draft)
             return
         else:
             zone = _zone_to_write(draft, self)
@@ -471,7 +471,7 @@ def put_soa(draft: Draft, zone: DraftZone, owner: WireName, rrset: RRset) -> Non
             "(RFC 1035 section 5.2)."
         )
         return
-    zone.serial_wish = soa_serial(rrset.rdatas[0])
+    zone.requested_serial = soa_serial(rrset.rdatas[0])
     node = draft.edit(zone, owner)
     old = node.get(SOA)
     # Compare with the current serial filled in: a different serial alone is no change.

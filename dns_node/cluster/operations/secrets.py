@@ -33,13 +33,13 @@ class PutSecret(LogOperation, frozen=True, tag="secret"):
     name: str
     sealed: str
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         return "" if _is_secret(self.name, self.sealed) else "name or sealed text is malformed"
 
     def needed_schema(self) -> int:
         return _schema_for_secret(self.name)
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         if not _is_in_force(_keyring(draft), self.sealed):
             draft.refuse(
                 f"the keys were renewed while the secret {self.name} was written; try again"
@@ -67,7 +67,7 @@ class PutKeyring(LogOperation, frozen=True, tag="keyring"):
     after: Keyring
     secrets: tuple[tuple[str, str | None], ...] = ()
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         is_right = all(_is_secret(name, sealed) for name, sealed in self.secrets)
         is_right = is_right and sealing_key_id(self.after.sealed) == self.after.voters
         return "" if is_right else "keyring or secret is malformed"
@@ -75,7 +75,7 @@ class PutKeyring(LogOperation, frozen=True, tag="keyring"):
     def needed_schema(self) -> int:
         return max((_schema_for_secret(name) for name, _ in self.secrets), default=1)
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         if _keyring(draft) != self.before:
             draft.refuse("the cluster's keys have changed meanwhile; try again")
             return
@@ -102,13 +102,13 @@ class PutAccount(LogOperation, frozen=True, tag="account"):
 
     is_repeatable = True
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         return "" if _is_account(self.name, self.account) else "name or rules are too long"
 
     def needed_schema(self) -> int:
         return 1 if self.account is None else _schema_for_secret(totp_secret(self.name))
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         name, account = self.name, self.account
         accounts = draft.effects.accounts
         before = accounts[name] if name in accounts else draft.snapshot.account(name)
@@ -147,10 +147,10 @@ class NoteExport(LogOperation, frozen=True, tag="exported"):
 
     key: str
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         return "" if len(self.key) <= ID_OCTETS_MAX else "the key's id is malformed"
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         keyring = _keyring(draft)
         if keyring is None or keyring.voters != self.key:
             draft.refuse("this is not the cluster key in force; export it again")

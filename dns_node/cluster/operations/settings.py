@@ -49,7 +49,7 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
 
     is_repeatable = True
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         most = VIEWS_OCTETS_MAX if self.name == VIEWS else VALUE_OCTETS_MAX
         is_right = is_id(self.name) and len((self.value or "").encode()) <= most
         return "" if is_right else "name or value is too long"
@@ -59,7 +59,7 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
             return VIEWS_SINCE
         return SETTINGS[self.name].since if self.name in SETTINGS else self.since
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         """Store the setting.  Only settings that apply itself reads are validated here.  The
         proposer has validated the others, and each release decides which values it can use."""
         name, value = self.name, self.value

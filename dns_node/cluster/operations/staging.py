@@ -9,7 +9,7 @@ import msgspec
 
 from dns_node.cluster.operations.draft import Draft
 from dns_node.cluster.operations.effects import SourceChange, StageChange
-from dns_node.cluster.operations.foreign_zones import may_exchange
+from dns_node.cluster.operations.foreign_zones import may_replace_zone
 from dns_node.cluster.operations.needs import AuthorizationContext, Need
 from dns_node.cluster.operations.operation import ITEM_OCTETS, SLOW, LogOperation, NewZone
 from dns_node.cluster.operations.settings import zone_limits
@@ -54,10 +54,10 @@ class StageSlice(LogOperation, frozen=True, tag="slice"):
     is_alone = True
     staged_since = inf
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         return "" if is_stage(self.stage) else _BAD_STAGE
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         """Store the slice; slices may come in any order."""
         if not 0 <= self.number < SLICES_MAX:
             draft.refuse(f"a stage has {SLICES_MAX} slices at most")
@@ -87,7 +87,7 @@ class RunStaged(LogOperation, frozen=True, tag="run"):
     is_alone = True
     staged_since = inf
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         return "" if is_stage(self.stage) else _BAD_STAGE
 
     def staged_octets(self) -> int:
@@ -140,7 +140,7 @@ class StageRows(LogOperation, frozen=True, tag="rows"):
         """Build the operation from (owner, RRsets) pairs."""
         return cls(stage, encode_rows(rows), is_single)
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         if not is_stage(self.stage):
             return "stage or owner is malformed"
         if are_sound(bytes(self.rows)):
@@ -153,7 +153,7 @@ class StageRows(LogOperation, frozen=True, tag="rows"):
         rows = tuple((owner, rrset) for owner, rrsets in found for rrset in rrsets)
         return find_bad_row(rows, rows)
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         stage = draft.snapshot.stage(self.stage)
         if stage is None:
             rows_id = draft.new_zone_id()
@@ -211,12 +211,12 @@ class PublishRows(LogOperation, frozen=True, tag="publish"):
     is_for_voters = False
     staged_since = 3  # It may be accompanied by many signed overlay rows.
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         is_right = is_source(self.source_node, self.source_path)
         is_right = is_right and is_name(self.apex) and is_stage(self.stage)
         return "" if is_right else "stage, apex or source is malformed"
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         stage = draft.snapshot.stage(self.stage)
         name = name_text(self.apex)
         if stage is None or not stage.zone_id or self.stage in draft.effects.stages:
@@ -234,12 +234,12 @@ class PublishRows(LogOperation, frozen=True, tag="publish"):
         _record_source(draft, self, key, stage, known)
         zone = draft.zone_at(self.apex)
         if self.mode == "adopt":
-            draft.give_up_rows(stage.zone_id)
+            draft.release_rows(stage.zone_id)
             return
         if self.mode == "new" and zone.is_there and known is None:
             draft.refuse(f"the zone {name} exists by now; say LOAD {self.source_path} replace.")
             return
-        if self.mode not in ("copy", "sign") and not may_exchange(draft, zone):
+        if self.mode not in ("copy", "sign") and not may_replace_zone(draft, zone):
             return
         soa = (draft.snapshot.node(stage.zone_id, self.apex) or {}).get(SOA)
         if soa is None or len(soa.rdatas) != 1 or len(soa.rdatas[0]) < SOA_OCTETS_MIN:
@@ -252,8 +252,8 @@ class PublishRows(LogOperation, frozen=True, tag="publish"):
             return
         draft.staged[stage.zone_id] = zone
         zone.create(stage.zone_id, 0, self.source_path or draft.interface, stage.tally)
-        zone.serial_wish = soa_serial(soa.rdatas[0])
-        zone.file_serial = zone.serial_wish if self.has_serial else None
+        zone.requested_serial = soa_serial(soa.rdatas[0])
+        zone.file_serial = zone.requested_serial if self.has_serial else None
         zone.is_imported, zone.is_copy = True, self.mode == "copy"
         draft.note_zone_set_changed(zone)
 
@@ -283,13 +283,13 @@ def _record_source(
 ) -> None:
     if not change.source_node:
         if stage.shadow_zone_id:
-            draft.give_up_rows(stage.shadow_zone_id)
+            draft.release_rows(stage.shadow_zone_id)
         return
     if not stage.shadow_zone_id:
         draft.refuse(f"the staged rows of {name_text(change.apex)} are not those of a file.")
         return
     if known is not None:
-        draft.give_up_rows(known.zone_id)
+        draft.release_rows(known.zone_id)
     is_listed = change.is_listed or (known is not None and known.is_listed)
     header = SourceHeader(stage.shadow_zone_id, stage.tally.digest, draft.revision, is_listed)
     draft.effects.sources.append(SourceChange(key, header, {}))

@@ -6,7 +6,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from dns_node.cluster.operations.command import Operation
-from dns_node.cluster.operations.comments import bring_comments_back
+from dns_node.cluster.operations.comments import restore_comments
 from dns_node.cluster.operations.conditions import (
     KeyIs,
     OverlayHas,
@@ -38,7 +38,7 @@ from dns_node.store.history import (
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.past_view import compare_contents
 from dns_node.store.past_zone import PastZone, search_rows
-from dns_node.store.rewind import check_reach
+from dns_node.store.rewind import check_history_covers
 from dns_node.store.rows import StoreSnapshot, compose_u64
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import RRset, WireName
@@ -88,7 +88,7 @@ def can_undo(snapshot: StoreSnapshot, row: HistoryRow) -> bool:
     except InputError:
         return False
     return not any(
-        _with_signatures(snapshot, each).find_objection(snapshot) for each in preconditions
+        _with_signatures(snapshot, each).rejection_reason(snapshot) for each in preconditions
     )
 
 
@@ -149,10 +149,10 @@ def is_undone(snapshot: StoreSnapshot, revision: int) -> bool:
             ]
             for put in _undo_overlays(zone.apex, zone.overlays):
                 before += [OverlayHas(put.apex, put.overlay, *each) for each in put.rrsets]
-    return bool(before) and not any(each.find_objection(snapshot) for each in before)
+    return bool(before) and not any(each.rejection_reason(snapshot) for each in before)
 
 
-def bring_back_parts(
+def rollback_command_parts(
     snapshot: LmdbSnapshot, apex: WireName, revision: int
 ) -> tuple[tuple[Operation, ...], tuple[Precondition, ...]]:
     """Return the operations that roll the zone at *apex* back to *revision* (empty if it is
@@ -161,13 +161,13 @@ def bring_back_parts(
     Raises InputError if the zone did not exist at that revision, or its contents are no longer
     kept.
     """
-    check_reach(snapshot, revision)
+    check_history_covers(snapshot, revision)
     past, others = PastZone(snapshot, apex), list[str]()
     for row in search_rows(snapshot, apex, revision):
         if row is not None:
             others += row.others
             for change in row.zones:
-                past.take_back(change)
+                past.undo_change(change)
     name, now = name_text(apex), snapshot.zone(apex)
     if not past.zone_id:
         what = f"there was no zone {name} at revision {revision}."
@@ -211,9 +211,7 @@ def comments_as_at(
     *revision*."""
     mark = zone_key(apex).encode()
     later = snapshot.rows_of("history", compose_u64(revision + 1))
-    return bring_comments_back(
-        snapshot, apex, (parse_history(row) for _, row in later if mark in row)
-    )
+    return restore_comments(snapshot, apex, (parse_history(row) for _, row in later if mark in row))
 
 
 def _undo_overlays(apex: WireName, overlays: Iterable[OverlayDiff]) -> Iterator[PutInOverlay]:
@@ -274,7 +272,7 @@ def _edited(snapshot: StoreSnapshot, zone: ZoneDiff) -> Iterator[RRsetDiff]:
         if entry.rrtype == SOA
         for soa in (entry.before, entry.after)
     )
-    return (entry for entry in zone.diff if not (is_ours and entry.is_of_signer))
+    return (entry for entry in zone.diff if not (is_ours and entry.is_signer_generated))
 
 
 def _check_signing(snapshot: StoreSnapshot, zone: ZoneDiff) -> None:

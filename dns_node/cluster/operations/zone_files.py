@@ -10,7 +10,7 @@ import msgspec
 
 from dns_node.cluster.operations.draft import Draft, DraftZone
 from dns_node.cluster.operations.effects import SourceChange
-from dns_node.cluster.operations.foreign_zones import may_exchange
+from dns_node.cluster.operations.foreign_zones import may_replace_zone
 from dns_node.cluster.operations.needs import AuthorizationContext, Need, ZoneFound
 from dns_node.cluster.operations.operation import SLOW, LogOperation, NewZone
 from dns_node.cluster.operations.records import add_to, put_soa, remove_from
@@ -95,7 +95,7 @@ class Import(LogOperation, frozen=True, tag="import"):
     def may_lack_ns(self) -> bool:
         return True
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         if not _is_source_key(self.source):
             return "the source is malformed"
         native = find_module()
@@ -106,7 +106,7 @@ class Import(LogOperation, frozen=True, tag="import"):
         written = (*self.adds, *self.respelled)
         return find_bad_row((*written, *self.removes), written)
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         """Update the zone, and the record of the source's last import."""
         origin = self.source.origin
         if self.mode not in MODES:
@@ -142,7 +142,7 @@ class Import(LogOperation, frozen=True, tag="import"):
         if is_same or self.mode in ("adopt", "undo"):
             return
         zone = draft.zone_at(origin)
-        if not may_exchange(draft, zone):
+        if not may_replace_zone(draft, zone):
             return
         if not zone.is_there:
             _begin(draft, self, zone)
@@ -189,7 +189,7 @@ class Import(LogOperation, frozen=True, tag="import"):
         return None if header is None else (self.source.origin, header)
 
     @property
-    def is_of_signer(self) -> bool:
+    def is_signer_generated(self) -> bool:
         return self.mode == "undo"
 
     def without_signatures(self) -> Self:
@@ -200,7 +200,7 @@ class Import(LogOperation, frozen=True, tag="import"):
         )
         return msgspec.structs.replace(self, adds=adds, digest=b"")
 
-    def beside_signed_rows(self) -> Self | None:
+    def remainder_after_signing(self) -> Self | None:
         if self.mode == "follow":
             source = SourceKey("", self.source.path, self.source.origin)
             return type(self)(source, "hand-over", (), (), b"")
@@ -221,10 +221,10 @@ class ForgetSource(LogOperation, frozen=True, tag="forget"):
 
     is_for_voters = False
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         return "" if _is_source_key(self.source) else "the source is malformed"
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         key = self.source
         known = draft.snapshot.source(key)
         if known is None or key in draft.imported:
@@ -234,7 +234,7 @@ class ForgetSource(LogOperation, frozen=True, tag="forget"):
             draft.other_sources = sources_of_members(draft.snapshot)
         others = draft.other_sources.get(key.origin, {})
         others.pop(key, None)
-        draft.give_up_rows(known.zone_id)
+        draft.release_rows(known.zone_id)
         draft.effects.sources.append(SourceChange(key, None, {}))
         draft.others.append(str(FileEvent(key, "forgotten")))
         zone = draft.zone_at(key.origin)
@@ -331,7 +331,7 @@ def _serial_in_file(draft: Draft, change: Import) -> int | None:
     """Return the serial in the last import of the file."""
     apex = change.source.origin
     if not change.source.node:
-        return draft.zone_at(apex).serial_wish or None
+        return draft.zone_at(apex).requested_serial or None
     memory = draft.effects.sources[-1]
     assert memory.header is not None
     node = memory.changed.get(apex) or draft.snapshot.node(memory.header.zone_id, apex) or {}
@@ -370,7 +370,7 @@ def _remember(draft: Draft, change: Import, known: SourceHeader | None) -> None:
             draft.refuse(f"{change.source.path}: only an update of a known source may remove")
             return
         if known is not None:
-            draft.give_up_rows(known.zone_id)
+            draft.release_rows(known.zone_id)
         fresh: _Nodes = {}
         for owner, rrset in change.adds:
             _add_rrset(fresh.setdefault(owner, {}), rrset)
@@ -428,7 +428,7 @@ def _copy_zone(draft: Draft, change: Import) -> None:
         zone.origin = change.source.path
         zone.is_copy = is_secondary(zone)
         assert zone.published is not None
-        zone.serial_wish = zone.published.serial
+        zone.requested_serial = zone.published.serial
         draft.edit(zone, zone.apex)
         return
     if has_own_serials(parse_owner(change.source.path)) and _is_unsigned_part(draft, zone, change):

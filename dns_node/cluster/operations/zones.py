@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 
 from dns_node.cluster.operations.draft import Draft
-from dns_node.cluster.operations.foreign_zones import may_exchange
+from dns_node.cluster.operations.foreign_zones import may_replace_zone
 from dns_node.cluster.operations.needs import AuthorizationContext, Need, ZoneFound, plain
 from dns_node.cluster.operations.operation import ITEM_OCTETS, RECORDS_MIN, SLOW, LogOperation
 from dns_node.cluster.operations.well_formed import U32_MAX, find_bad_row, is_name
@@ -27,15 +27,15 @@ class DropZone(LogOperation, frozen=True, tag="drop"):
     is_for_voters = False
     is_repeatable = True
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         return "" if is_name(self.apex) else _BAD_ZONE
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         zone = draft.zone_at(self.apex)
         if not zone.is_there:
             draft.note(f"not there: zone {name_text(self.apex)}")
             return
-        if not may_exchange(draft, zone):
+        if not may_replace_zone(draft, zone):
             return
         zone.drop()
         draft.note_zone_set_changed(zone)
@@ -65,10 +65,10 @@ class RestoreZone(LogOperation, frozen=True, tag="restore"):
 
     is_for_voters = False
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         return "" if 0 < self.zone_id <= U32_MAX and is_name(self.apex) else _BAD_ZONE
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         dead = draft.snapshot.dead_zone(self.zone_id)
         if dead is None or dead.header is None or dead.apex != self.apex:
             draft.refuse(
@@ -77,7 +77,7 @@ class RestoreZone(LogOperation, frozen=True, tag="restore"):
             )
             return
         zone = draft.zone_at(self.apex)
-        if not may_exchange(draft, zone):
+        if not may_replace_zone(draft, zone):
             return
         zone.restore(dead.header)
         draft.note_zone_set_changed(zone)
@@ -112,13 +112,13 @@ class PutSigned(LogOperation, frozen=True, tag="signed"):
         """Return the operation that writes *nodes*."""
         return cls(apex, tuple((owner, tuple(node.values())) for owner, node in nodes.items()))
 
-    def find_fault(self) -> str:
+    def validation_error(self) -> str:
         if not is_name(self.apex) or not all(is_name(owner) for owner, _ in self.nodes):
             return "an owner is malformed"
         rows = tuple((owner, rrset) for owner, rrsets in self.nodes for rrset in rrsets)
         return find_bad_row(rows, rows)
 
-    def carry_out(self, draft: Draft) -> None:
+    def execute(self, draft: Draft) -> None:
         zone = draft.zone_at(self.apex)
         if not zone.is_there:
             draft.refuse(f"there is no zone {name_text(self.apex)}")

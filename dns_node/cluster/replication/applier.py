@@ -51,7 +51,7 @@ class StateMachine(Protocol):
         command.  A payload of None only advances the applied index."""
         ...
 
-    def try_out(self, work: Callable[[WriteTransaction], _Result]) -> _Result:
+    def run_and_roll_back(self, work: Callable[[WriteTransaction], _Result]) -> _Result:
         """Return the result of *work* on a transaction that is rolled back afterwards."""
         ...
 
@@ -215,12 +215,12 @@ class Applier:
 
         self._executor.submit(guarded)
 
-    def try_out(
+    def run_and_roll_back(
         self, work: Callable[[WriteTransaction], _Result], on_end: Callable[[_Result], None]
     ) -> None:
         """Run *work* in the executor on a transaction that is rolled back afterwards, then call
         *on_end* with its result in the reactor. If *work* raises, replication stops."""
-        self.run(lambda: self._call_from_thread(on_end, self._machine.try_out(work)))
+        self.run(lambda: self._call_from_thread(on_end, self._machine.run_and_roll_back(work)))
 
     def close(self) -> None:
         """Finish the submitted jobs, stop the executor and close the store."""

@@ -13,7 +13,7 @@ from dns_node.cluster.operations.command import (
     Unknown,
     new_operation_id,
 )
-from dns_node.cluster.operations.join_tokens import is_in_time
+from dns_node.cluster.operations.join_tokens import is_unexpired
 from dns_node.cluster.replication.replica import Replica
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import Keyring, Member, TokenRow
@@ -84,7 +84,7 @@ class ClusterLog:
         """Return the unexpired join tokens, keyed by their public keys."""
         rows = self._snapshot().tokens()
         now_ms = self._replica.progress.now_ms()
-        return {token: row for token, row in rows if is_in_time(row, now_ms)}
+        return {token: row for token, row in rows if is_unexpired(row, now_ms)}
 
     def is_named(self, node: str, fingerprint: str) -> bool:
         """Return whether *fingerprint* is the known key of the member *node*."""

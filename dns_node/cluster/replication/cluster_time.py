@@ -15,7 +15,7 @@ SILENT_S = 15.0
 """A member's clock is ignored when no frame has arrived from that member for this long."""
 
 
-def find_cluster_time(clocks_ms: Iterable[int]) -> int:
+def median_time(clocks_ms: Iterable[int]) -> int:
     """Return the median of *clocks_ms*, which must not be empty. For an even count, return the
     lower of the two middle values."""
     ordered = sorted(clocks_ms)
@@ -78,4 +78,4 @@ class Clocks:
         ]
         if not found or roles.get(self._own) == "voter":
             found.append(self.read_ms())
-        return find_cluster_time(found)
+        return median_time(found)

@@ -62,7 +62,7 @@ class TermLog(Protocol):
         ...
 
 
-class Facts(msgspec.Struct, frozen=True):
+class RaftState(msgspec.Struct, frozen=True):
     """The current state of the core.  *voters* excludes this node; *peers* are the voters and the
     connected nodes that follow without a vote."""
 
@@ -141,7 +141,7 @@ class Guard:
         """Nodes that need entries which this leader no longer has."""
 
     def receive(
-        self, node: str, envelope_term: int, message: RaftMessage, facts: Facts, log: TermLog
+        self, node: str, envelope_term: int, message: RaftMessage, facts: RaftState, log: TermLog
     ) -> list[GuardAction]:
         """Validate an incoming Raft *message*, and return the resulting deliveries and replies."""
         self._enter_term(facts)
@@ -174,7 +174,7 @@ class Guard:
         return []
 
     def send(
-        self, node: str, message: RaftMessage, facts: Facts, log: TermLog
+        self, node: str, message: RaftMessage, facts: RaftState, log: TermLog
     ) -> list[GuardAction]:
         """Check an outgoing Raft *message*; return what to send now or after the next flush."""
         self._enter_term(facts)
@@ -202,7 +202,7 @@ class Guard:
         if isinstance(message, AppendEntries) and message.entries:
             self._sent[node] = max(self._sent.get(node, 0), message.entries[-1][1])
 
-    def on_durable(self, facts: Facts, log: TermLog) -> list[GuardAction]:
+    def on_durable(self, facts: RaftState, log: TermLog) -> list[GuardAction]:
         """Return the messages to deliver to the core now that more of the journal is durable."""
         self._enter_term(facts)
         actions: list[GuardAction] = []
@@ -227,14 +227,14 @@ class Guard:
         self._heard_s.pop(node, None)
         self.lagging.discard(node)
 
-    def has_quorum_contact(self, facts: Facts, within_s: float) -> bool:
+    def has_quorum_contact(self, facts: RaftState, within_s: float) -> bool:
         """Return whether this leader has heard from a majority of the voters within *within_s*."""
         heard = 0
         for node, heard_s in self._heard_s.items():
             heard += node in facts.voters and facts.now_s - heard_s <= within_s
         return (heard + facts.is_voter) * 2 > len(facts.voters) + facts.is_voter
 
-    def _enter_term(self, facts: Facts) -> None:
+    def _enter_term(self, facts: RaftState) -> None:
         if facts.term != self._term:
             self._term = facts.term
             self._votes.clear()
@@ -244,10 +244,10 @@ class Guard:
             self._leader = None
             self._leader_commit = self._verified = 0
 
-    def _hear_leader(self, node: str, term: int, facts: Facts) -> None:
+    def _hear_leader(self, node: str, term: int, facts: RaftState) -> None:
         if term != self._term:
             self._enter_term(
-                Facts(
+                RaftState(
                     facts.now_s, term, facts.commit_index, facts.applied_index,
                     False, facts.is_voter, facts.voters, facts.peers,
                 )
@@ -259,7 +259,7 @@ class Guard:
         return min(self._leader_commit, self._verified, log.durable_index)
 
     def _on_ack(
-        self, node: str, envelope_term: int, ack: Ack, facts: Facts, log: TermLog
+        self, node: str, envelope_term: int, ack: Ack, facts: RaftState, log: TermLog
     ) -> list[GuardAction]:
         if envelope_term > facts.term:
             # G1: a vote request that can't be granted makes the core step down and adopt the term.
@@ -290,7 +290,7 @@ class Guard:
             acks.append(index)  # D2; bounded by the proposals in flight
         return [alive]
 
-    def _on_request_vote(self, node: str, vote: RequestVote, facts: Facts) -> list[GuardAction]:
+    def _on_request_vote(self, node: str, vote: RequestVote, facts: RaftState) -> list[GuardAction]:
         # A candidate may be a voter even if this log does not say so yet (Raft section 6); nodes
         # that are not members are rejected earlier, because of their keys.
         if not vote.is_transfer:
@@ -303,7 +303,7 @@ class Guard:
         return [Deliver(node, vote)]
 
     def _on_append(
-        self, node: str, append: AppendEntries, facts: Facts, log: TermLog
+        self, node: str, append: AppendEntries, facts: RaftState, log: TermLog
     ) -> list[GuardAction]:
         term, previous, entries = append.term, append.previous_index, append.entries
         if term < facts.term:

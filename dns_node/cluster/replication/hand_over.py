@@ -12,7 +12,7 @@ TIMEOUT_S = 0.5
 """Timeout after which the leader abandons the transfer and resumes appending."""
 
 
-class HandOver:
+class LeadershipTransfer:
     """The state of this node's most recent leadership transfer."""
 
     def __init__(self) -> None:

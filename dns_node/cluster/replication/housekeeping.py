@@ -38,7 +38,7 @@ class Housekeeping:
         self._compact_log()
         if parts.memory.look(parts.journal, now_s):
             parts.reports.remind_all()
-        parts.reports.tell_table()
+        parts.reports.broadcast_progress()
         parts.reports.repeat(is_resting)
         parts.progress.check_waits()
 

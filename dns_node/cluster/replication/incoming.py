@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 from dns_node.cluster.operations.codec import CodecError
 from dns_node.cluster.operations.evaluate import describe_value_fault
-from dns_node.cluster.replication.memory import are_apart, parse_reminder
+from dns_node.cluster.replication.memory import have_diverged, parse_reminder
 from dns_node.cluster.replication.participants import Participants
 from dns_node.cluster.replication.parts import Parts
 from dns_node.cluster.replication.peer_faults import PeerFaults
@@ -85,7 +85,7 @@ class Incoming:
         # After a fork, this node's table may not have the leader as a voter.
         if node == leadership.heard == leadership.leader and envelope.applied_term:
             own = parts.applier.applied_term, parts.applier.applied_index
-            if are_apart(mark, own):
+            if have_diverged(mark, own):
                 self._on_fork(node)  # The leader's log may be too compacted to reveal the fork.
 
     def _take_message(self, node: str, envelope: Envelope) -> bool:
@@ -122,7 +122,7 @@ class Incoming:
                     parts.reports.remind_all()
             case "status":
                 parts.reports.take(node, body)
-                parts.reports.tell_table()
+                parts.reports.broadcast_progress()
                 parts.progress.check_waits()
                 parts.reports.ask()
             case "forward":

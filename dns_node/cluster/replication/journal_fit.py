@@ -6,7 +6,7 @@ from dns_node.cluster.replication.journal_disk import AWAY
 from dns_node.diagnostics.errors import StoreError
 
 
-def fit_journal(journal: Journal, machine: StateMachine) -> None:
+def reconcile_journal(journal: Journal, machine: StateMachine) -> None:
     """Align the journal with the last entry that the store has applied, which is necessary after a
     crash during the installation of a snapshot.
 

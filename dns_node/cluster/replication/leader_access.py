@@ -82,12 +82,12 @@ class LeaderAccess:
         parts = self._find_parts()
         return frozenset() if parts is None else parts.journal.voters()
 
-    def takes_calls(self, node: str) -> bool:
+    def supports_calls(self, node: str) -> bool:
         """Return False if *node* is connected and its release does not support calls to the
         leader."""
         parts = self._find_parts()
         peer = None if parts is None else parts.permissions.peers.get(node)
-        return peer is None or peer.takes_calls
+        return peer is None or peer.supports_calls
 
     def may_confirm(self, leader: str, term: int) -> bool:
         """Return whether this node may confirm that it follows *leader* in *term*. A voter whose
@@ -95,7 +95,7 @@ class LeaderAccess:
         parts = self._find_parts()
         if parts is None or (core := parts.consensus.core) is None:
             return False
-        return (core.leader(), core.term) == (leader, term) and parts.memory.may_stand(
+        return (core.leader(), core.term) == (leader, term) and parts.memory.may_campaign(
             parts.journal
         )
 
@@ -104,7 +104,7 @@ class LeaderAccess:
         not overdue and waiting may still help."""
         if self._proposer.stopped:
             return NotServedError(self._proposer.stopped)
-        if not is_overdue and not self._proposer.is_hopeless():
+        if not is_overdue and not self._proposer.should_fail_fast():
             return None
         return NotServedError(*self._proposer.explain(refusal))
 

@@ -62,7 +62,7 @@ class Cluster(Protocol):
         """Return the leader's id and term, or None if no leader can be reached."""
         ...
 
-    def takes_calls(self, node: str) -> bool:
+    def supports_calls(self, node: str) -> bool:
         """Return whether *node* runs a release that supports calls to the leader."""
         ...
 
@@ -169,7 +169,7 @@ class LeaderCalls:
         """Send a call once, without retries, and ignore the result. Does nothing unless a leader
         that supports calls is reachable."""
         route = self._cluster.find_route()
-        if route is not None and self._cluster.takes_calls(route[0]):
+        if route is not None and self._cluster.supports_calls(route[0]):
             self._transmit(route[0], _Call(next(self._numbers), route[1], method, arguments))
 
     async def _send(
@@ -180,7 +180,7 @@ class LeaderCalls:
         if (route := cluster.find_route()) is None:
             return None
         leader, term = route
-        if not cluster.takes_calls(leader):
+        if not cluster.supports_calls(leader):
             raise OlderLeaderError(f"the leader, node {leader}, runs an older release.")
         number = next(self._numbers)
 

@@ -13,7 +13,7 @@ and send it back in a *reminder* when the node connects. The code refers to the 
   does adopt that term, so that candidates learn of it.
 - M4: An acknowledgement counts only until its connection ends (`RaftCore.set_down`).
 - M5: New terms are derived from the time, so two histories of one cluster never share a term, and
-  the later history wins (`raft.find_new_term`).
+  the later history wins (`raft.next_election_term`).
 - M6: A node whose applied entries differ from its leader's fetches a snapshot (`guard.Forked`).
 """
 
@@ -118,7 +118,7 @@ def is_held(mark: Mark, log: Log) -> bool:
     return log.term_at(index) == term
 
 
-def are_apart(one: Mark, other: Mark) -> bool:
+def have_diverged(one: Mark, other: Mark) -> bool:
     """Return whether two committed entries must belong to different histories. Within one history,
     terms never decrease as the index grows."""
     (term, index), (other_term, other_index) = (one, other) if one < other else (other, one)
@@ -232,13 +232,13 @@ class VoterMemory:
             if now_s - self._whole_s > SHOWN_S:
                 self.rollback = None
             return False
-        if not self.may_stand(log):
+        if not self.may_campaign(log):
             return False
         self.rollback = msgspec.structs.replace(self.rollback, is_whole=True)
         self._whole_s = now_s
         return True
 
-    def may_stand(self, log: Log) -> bool:
+    def may_campaign(self, log: Log) -> bool:
         """Return whether this node may stand for election: *log* must include every entry known to
         be committed."""
         return self.known <= find_end(log)
@@ -246,9 +246,9 @@ class VoterMemory:
     def is_lost(self, log: Log, connected: Iterable[str]) -> bool:
         """Return whether an entry known to be committed is missing both from this node's *log* and
         from all *connected* voters."""
-        able = set(connected) - self.find_forgetful()
+        able = set(connected) - self.rolled_back_nodes()
         is_elsewhere = any(self._marks.get(node, NOTHING) >= self.known for node in able)
-        return not self.may_stand(log) and not is_elsewhere
+        return not self.may_campaign(log) and not is_elsewhere
 
     def may_vote(self, candidate: Mark, term: int, voters: Iterable[str], now_s: float) -> bool:
         """Return whether this node may vote in *term* for a node whose log ends with *candidate*.
@@ -277,14 +277,14 @@ class VoterMemory:
                     is_entered = self.term_at_start <= term
                     entered = asked_term if is_entered else max(asked_term, self.term_at_start)
                     return RequestVote(entered, -1, -1)
-            case TimeoutNow() if not self.may_stand(log):
+            case TimeoutNow() if not self.may_campaign(log):
                 return None
         return message
 
     def _find_known(self) -> Mark:
         return max((*self._marks.values(), *self._own_marks.values()), default=NOTHING)
 
-    def find_forgetful(self) -> frozenset[str]:
+    def rolled_back_nodes(self) -> frozenset[str]:
         """Return the nodes that have not recovered from a disk rollback, and so don't count towards
         a majority."""
         rollbacks = {node: each.rollback for node, each in self.reminders.items()}

@@ -16,7 +16,7 @@ TIMEOUT_S = 0.03
 disks and networks."""
 
 
-class Pace:
+class BatchPolicy:
     """Decides when to append, from the sizes of recent batches and the time of the last append."""
 
     def __init__(self) -> None:

@@ -51,7 +51,7 @@ class IdentifiedPeer(Protocol):
         ...
 
     @property
-    def takes_calls(self) -> bool:
+    def supports_calls(self) -> bool:
         """Return whether the peer runs a release that supports calls to the leader (`leader_calls`)
         and leadership probes (`read_index`)."""
         ...

@@ -32,7 +32,7 @@ from dns_node.cluster.operations.command import (
 from dns_node.cluster.operations.evaluate import TOO_OLD, too_new
 from dns_node.cluster.operations.operation import UnknownSchemaError
 from dns_node.cluster.replication.fair_queue import ACTORS_PART, FairQueue
-from dns_node.cluster.replication.reach import Reach
+from dns_node.cluster.replication.reach import Reachability
 from dns_node.cluster.replication.staging import propose_staged
 from dns_node.store.layout import OLDEST_SCHEMA
 
@@ -54,7 +54,7 @@ separate entries, because a change from another member has to wait for all entri
 
 
 TOO_BUSY = "TOO BUSY: too many changes are waiting"
-HANDED_ON = (
+OUTCOME_UNKNOWN_HINT = (
     "The change was submitted and may still be made; retry with the same operation id to find out."
 )
 
@@ -136,7 +136,7 @@ class Proposer:
         seconds: Callable[[], float],
         send: Callable[[str, str, bytes], bool],
         find_outcome: Callable[[bytes], Outcome | None],
-        reach: Callable[[], Reach],
+        reach: Callable[[], Reachability],
         kick: Callable[[], None],
         store: StoreQueries,
     ):
@@ -170,7 +170,7 @@ class Proposer:
         octets = compose_command(command)
         if self.stopped:
             return succeed(NotTaken((f"{self.stopped} The change was not made.",)))
-        if why := self.find_objection(command):
+        if why := self.rejection_reason(command):
             return succeed(NotTaken((why,)))
         outcome = None if is_new else self._find_outcome(command.operation_id)
         if outcome is not None:
@@ -195,7 +195,7 @@ class Proposer:
         self._check(pending, now_s)
         return answer
 
-    def find_objection(self, command: Command) -> str:
+    def rejection_reason(self, command: Command) -> str:
         """Return an error message if *command* needs a newer schema than the cluster's, otherwise
         ''."""
         needed = needed_schema(command)
@@ -282,7 +282,7 @@ class Proposer:
         """The leader and its term, if there is one."""
         return None if self._leader is None else (self._leader, self._term)
 
-    def is_hopeless(self) -> bool:
+    def should_fail_fast(self) -> bool:
         """Return whether this node has been without a leader or a majority for so long that a
         client should not wait for one."""
         return self._leaderless_duration_s() >= LEADERLESS_S or self._cut_off_ticks >= CUT_OFF_TICKS
@@ -375,7 +375,7 @@ class Proposer:
             reason, is_final = "not the leader", False
         elif self.reserve and not self._is_essential(command):
             reason = self.reserve
-        elif reason := self.find_objection(command):
+        elif reason := self.rejection_reason(command):
             is_final = False  # Retry: this node's store lags behind the sender's.
         elif (
             self._queue.is_full_for(node, command.actor)
@@ -454,7 +454,7 @@ class Proposer:
         pending.route, pending.routed_s = route, now_s
 
     def _check(self, pending: _Pending, now_s: float) -> None:
-        if now_s >= pending.deadline_s or (not pending.attempts and self.is_hopeless()):
+        if now_s >= pending.deadline_s or (not pending.attempts and self.should_fail_fast()):
             self._give_up(pending, *self.explain(pending.refusal))
 
     def _give_up(self, pending: _Pending, why: str, hint: str = "Try again.") -> None:
@@ -462,7 +462,9 @@ class Proposer:
         if outcome is not None:
             self._answer(pending, outcome)
         elif pending.attempts:
-            self._answer(pending, Unknown(pending.command.operation_id, f"{why} {HANDED_ON}"))
+            self._answer(
+                pending, Unknown(pending.command.operation_id, f"{why} {OUTCOME_UNKNOWN_HINT}")
+            )
         else:
             self._answer(pending, NotTaken((f"{why} The change was not made. {hint}",)))
 

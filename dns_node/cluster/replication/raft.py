@@ -50,7 +50,7 @@ from pysyncobj.transport import Transport
 
 from dns_node.cluster.operations.codec import Codec, parse_membership
 from dns_node.cluster.replication.core_tables import Indexes, Voters
-from dns_node.cluster.replication.guard import Facts
+from dns_node.cluster.replication.guard import RaftState
 from dns_node.cluster.replication.journal import Journal
 from dns_node.cluster.replication.raft_messages import (
     Ack,
@@ -65,7 +65,7 @@ from dns_node.store.private_files import write_file
 VERSION = "0.3.17"
 HEARTBEAT_S = 0.1
 ELECTION_MIN_S, ELECTION_MAX_S = 1.0, 2.0
-RESTING_HEARTBEAT_S = 0.5
+IDLE_HEARTBEAT_S = 0.5
 IDLE_ELECTION_MIN_S = 1.25
 """Minimum election timeout while the cluster is idle. It tolerates a heartbeat that is 0.75 s
 late."""
@@ -152,7 +152,7 @@ logging.getLogger("pysyncobj").addHandler(_CoreLog())
 logging.getLogger("pysyncobj").propagate = False
 
 
-def find_new_term(term: int, now_ms: int) -> int:
+def next_election_term(term: int, now_ms: int) -> int:
     """Return the term for an election after *term*, at the time *now_ms* (Unix time).
 
     The term is derived from the time (rule M5 in `memory`). If it were simply incremented, a voter
@@ -174,7 +174,7 @@ class _RaftCore(SyncObj):
 
     def _SyncObj__setCurrentTerm(self, term: int, voted_for: str | None) -> None:  # noqa: N802
         if voted_for == self.selfNode.id:  # This node stands for election.
-            term = find_new_term(term - 1, self.now_ms())
+            term = next_election_term(term - 1, self.now_ms())
         super()._SyncObj__setCurrentTerm(term, voted_for)
 
     @replicated
@@ -264,7 +264,7 @@ class RaftCore:
                 self._core.doTick()
                 assert self._core.raftLastApplied > before, f"replay stops: {_CoreLog.last}"
             self._others = core._SyncObj__otherNodes = Voters(core._SyncObj__otherNodes)
-            self._hold_membership()
+            self._sync_voters()
         if is_voter and not self._others:
             # There is no other voter to wait for.
             self._core._SyncObj__raftElectionDeadline = 0.0
@@ -275,7 +275,7 @@ class RaftCore:
     def _conf(self) -> SyncObjConf:
         return SyncObjConf(
             autoTick=False,
-            appendEntriesUseBatch=True,  # `tick` and `tell_news` decide when to send.
+            appendEntriesUseBatch=True,  # `tick` and `broadcast_append` decide when to send.
             appendEntriesPeriod=HEARTBEAT_S,
             raftMinTimeout=ELECTION_MIN_S,
             raftMaxTimeout=ELECTION_MAX_S,
@@ -306,10 +306,10 @@ class RaftCore:
             self._load_error = error
             raise
 
-    def facts(self) -> Facts:
+    def facts(self) -> RaftState:
         """Return the current Raft state: term, commit and applied indexes, role and voters."""
         core, voters = self._core, self._others.ids
-        return Facts(
+        return RaftState(
             self._seconds(),
             core._SyncObj__raftCurrentTerm,
             core._SyncObj__raftCommitIndex,
@@ -367,7 +367,7 @@ class RaftCore:
             core.doTick()
             if core._SyncObj__raftState == _LEADER and core.told_index < self._journal.last_index:
                 core._SyncObj__sendAppendEntries()
-            self._hold_membership()
+            self._sync_voters()
         self.has_work = self._is_behind()
         self._report()
 
@@ -379,7 +379,7 @@ class RaftCore:
         is_leader = core._SyncObj__raftState == _LEADER
         return is_leader and core.told_commit_index < core._SyncObj__raftCommitIndex
 
-    def tell_news(self) -> None:
+    def broadcast_append(self) -> None:
         """Send all followers the entries that they lack and the commit index; this node must
         lead."""
         with self._entered:
@@ -401,7 +401,7 @@ class RaftCore:
         try:
             with self._entered:
                 self._port._onMessageReceived(Node(node), to_core(message))
-                self._hold_membership()
+                self._sync_voters()
         finally:
             self._journal.is_whole = False
         if isinstance(message, Ack) and not message.reset:
@@ -414,16 +414,16 @@ class RaftCore:
         self.is_voter = is_voter
         self._report()
 
-    def allow_to_stand(self, may_stand: bool) -> None:
+    def allow_campaigning(self, may_campaign: bool) -> None:
         """Set whether this node may stand for election. It may not while its log lacks an entry
         that is known to be committed (rule M2 in the module `memory`)."""
-        if may_stand != self._may_campaign:
-            self._may_campaign = may_stand
+        if may_campaign != self._may_campaign:
+            self._may_campaign = may_campaign
             self._report()
 
     def set_resting(self, is_resting: bool) -> None:
         """Select the election timeout for an idle cluster, where heartbeats come only every
-        `RESTING_HEARTBEAT_S`, or for an active one."""
+        `IDLE_HEARTBEAT_S`, or for an active one."""
         self._core.conf.raftMinTimeout = IDLE_ELECTION_MIN_S if is_resting else ELECTION_MIN_S
 
     def submit(self, payload: bytes) -> None:
@@ -485,7 +485,7 @@ class RaftCore:
         """End the core; the journal stays open."""
         self._core.destroy()
 
-    def _hold_membership(self) -> None:
+    def _sync_voters(self) -> None:
         """Set the core's voters to those in the whole log (Raft section 6).
 
         The core also changes them when it applies an entry.  After a restart, or on a slow

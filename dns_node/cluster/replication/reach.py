@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 
 @dataclass(frozen=True, slots=True)
-class Reach:
+class Reachability:
     """The voters reachable from *node*. *voters* is the total number; *missing* lists the voters
     that have been silent lately."""
 

@@ -46,7 +46,7 @@ class Quorum(Protocol):
         """Return the voters of the latest configuration in the log, committed or not."""
         ...
 
-    def takes_calls(self, node: str) -> bool:
+    def supports_calls(self, node: str) -> bool:
         """Return whether *node* runs a release that supports calls to the leader and leadership
         probes."""
         ...
@@ -150,7 +150,7 @@ class ReadIndex:
     async def _probe(self) -> None:
         quorum = self._quorum
         route = self._require(quorum.find_route())
-        if not all(map(quorum.takes_calls, quorum.find_voters())):
+        if not all(map(quorum.supports_calls, quorum.find_voters())):
             await quorum.pass_through_log(REPEAT_S * PROBES_MAX)
             return
         self._round, self._confirmed = _Round(route[1], self._round.number + 1), {quorum.node}

@@ -28,7 +28,7 @@ from dns_node.cluster.replication.executor import Executor, ThreadExecutor
 from dns_node.cluster.replication.housekeeping import Housekeeping, ReplicaSettings
 from dns_node.cluster.replication.incoming import Incoming
 from dns_node.cluster.replication.journal import Journal
-from dns_node.cluster.replication.journal_fit import fit_journal
+from dns_node.cluster.replication.journal_fit import reconcile_journal
 from dns_node.cluster.replication.leader_access import LeaderAccess
 from dns_node.cluster.replication.leadership import Leadership
 from dns_node.cluster.replication.log_compaction import REACH_S
@@ -39,14 +39,14 @@ from dns_node.cluster.replication.parts import Parts
 from dns_node.cluster.replication.peer_faults import PeerFaults
 from dns_node.cluster.replication.peer_permissions import IdentifiedPeer, PeerPermissions
 from dns_node.cluster.replication.proposer import DEADLINE_S, Proposer, StoreQueries
-from dns_node.cluster.replication.raft import RESTING_HEARTBEAT_S, RaftCore
+from dns_node.cluster.replication.raft import IDLE_HEARTBEAT_S, RaftCore
 from dns_node.cluster.replication.raft_messages import (
     AppendEntries,
     Envelope,
     RaftMessage,
     compose_raft_frame,
 )
-from dns_node.cluster.replication.reach import Reach
+from dns_node.cluster.replication.reach import Reachability
 from dns_node.cluster.replication.reports import Reports
 from dns_node.cluster.replication.status import ReplicaStatus, describe
 from dns_node.cluster.replication.steps import Steps
@@ -144,7 +144,7 @@ class Replica:
         self._installing: Deferred[None] | None = None
         self._retry_s = 1.0
         self._is_disk_full = False
-        self._ticker = Ticker(reactor, self._tick, self._find_rest_s, TICK_S, AWAKE_S)
+        self._ticker = Ticker(reactor, self._tick, self._idle_delay_s, TICK_S, AWAKE_S)
         self._last_housekeeping_s = self._seconds()
 
     # Starting and stopping
@@ -192,7 +192,7 @@ class Replica:
                 self._fail,
             )
             opened.callback(self.journal.close)
-            fit_journal(self.journal, machine)
+            reconcile_journal(self.journal, machine)
             self.applier = Applier(
                 machine,
                 self.journal,
@@ -479,11 +479,11 @@ class Replica:
     def _find_outcome(self, operation_id: bytes) -> Outcome | None:
         return self.machine.find_outcome(operation_id) if self.is_open else None
 
-    def _reach(self) -> Reach:
+    def _reach(self) -> Reachability:
         voters = self.journal.voters() if self.is_open else frozenset()
         others = sorted(voters - {self.node})
         missing = tuple(node for node in others if not self.progress.is_heard(node, REACH_S))
-        return Reach(self.node, missing, len(voters))
+        return Reachability(self.node, missing, len(voters))
 
     def _forward(self, node: str, kind: str, body: bytes) -> bool:
         # Don't forward to a silent leader: it may be partitioned, and the outcome would be unknown.
@@ -597,7 +597,7 @@ class Replica:
         else:
             self._step_soon()  # After a pause, read pending frames before any timeout fires.
 
-    def _find_rest_s(self, now_s: float) -> float:
+    def _idle_delay_s(self, now_s: float) -> float:
         """Return how long the replica may sleep unless it is woken; 0 while there is work."""
         core, progress = self._core(), self.progress
         if core is None or self.failure or self.leadership.leader is None:
@@ -615,7 +615,7 @@ class Replica:
         up = self.permissions.up
         if not self.consensus.may_propose(QUORUM_CONTACT_S) or progress.is_any_behind(up):
             return 0.0
-        return until_next(now_s, RESTING_HEARTBEAT_S if up else RESTING_S)
+        return until_next(now_s, IDLE_HEARTBEAT_S if up else RESTING_S)
 
     def _step_soon(self) -> None:
         if not self._is_kicked and not self._is_stopped:
@@ -644,7 +644,7 @@ class Replica:
         self.reports.applied(applied.index, applied.digests)
         if applied.concerns_cluster:
             self.participants.read_table()
-        self.reports.tell_leader()
+        self.reports.report_to_leader()
         if self.proposer.waiting or self.access.sequencer.is_waiting:
             self._kick()
         self.progress.note_revision(applied.revision, applied.index)
@@ -655,7 +655,7 @@ class Replica:
         self.proposer.on_outcomes(applied.outcomes)
         self.access.sequencer.on_outcomes(applied.outcomes)
         self.access.calls.on_applied()
-        self.reports.tell_table()
+        self.reports.broadcast_progress()
 
     # The status
 

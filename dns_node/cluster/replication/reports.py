@@ -79,7 +79,7 @@ class Reports:
         index, members = self._progress.awaited()
         self._questions.ask(index, [node for node in members if node in self._permissions.up])
 
-    def tell_leader(self) -> None:
+    def report_to_leader(self) -> None:
         """On a follower: send the leader a status report if the status has changed."""
         now_s, is_disk_low = self._seconds(), bool(self._progress.disk_alarm)
         is_due = self.is_due or self._told_disk_low != is_disk_low
@@ -88,7 +88,7 @@ class Reports:
             self.is_due = not self._tell(leader)
             self._told_disk_low = is_disk_low
 
-    def tell_table(self) -> None:
+    def broadcast_progress(self) -> None:
         """On the leader: broadcast every member's applied index, if an update is due."""
         if self._leadership.is_leading and self._progress.is_table_new():
             for node in list(self._permissions.up):

@@ -149,7 +149,7 @@ class Sequencer:
                 octets += request.load_octets
         if requests:
             self._batch = batch = _Batch(requests)
-            applier.try_out(
+            applier.run_and_roll_back(
                 partial(_decide, requests, applier.native), partial(self._decided, batch)
             )
 

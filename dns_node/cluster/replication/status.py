@@ -96,7 +96,7 @@ def describe(
         role = "leader" if facts.is_leader else "follower" if core.is_voter else "learner"
         if role == "learner" and progress.members.get(node) == "edge":
             role = "edge"
-        counted = voters - parts.memory.find_forgetful()
+        counted = voters - parts.memory.rolled_back_nodes()
         reached = find_reached(counted, permissions, progress, leader)
         is_here = facts.is_leader if leader == node else leader == parts.leadership.heard
         if not is_here or len(reached) * 2 <= len(voters):

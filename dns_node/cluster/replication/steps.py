@@ -3,9 +3,9 @@
 from collections.abc import Callable
 
 from dns_node.cluster.replication.consensus import QUORUM_CONTACT_S
-from dns_node.cluster.replication.hand_over import HandOver
+from dns_node.cluster.replication.hand_over import LeadershipTransfer
 from dns_node.cluster.replication.leader_access import LeaderAccess
-from dns_node.cluster.replication.pace import Pace
+from dns_node.cluster.replication.pace import BatchPolicy
 from dns_node.cluster.replication.participants import Participants
 from dns_node.cluster.replication.parts import Parts
 from dns_node.cluster.replication.proposer import Proposer
@@ -30,11 +30,11 @@ class Steps:
         self._parts, self._participants, self._proposer = parts, participants, proposer
         self._seconds, self._on_leader = seconds, on_leader
         self._access, self._sequencer = access, access.sequencer
-        self._pace = Pace()
+        self._pace = BatchPolicy()
         self._batches = 0
         """The value of `Sequencer.batches` when the proposer last had a chance to append. It lets
         the proposer and the sequencer take turns."""
-        self.hand_over = HandOver()
+        self.hand_over = LeadershipTransfer()
 
     def step(self) -> None:
         """Do all work that is due. Any exception indicates a bug."""
@@ -43,8 +43,8 @@ class Steps:
         core = consensus.core
         if core is None:
             return
-        may_stand = parts.memory.may_stand(journal)
-        core.allow_to_stand(may_stand)
+        may_campaign = parts.memory.may_campaign(journal)
+        core.allow_campaigning(may_campaign)
         is_open = not self.hand_over.go_on(core, self._seconds())
         has_work = self._proposer.waiting or self._sequencer.has_work
         may_append = bool(is_open and has_work and consensus.may_propose(QUORUM_CONTACT_S))
@@ -57,11 +57,11 @@ class Steps:
         facts = core.facts()
         parts.applier.advance(min(facts.applied_index, journal.durable_index))
         if core.has_news:
-            core.tell_news()
-        self._follow(self._find_leader(core, may_stand), facts.term, facts.is_leader)
+            core.broadcast_append()
+        self._follow(self._find_leader(core, may_campaign), facts.term, facts.is_leader)
         if may_append and self._is_all_applied(core):
             self._sequencer.begin(parts.applier)
-        parts.reports.tell_leader()
+        parts.reports.report_to_leader()
         # A membership change is in effect once it is appended (Raft section 6).
         voters = parts.permissions.raft_voters = journal.voters()
         is_voter = core.node in voters
@@ -99,14 +99,14 @@ class Steps:
             core.submit(payload)
             in_flight += 1
 
-    def _find_leader(self, core: RaftCore, may_stand: bool) -> str | None:
+    def _find_leader(self, core: RaftCore, may_campaign: bool) -> str | None:
         """Return the leader according to the Raft core, or None if there is none.
 
         The core forgets a silent leader only by starting an election. So if this node may not stand
         for election, a silent leader is reported as None here.
         """
         leader = core.leader()
-        if may_stand or leader is None or leader == core.node:
+        if may_campaign or leader is None or leader == core.node:
             return leader
         return leader if self._parts.progress.is_heard(leader, LEADER_SILENT_S) else None
 

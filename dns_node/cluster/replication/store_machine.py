@@ -78,7 +78,7 @@ class StoreMachine:
         self._revision, self._digests = meta.revision, digests
         return outcomes
 
-    def try_out(self, work: Callable[[WriteTransaction], _Result]) -> _Result:
+    def run_and_roll_back(self, work: Callable[[WriteTransaction], _Result]) -> _Result:
         """Return the result of *work* on a transaction that is rolled back afterwards."""
         transaction = self.writer.begin()
         try:

@@ -32,7 +32,7 @@ class Ticker:
         busy_s: float = 0.0,
         awake_s: float = 0.0,
     ):
-        self._clock, self._step, self._find_rest_s = clock, step, idle_delay_s
+        self._clock, self._step, self._idle_delay_s = clock, step, idle_delay_s
         self._busy_s, self._awake_s = busy_s, awake_s
         self._awake_until_s = float("-inf")
         self._timer: Any = None
@@ -72,7 +72,7 @@ class Ticker:
         now_s, rest_s = self._clock.seconds(), 0.0
         try:
             if now_s >= self._awake_until_s:
-                rest_s = self._find_rest_s(now_s)
+                rest_s = self._idle_delay_s(now_s)
         finally:  # An exception must not stop the ticker.
             self.is_resting = rest_s > 0
             self._timer = self._clock.callLater(rest_s or self._busy_s, self._beat)

@@ -7,10 +7,10 @@ from dns_node.dns.answer.sections import AUTHORITY, Sections
 from dns_node.dns.dnssec.nsec3 import (
     LIST_BIT,
     Parameters,
+    encode_hash,
     find_parameters,
     hash_name,
     list_name,
-    spell_hash,
 )
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.wire.names import NAME_OCTETS_MAX, parent
@@ -157,7 +157,7 @@ class _Nsec3Prover(Prover):
         return True
 
     def _hash(self, name: WireName) -> bytes:
-        return spell_hash(hash_name(name, self._parameters.salt, self._parameters.iterations))
+        return encode_hash(hash_name(name, self._parameters.salt, self._parameters.iterations))
 
 
 def prover_of(snapshot: ZoneSnapshot, apex: WireName, zone_id: int, sections: Sections) -> Prover:

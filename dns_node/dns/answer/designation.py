@@ -41,7 +41,7 @@ class Designation(msgspec.Struct, frozen=True):
     remote: Listeners
 
 
-def find_designated(name: str | None, ports: Mapping[str, Places]) -> Designation | None:
+def build_designation(name: str | None, ports: Mapping[str, Places]) -> Designation | None:
     """Build the SVCB data that advertises the encrypted resolver *name*; None without a name or a
     listener. *ports* maps transport names to their listen addresses, in order of preference."""
     if not name or not any(ports.values()):

@@ -49,7 +49,7 @@ class Prefix:
         self._shift = 128 - network.prefixlen
         self._is_well_known = str(network) == WELL_KNOWN
 
-    def may_carry(self, ipv4: bytes) -> bool:
+    def may_embed(self, ipv4: bytes) -> bool:
         """Return whether *ipv4* may be embedded: the well-known prefix is for public addresses only
         (RFC 6052 section 3.1)."""
         if not self._is_well_known:
@@ -76,7 +76,7 @@ Prefixes = tuple[Prefix, ...]
 
 def synthesize(prefixes: Prefixes, ipv4: Iterable[bytes]) -> tuple[bytes, ...]:
     """Return the sorted IPv6 addresses for *ipv4*, one for each prefix (RFC 6147 section 5.2)."""
-    found = {prefix.embed(one) for one in ipv4 for prefix in prefixes if prefix.may_carry(one)}
+    found = {prefix.embed(one) for one in ipv4 for prefix in prefixes if prefix.may_embed(one)}
     return tuple(sorted(found))
 
 

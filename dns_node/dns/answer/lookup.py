@@ -5,7 +5,7 @@ from typing import Final
 from dns_node.dns.answer.additional import TARGET_AT, put_additional, put_glue
 from dns_node.dns.answer.closest_zone import NO_ROUTES, Routes, closest_zone_for
 from dns_node.dns.answer.denial import Prover, prover_of
-from dns_node.dns.answer.pool_answer import ANYBODY, Asker, choose_at
+from dns_node.dns.answer.pool_answer import ANYBODY, PoolClient, choose_at
 from dns_node.dns.answer.sections import ANSWER, AUTHORITY, Sections
 from dns_node.dns.zone.find import (
     Alias,
@@ -23,7 +23,7 @@ from dns_node.wire.codes import NXDOMAIN, REFUSED, YXDOMAIN
 from dns_node.wire.names import NAME_OCTETS_MAX
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import AAAA, ANY, CNAME, DS, NS, SOA, A
-from dns_node.wire.spelling import alias_by_dname
+from dns_node.wire.spelling import synthesize_cname
 
 ALIASES_MAX: Final = 8
 """Maximum number of CNAMEs in one answer, including synthesized ones.  The client continues the
@@ -37,7 +37,7 @@ def look_up(
     is_do: bool,
     leads_onward: bool = False,
     routes: Routes = NO_ROUTES,
-    asker: Asker = ANYBODY,
+    asker: PoolClient = ANYBODY,
 ) -> Sections:
     """Return the sections that answer *qname* and *qtype*, with DNSSEC proofs if *is_do*.
 
@@ -94,7 +94,7 @@ class _Step:
         is_do: bool,
         leads_onward: bool,
         routes: Routes,
-        asker: Asker,
+        asker: PoolClient,
     ):
         self.snapshot, self.apex, self.header = snapshot, apex, header
         self.sections, self.is_do = sections, is_do
@@ -154,7 +154,7 @@ class _Step:
             self.sections.rcode = YXDOMAIN  # RFC 6672 section 2.2
             return None
         # The CNAME has the DNAME's TTL and no signature (RFC 6672 sections 3.1 and 5.3.1).
-        self.sections.put(ANSWER, name, alias_by_dname(rrset, synthesized))
+        self.sections.put(ANSWER, name, synthesize_cname(rrset, synthesized))
         return None if qtype in (CNAME, ANY) else synthesized
 
     def _refer(self, referral: Referral) -> None:

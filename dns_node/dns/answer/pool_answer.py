@@ -34,7 +34,7 @@ _GOLDEN_RATIO: Final = 0x9E37_79B9_7F4A_7C15
 """The multiplier of Fibonacci hashing, which spreads consecutive numbers evenly over 64 bits."""
 
 
-class Asker(msgspec.Struct, frozen=True):
+class PoolClient(msgspec.Struct, frozen=True):
     """The client properties that select addresses from a pool: the client's view ('' for none), and
     the query's ID and source port.  *locate* returns the client's location; it is called only for a
     pool with locations."""
@@ -51,7 +51,7 @@ class Asker(msgspec.Struct, frozen=True):
         return (seed * _GOLDEN_RATIO >> 32 & 0xFFFF_FFFF) * total >> 32
 
 
-ANYBODY: Final = Asker()
+ANYBODY: Final = PoolClient()
 
 
 def choose_at(
@@ -59,7 +59,7 @@ def choose_at(
     header: ZoneHeader,
     owner: WireName,
     found: RRset,
-    asker: Asker,
+    asker: PoolClient,
     sections: Sections,
 ) -> RRset:
     """Return the addresses among *found* that the client *asker* gets from the pool at *owner*. If
@@ -77,7 +77,7 @@ def choose_at(
     return choose(row, found, asker, sections) if row else found
 
 
-def _draw_view_member(pool: Node, row: Node, found: RRset, asker: Asker) -> RRset | None:
+def _draw_view_member(pool: Node, row: Node, found: RRset, asker: PoolClient) -> RRset | None:
     """Draw one address of *found* by weight, for a client whose view has its own members in *pool*.
 
     Return None if the pool has no weights, or if *found* has an address that is not a member for
@@ -100,7 +100,7 @@ def _draw_view_member(pool: Node, row: Node, found: RRset, asker: Asker) -> RRse
     return None
 
 
-def choose(row: Node, found: RRset, asker: Asker, sections: Sections) -> RRset:
+def choose(row: Node, found: RRset, asker: PoolClient, sections: Sections) -> RRset:
     """Return the subset of *found* that the client *asker* receives from a pool. *row* holds the
     pool's precomputed answers (see `pool_choices`).
 
@@ -119,7 +119,7 @@ def choose(row: Node, found: RRset, asker: Asker, sections: Sections) -> RRset:
     return msgspec.structs.replace(found, rdatas=rdatas, signatures=signatures)
 
 
-def _pick(choices: Sequence[Choice], asker: Asker, sections: Sections) -> Choice | None:
+def _pick(choices: Sequence[Choice], asker: PoolClient, sections: Sections) -> Choice | None:
     """Return the precomputed answer among *choices* that the client *asker* gets, or None if the
     client gets all addresses."""
     for_views = [each for each in choices if each.view]
@@ -137,7 +137,7 @@ def _pick(choices: Sequence[Choice], asker: Asker, sections: Sections) -> Choice
     return _draw(choices, asker)
 
 
-def _draw(choices: Sequence[Choice], asker: Asker) -> Choice | None:
+def _draw(choices: Sequence[Choice], asker: PoolClient) -> Choice | None:
     """Draw one of *choices* by weight; return None if they have no weights."""
     drawn = asker.draw(sum(each.weight for each in choices))
     for each in choices:

@@ -22,16 +22,16 @@ from dns_node.dns.answer.access import ANYONE, NOBODY, Networks
 from dns_node.dns.answer.closest_zone import NO_ROUTES, Routes, closest_zone_for
 from dns_node.dns.answer.cookies import NO_SECRETS, CookieSecrets, answer_cookie
 from dns_node.dns.answer.denial import HashCollisionError
-from dns_node.dns.answer.designation import OWNER, Designation, designate, find_designated
+from dns_node.dns.answer.designation import OWNER, Designation, build_designation, designate
 from dns_node.dns.answer.dns64 import Prefix, Prefixes, rewrite
 from dns_node.dns.answer.edns import compose_opt, reply_size_octets_max
 from dns_node.dns.answer.lookup import look_up
-from dns_node.dns.answer.pool_answer import Asker
+from dns_node.dns.answer.pool_answer import PoolClient
 from dns_node.dns.answer.query import Query, parse
 from dns_node.dns.answer.rate_limit import Kind
 from dns_node.dns.answer.sections import ANSWER, AUTHORITY, Sections, compose
 from dns_node.dns.answer.signatures import BadSignature, check_signature
-from dns_node.dns.answer.views import NO_VIEWS, FindPlace, Views, find_no_place
+from dns_node.dns.answer.views import NO_VIEWS, FindPlace, Views, unknown_place
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.wire.client_subnet import Subnet, parse_subnet
 from dns_node.wire.codes import (
@@ -127,7 +127,7 @@ class Client(msgspec.Struct, frozen=True, gc=False):
     view_name: str = ""
     may_update: bool = False
 
-    def find_room(self, edns: Edns | None) -> int:
+    def reply_size_limit(self, edns: Edns | None) -> int:
         """Return the maximum size of the reply to a query with *edns*, leaving room for its
         TSIG."""
         return reply_size_octets_max(edns, self.transport) - self.signature_octets
@@ -183,7 +183,7 @@ class AnswerSettings(msgspec.Struct, frozen=True):
 
 
 def answer_settings(
-    config: WorkerSettings, find_place: FindPlace = find_no_place
+    config: WorkerSettings, find_place: FindPlace = unknown_place
 ) -> AnswerSettings:
     """Build the answer settings from *config*; *find_place* queries the geo database."""
     return AnswerSettings(
@@ -191,7 +191,7 @@ def answer_settings(
         query=Networks(config.access.query),
         recursion=Networks(config.access.recursion),
         routes=frozenset(parse_name(route.suffix) for route in config.recursion.routes),
-        designated=find_designated(config.encrypted_dns.name, config.ports),
+        designated=build_designation(config.encrypted_dns.name, config.ports),
         dns64=tuple(map(Prefix, config.recursion.policy.dns64)),
         views=Views(config.views, find_place),
         client_subnet=Networks(config.access.client_subnet),
@@ -318,7 +318,7 @@ def respond(
         if zone is not None and zone[0] in settings.expired:
             return exchange.error(SERVFAIL, INVALID_DATA)  # RFC 1035 section 3.3.13, EXPIRE.
     is_do = edns is not None and edns.is_do
-    asker = Asker(exchange.records_of, query.message_id, client.port, exchange.location)
+    asker = PoolClient(exchange.records_of, query.message_id, client.port, exchange.location)
     try:
         sections = look_up(snapshot, qname, qtype, is_do, leads_onward, routes, asker)
         if settings.dns64 and leads_onward and qtype in (AAAA, PTR):
@@ -343,7 +343,7 @@ def _with_dns64(
     query: Query,
     prefixes: Prefixes,
     routes: Routes,
-    asker: Asker,
+    asker: PoolClient,
 ) -> Sections:
     is_do = query.edns is not None and query.edns.is_do
     if is_do and query.flags & CD:
@@ -555,7 +555,7 @@ class _Exchange:
         """Return the reply with *sections*; *info* is the code of an extended error."""
         query, client, edns = self.query, self.client, self.query.edns
         opt = self._opt(sections.rcode, info, sections)
-        size_octets_max = client.find_room(edns) - len(opt)
+        size_octets_max = client.reply_size_limit(edns) - len(opt)
         is_do = edns is not None and edns.is_do
         message, is_truncated = compose(
             query.question, query.qname, sections, size_octets_max, is_do, query.qclass

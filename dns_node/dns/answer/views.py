@@ -34,7 +34,7 @@ FindPlace = Callable[[bytes], Place]
 """Looks up an address of 4 or 16 octets in the geo database. Never raises."""
 
 
-def find_no_place(address: bytes) -> Place:
+def unknown_place(address: bytes) -> Place:
     """Return an unknown place for every *address*. Used on a node without a geo database."""
     return NOWHERE
 
@@ -43,7 +43,7 @@ class Views(ZoneVisibility):
     """The views configured in *sections*.  The object is falsy if there are no views and no private
     zones.  *find_place* queries the geo database."""
 
-    def __init__(self, sections: Sequence[ViewSection] = (), find_place: FindPlace = find_no_place):
+    def __init__(self, sections: Sequence[ViewSection] = (), find_place: FindPlace = unknown_place):
         super().__init__(sections)
         self.sections, self.find_place = tuple(sections), find_place
         self._names = (*(each.name for each in sections), "")

@@ -80,7 +80,7 @@ class ZoneVisibility:
         return OverlayReader(snapshot, name, hidden, self._runs) if name or hidden else snapshot
 
 
-def sections_in_force(stored: str | None, settings: Settings) -> Sequence[ViewSection]:
+def effective_views(stored: str | None, settings: Settings) -> Sequence[ViewSection]:
     """Return the view definitions in effect on this node.
 
     If the node's configuration file defines views, they are taken from *settings*. Otherwise they
@@ -90,7 +90,7 @@ def sections_in_force(stored: str | None, settings: Settings) -> Sequence[ViewSe
     return settings.views if is_in_file(settings, VIEWS) else _parse_sections(stored)
 
 
-def visibility_in_force(stored: str | None, settings: Settings | None = None) -> ZoneVisibility:
+def effective_visibility(stored: str | None, settings: Settings | None = None) -> ZoneVisibility:
     """Return the zone visibility in effect, given the JSON views setting *stored* and the node's
     *settings*.  Without *settings*, only the stored cluster setting is used.
 

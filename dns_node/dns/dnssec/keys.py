@@ -48,7 +48,7 @@ RSA_EXPONENT_BITS_MAX: Final = 35
 """Maximum size of an RSA exponent.  Real ones have 17 bits; long ones make verifying as slow as
 signing."""
 
-SIGNATURES_REMEMBERED: Final = 16
+CACHED_SIGNATURES_MAX: Final = 16
 """Number of verified signatures cached per key."""
 
 Check = Callable[[bytes, bytes], None]
@@ -108,7 +108,7 @@ class ZoneKey:
                 self._check = None
         return self._check is not None
 
-    def has_made(self, signature: bytes, data: bytes) -> bool:
+    def verifies_signature(self, signature: bytes, data: bytes) -> bool:
         """Return whether *signature* over *data* was made with this key."""
         if not self.is_usable:
             return False
@@ -121,9 +121,9 @@ class ZoneKey:
 
     def checks(self, signature: bytes, data: bytes) -> bool:
         """Return whether *signature* over *data* is valid for this key, and cache it if so."""
-        if not self.has_made(signature, data):
+        if not self.verifies_signature(signature, data):
             return False
-        while len(self._verified) >= SIGNATURES_REMEMBERED:
+        while len(self._verified) >= CACHED_SIGNATURES_MAX:
             del self._verified[next(iter(self._verified))]
         self._verified[hashlib.sha256(signature + data).digest()] = None
         return True

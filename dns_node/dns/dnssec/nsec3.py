@@ -57,7 +57,7 @@ def hash_name(name: WireName, salt: bytes, iterations: int) -> bytes:
     return digest
 
 
-def spell_hash(digest: bytes) -> bytes:
+def encode_hash(digest: bytes) -> bytes:
     """Return the first label, without its length, of the owner name of the NSEC3 record for
     *digest*: base32hex in lower case (RFC 4648 section 7)."""
     value = int.from_bytes(digest, "big")
@@ -69,7 +69,7 @@ def list_name(apex: WireName, parameters: Parameters) -> WireName:
     """Return the synthetic name under which the store indexes the hashes of this NSEC3 chain."""
     fixed = parameters.iterations.to_bytes(2, "big") + bytes((len(parameters.salt),))
     digest = hashlib.sha1(fixed + parameters.salt + apex, usedforsecurity=False).digest()
-    return b"\x20" + spell_hash(digest) + b"\0"
+    return b"\x20" + encode_hash(digest) + b"\0"
 
 
 def listed_names(owner: WireName, node: Node | None) -> set[WireName]:

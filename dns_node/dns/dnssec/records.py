@@ -1,7 +1,7 @@
 """Parses DNSSEC records from their rdata (RFC 4034, RFC 5155).
 
-Each ``parse_…`` function raises BadRecord on malformed rdata.  Embedded names are returned in lower
-case; the octets that signatures cover are kept as they came.
+Each ``parse_…`` function raises MalformedRdataError on malformed rdata.  Embedded names are
+returned in lower case; the octets that signatures cover are kept as they came.
 """
 
 from typing import Final
@@ -20,7 +20,7 @@ REVOKED: Final = 0x0080
 _SIGNATURE_HEAD_OCTETS: Final = 18
 
 
-class BadRecord(ValueError):
+class MalformedRdataError(ValueError):
     """The rdata is malformed."""
 
 
@@ -80,7 +80,7 @@ class Nsec3(msgspec.Struct, frozen=True, gc=False):
 def parse_signature(rdata: bytes) -> Signature:
     """Return the RRSIG record with *rdata*."""
     if len(rdata) <= _SIGNATURE_HEAD_OCTETS:
-        raise BadRecord("the RRSIG is truncated")
+        raise MalformedRdataError("the RRSIG is truncated")
     end = name_end(rdata, _SIGNATURE_HEAD_OCTETS)
     return Signature(
         rdata[0] << 8 | rdata[1],
@@ -101,7 +101,7 @@ def parse_signature(rdata: bytes) -> Signature:
 def parse_ds(rdata: bytes) -> DsRecord:
     """Return the DS record with *rdata*."""
     if len(rdata) < 5:
-        raise BadRecord("the DS is truncated")
+        raise MalformedRdataError("the DS is truncated")
     return DsRecord(rdata[0] << 8 | rdata[1], rdata[2], rdata[3], rdata[4:])
 
 
@@ -114,14 +114,14 @@ def parse_nsec(owner: WireName, rdata: bytes) -> Nsec:
 def parse_nsec3(owner: WireName, rdata: bytes) -> Nsec3:
     """Return the NSEC3 record with *rdata* at *owner*.
 
-    Raises BadRecord also for a hash algorithm or flags that are not known: such records are to be
-    ignored (RFC 5155 sections 8.1 and 8.2).
+    Raises MalformedRdataError also for a hash algorithm or flags that are not known: such records
+    are to be ignored (RFC 5155 sections 8.1 and 8.2).
     """
     if len(rdata) < 5 or rdata[0] != 1 or rdata[1] > 1:
-        raise BadRecord("the NSEC3 is truncated, or has an unknown algorithm or flag")
+        raise MalformedRdataError("the NSEC3 is truncated, or has an unknown algorithm or flag")
     salt_end = 5 + rdata[4]
     if len(rdata) < salt_end + 21 or rdata[salt_end] != 20:
-        raise BadRecord("the NSEC3 has no hash of 20 octets")
+        raise MalformedRdataError("the NSEC3 has no hash of 20 octets")
     end = salt_end + 21
     return Nsec3(
         _parse_hash(owner),
@@ -135,15 +135,15 @@ def parse_nsec3(owner: WireName, rdata: bytes) -> Nsec3:
 
 def check_types(octets: bytes) -> bytes:
     """Return *octets* unchanged if they are well-formed type bit maps (RFC 4034 section 4.1.2);
-    otherwise raise BadRecord."""
+    otherwise raise MalformedRdataError."""
     offset, last = 0, -1
     while offset < len(octets):
         if offset + 2 > len(octets):
-            raise BadRecord("a type bit map is truncated")
+            raise MalformedRdataError("a type bit map is truncated")
         window, size = octets[offset], octets[offset + 1]
         offset += 2 + size
         if window <= last or not 1 <= size <= 32 or offset > len(octets):
-            raise BadRecord("a type bit map is malformed")
+            raise MalformedRdataError("a type bit map is malformed")
         last = window
     return octets
 
@@ -168,11 +168,11 @@ def key_tag(rdata: bytes) -> int:
 
 
 def name_end(octets: bytes, offset: int) -> int:
-    """Return the offset after the uncompressed name at *offset*; raises BadRecord when there is
-    none."""
+    """Return the offset after the uncompressed name at *offset*; raises MalformedRdataError when
+    there is none."""
     if end := end_of_name(octets, offset):
         return end
-    raise BadRecord("there is no name")
+    raise MalformedRdataError("there is no name")
 
 
 def first_name(rdata: bytes) -> WireName:
@@ -190,11 +190,11 @@ _HEX_VALUES: Final = {
 def _parse_hash(owner: WireName) -> bytes:
     """Return the hash in the first label of *owner* (base32hex, RFC 4648 section 7)."""
     if owner[0] != 32:
-        raise BadRecord("the owner of an NSEC3 is not a hash")
+        raise MalformedRdataError("the owner of an NSEC3 is not a hash")
     value = 0
     for letter in owner[1:33]:
         digit = _HEX_VALUES.get(letter)
         if digit is None:
-            raise BadRecord("the owner of an NSEC3 is not a hash")
+            raise MalformedRdataError("the owner of an NSEC3 is not a hash")
         value = value << 5 | digit
     return value.to_bytes(20, "big")

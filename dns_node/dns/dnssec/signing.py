@@ -34,7 +34,7 @@ CSK, KSK, ZSK = "csk", "ksk", "zsk"
 """Key roles (RFC 9499 section 10): a CSK signs everything, a KSK the key RRsets, a ZSK the rest."""
 FLAGS: Final = {CSK: 257, KSK: 257, ZSK: 256}
 """DNSKEY flags by role: Zone Key, plus Secure Entry Point for keys that a DS record points to."""
-OF_KEYS: Final = frozenset((DNSKEY, CDNSKEY, CDS))
+KEY_RRTYPES: Final = frozenset((DNSKEY, CDNSKEY, CDS))
 """The types that a KSK signs.  CDNSKEY and CDS must be signed by a key that has a DS record (RFC
 7344 section 4.1)."""
 RSA_BITS: Final = 2048
@@ -67,7 +67,7 @@ class SigningKey(msgspec.Struct, frozen=True):
     def signs(self, rrtype: int, *, is_apex: bool = True) -> bool:
         """Return whether the key's role is to sign *rrtype*.  A KSK signs nothing below the
         apex."""
-        return self.role == CSK or (is_apex and rrtype in OF_KEYS) == (self.role == KSK)
+        return self.role == CSK or (is_apex and rrtype in KEY_RRTYPES) == (self.role == KSK)
 
 
 def name_of(dnskey: bytes) -> bytes:
@@ -147,9 +147,9 @@ class Signer:
     """Signs RRsets of the zone at *apex*, using each of *keys* for the types that its role covers.
 
     Signatures are valid from an hour before *now_s*, for *lifetime*.  Expiration times get a jitter
-    derived from the owner name, so that a large zone is not re-signed all at once.  With *is_wary*,
-    existing signatures are verified before they are reused, because they may come from another
-    signer.
+    derived from the owner name, so that a large zone is not re-signed all at once.  With
+    *verifies_existing*, existing signatures are verified before they are reused, because they may
+    come from another signer.
     """
 
     def __init__(
@@ -159,12 +159,12 @@ class Signer:
         now_s: int,
         lifetime: Lifetime,
         *,
-        is_wary: bool = False,
+        verifies_existing: bool = False,
     ):
         self.apex, self._now_s, self._lifetime = apex, now_s, lifetime
         self._keys = list(map(load_key, keys))
         names = {key.name for key in self._keys}
-        self._verifies_existing = is_wary or len(names) < len(self._keys)
+        self._verifies_existing = verifies_existing or len(names) < len(self._keys)
 
     def sign(self, owner: WireName, rrset: RRset, known: tuple[bytes, ...]) -> tuple[bytes, ...]:
         """Return the RRSIG rdatas for *rrset* at *owner*, one per applicable key.
@@ -190,7 +190,7 @@ class Signer:
             if not self._verifies_existing:
                 return rdata
             end = _HEAD.size + len(self.apex)
-            if key.public.has_made(rdata[end:], _signed(rdata[:end], owner, rrset)):
+            if key.public.verifies_signature(rdata[end:], _signed(rdata[:end], owner, rrset)):
                 return rdata
         return None
 
@@ -212,7 +212,7 @@ def _describe_owner(owner: WireName) -> tuple[int, int]:
     return len(labels(owner)) - is_wildcard(owner), spread
 
 
-def idle_signer(apex: WireName) -> Signer:
+def keyless_signer(apex: WireName) -> Signer:
     """Return a signer without keys, to find out what would be signed in the zone at *apex*."""
     return Signer(apex, (), 0, Lifetime(0, 0))
 
@@ -250,7 +250,7 @@ class LoadedKey:
         signature = self._make(data)
         if self._unchecked_left > 0:
             self._unchecked_left -= 1
-        elif not self._is_usable or not self.public.has_made(signature, data):
+        elif not self._is_usable or not self.public.verifies_signature(signature, data):
             raise BadSignatureError(
                 f"{name_text(apex)} can't be signed: the private key does not match its DNSKEY "
                 f"record with the tag {self.public.tag}. Nothing was changed."

@@ -10,7 +10,7 @@ from publicsuffixlist import PublicSuffixList
 from dns_node.config.new_zone_names import parse_mailbox
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.record_template import ZoneTemplate
-from dns_node.wire.names import BadText, from_labels, labels, name_text, parse_name
+from dns_node.wire.names import ParseError, from_labels, labels, name_text, parse_name
 from dns_node.wire.rdata import make_rrset
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import NS, SOA
@@ -128,7 +128,7 @@ def template(
     try:
         servers = [parse_name(text.replace("{zone}", zone)) for text in name_servers]
         mailbox = parse_mailbox(rname.replace("{zone}", zone))
-    except BadText as error:
+    except ParseError as error:
         raise InputError([Problem(f"a new zone {zone}.", str(error))]) from None
     numbers = (1, refresh_s, retry_s, expire_s, negative_ttl_s)
     soa = servers[0] + mailbox + b"".join(number.to_bytes(4) for number in numbers)

@@ -48,7 +48,7 @@ ITERATIONS_VALIDATED = 50
 """Resolvers may treat a zone with more iterations as unsigned (RFC 9276 section 3.2), and many
 do."""
 
-BESIDE_CNAME = frozenset((CNAME, SIG, KEY, NXT, NSEC))
+ALLOWED_WITH_CNAME = frozenset((CNAME, SIG, KEY, NXT, NSEC))
 _PLAIN = frozenset((A, AAAA, TXT, NSEC, NSEC3, DNSKEY, CDS, CDNSKEY))
 """Types that have no type-specific validation rules."""
 _SINGLE = {SOA: "RFC 2181 section 6.1", CNAME: "RFC 2181 section 10.1", DNAME: "RFC 6672 section 2"}
@@ -122,8 +122,8 @@ def check_node(
         text = f"{shown}: the records of all types take {octets} octets; at most {NODE_OCTETS_MAX}"
         text += " are allowed at one name. Spread them over several names."
         found.append(ZoneFinding(owner, max(node), text, is_oversized=True))
-    if CNAME in node and not BESIDE_CNAME.issuperset(node):
-        other = min(rrtype for rrtype in node if rrtype not in BESIDE_CNAME)
+    if CNAME in node and not ALLOWED_WITH_CNAME.issuperset(node):
+        other = min(rrtype for rrtype in node if rrtype not in ALLOWED_WITH_CNAME)
         text = (
             f"{shown} has a CNAME and {_with_article(other)} record; a CNAME must stand alone"
             " (RFC 1034 section 3.6.2). Remove one of them."

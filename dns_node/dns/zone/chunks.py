@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
-from dns_node.diagnostics.utf8 import decode_saved
+from dns_node.diagnostics.utf8 import decode_text_file
 
 CHUNK_CHARACTERS = 1 << 20
 CHUNK_ITEMS = 20_000
@@ -30,7 +30,7 @@ def decode(octets: bytes) -> str:
     """Decode UTF-8 *octets*, dropping any byte order mark; invalid octets become lone surrogates.
     UTF-16 with a byte order mark, as some Windows editors write it, is decoded too."""
     if len(octets) <= CHUNK_CHARACTERS or octets[:2] in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE):
-        return decode_saved(octets)
+        return decode_text_file(octets)
     decoder = codecs.getincrementaldecoder("utf-8-sig")("surrogateescape")
     text = ""
     for at in range(0, len(octets), CHUNK_CHARACTERS):

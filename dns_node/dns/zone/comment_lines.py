@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from dns_node.wire.names import BadText, name_text, parse_name
+from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rdata import parse_type, type_text
 from dns_node.wire.rrset import WireName
 
@@ -30,7 +30,7 @@ def read_comments(text: str, apex: WireName) -> Comments:
     for match in _LINE.finditer(text) if _HEAD in text else ():
         try:
             subject = parse_name(match[1], apex), parse_type(match[2])
-        except BadText:
+        except ParseError:
             continue  # An ordinary comment that only resembles the format.
         found.setdefault(subject, []).append(match[3].encode(errors="replace").decode().strip())
     return {subject: "\n".join(lines) for subject, lines in found.items()}

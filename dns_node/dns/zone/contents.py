@@ -10,9 +10,9 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.check import DEFAULT_LIMITS, ZoneFinding, ZoneLimits, check_zone
 from dns_node.dns.zone.chunks import decode, search
 from dns_node.dns.zone.comment_lines import Comments
-from dns_node.dns.zone.logical_lines import BadLine, LogicalLines
+from dns_node.dns.zone.logical_lines import LineParseError, LogicalLines
 from dns_node.dns.zone.nodes import PlainNodes, ZoneNodes
-from dns_node.dns.zone.reading_limits import Allowance
+from dns_node.dns.zone.reading_limits import ReadBudget
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import covered_type, type_text
 from dns_node.wire.rrset import RRset, WireName
@@ -66,7 +66,7 @@ class Inherited:
     last_ttl_s: int | None = None
 
 
-def read_text(path: str, allowance: Allowance | None = None) -> str:
+def read_text(path: str, allowance: ReadBudget | None = None) -> str:
     """Return the text of the file at *path*; octets that are not UTF-8 become lone surrogates (see
     `utf8`).
 
@@ -91,7 +91,7 @@ def read_text(path: str, allowance: Allowance | None = None) -> str:
     return text.replace("\r\n", "\n") if "\r" in text else text
 
 
-def find_other_encoding(text: str) -> tuple[int, int] | None:
+def find_invalid_utf8(text: str) -> tuple[int, int] | None:
     """Return the line and the value of the first octet of *text* that is not UTF-8."""
     found = None if text.isascii() else search(_NOT_UTF_8, text)
     if found is None:
@@ -149,8 +149,8 @@ class ZoneBuilder:
         """The MINIMUM of the first SOA."""
 
     def lines(
-        self, text: str, base: int, state: Inherited, allowance: Allowance
-    ) -> Iterator[tuple[int, str | BadLine]]:
+        self, text: str, base: int, state: Inherited, allowance: ReadBudget
+    ) -> Iterator[tuple[int, str | LineParseError]]:
         """Yield the records and directives of *text* that the caller must parse.  This
         implementation yields all of them; a subclass may consume some itself."""
         return iter(LogicalLines(text))

@@ -7,7 +7,7 @@ types or whole names.  Merging the two gives valid, servable data however the ba
 from collections.abc import Iterable
 from typing import Final
 
-from dns_node.dns.zone.check import BESIDE_CNAME
+from dns_node.dns.zone.check import ALLOWED_WITH_CNAME
 from dns_node.wire.rrset import Node, RRset
 from dns_node.wire.rrtypes import ANY, CNAME, DS, NS, SOA, ZONEMD
 
@@ -55,8 +55,8 @@ def merge(base: Node, own: Node) -> dict[int, RRset]:
         if ANY in hidden or rrtype in hidden or (needed and rrtype == ZONEMD):
             return False
         if rrtype == CNAME:
-            return BESIDE_CNAME.issuperset(records)
-        return CNAME not in records or rrtype in BESIDE_CNAME
+            return ALLOWED_WITH_CNAME.issuperset(records)
+        return CNAME not in records or rrtype in ALLOWED_WITH_CNAME
 
     node = {rrtype: rrset for rrtype, rrset in base.items() if is_kept(rrtype)} | records
     if NS in base and NS not in node:

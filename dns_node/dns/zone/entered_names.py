@@ -12,12 +12,12 @@ from typing import Final
 
 from dns_node.config.spellings import name_hint, reverse_zones
 from dns_node.dns.zone.apex import public_suffix
-from dns_node.dns.zone.record_line import BadTtl, is_ttl, parse_ttl
+from dns_node.dns.zone.record_line import TtlParseError, is_ttl, parse_ttl
 from dns_node.dns.zone.zone_name import PRIVATE_DOMAINS
 from dns_node.wire.display import display_name
 from dns_node.wire.names import (
     ROOT,
-    BadName,
+    NameParseError,
     is_subdomain,
     is_wildcard,
     labels,
@@ -69,11 +69,11 @@ def trim(text: str) -> str:
 
 def read_owner(text: str, context: Context) -> bytes:
     """Parse an owner name such as ``""``, ``@``, ``www`` or ``www.example.com``, preserving case.
-    Raises BadName if it is invalid or outside the zone."""
+    Raises NameParseError if it is invalid or outside the zone."""
     text, zone = trim(text) or "@", context.zone
     _refuse_url(text)
     if text.startswith("\\052."):
-        raise BadName(f"Route 53 writes a wildcard as \\052; write *{text[4:84]}")
+        raise NameParseError(f"Route 53 writes a wildcard as \\052; write *{text[4:84]}")
     address = reverse_name(text)
     if address and zone not in (_IN_ADDR, _ARPA, ROOT):
         # Below ip6.arpa, four digits with dots are an ordinary name.
@@ -86,15 +86,15 @@ def read_owner(text: str, context: Context) -> bytes:
         if is_domain or (address and not is_subdomain(zone, _ARPA)):
             context.warn(f"{text} is taken as a name in this zone: {display_name(owner)}")
     if not is_subdomain(owner.lower(), zone):
-        raise BadName(f"{display_name(owner)} is not in the zone {display_name(zone)}")
+        raise NameParseError(f"{display_name(owner)} is not in the zone {display_name(zone)}")
     if not text.endswith((".", "@")) and (odd := _find_odd_character(text)):
         what = f'"{text[:80]}" has the character {odd}, which is unusual in a name'
-        raise BadName(f"{what}; if you mean it, write {name_text(owner)}")
+        raise NameParseError(f"{what}; if you mean it, write {name_text(owner)}")
     return owner
 
 
 def read_host(text: str, context: Context) -> bytes:
-    """Parse a host name in record data, preserving case; raises BadName.
+    """Parse a host name in record data, preserving case; raises NameParseError.
 
     A single label is relative to the zone.  A longer name without a final dot is absolute if it
     ends with the zone's name or with a top-level domain.
@@ -102,7 +102,7 @@ def read_host(text: str, context: Context) -> bytes:
     _refuse_url(text)
     if reverse_name(text):
         kind = "AAAA" if ":" in text else "A"
-        raise BadName(
+        raise NameParseError(
             f"a host name is needed here, and {text} is an IP address; give the host a name with"
             f" an {kind} record, and write that name"
         )
@@ -137,7 +137,7 @@ def _read_unambiguous(text: str, context: Context) -> bytes | None:
 
 def _refuse_url(text: str) -> None:
     if url := _URL.match(text):
-        raise BadName(
+        raise NameParseError(
             f'"{text[:80]}" is a web address, but DNS only knows names; write {url[1][:255]}'
         )
 
@@ -163,12 +163,14 @@ def _check_host_characters(text: str, context: Context) -> None:
         context.warn(f"{what}.")
         return
     host = _HOST_AND_PATH.fullmatch(text)
-    raise BadName(f"{what}; write {host[1] if host else 'one name, such as www.example.com'}")
+    raise NameParseError(
+        f"{what}; write {host[1] if host else 'one name, such as www.example.com'}"
+    )
 
 
 def read_zone_name(text: str, warn: Warn) -> WireName:
     """Return the zone name that a user entered as a domain name, a URL or a network (which means
-    its reverse zone). Raises BadName if *text* denotes no zone."""
+    its reverse zone). Raises NameParseError if *text* denotes no zone."""
     text = trim(text)
     if url := _URL.match(text):
         host = url[1].lower()
@@ -178,11 +180,15 @@ def read_zone_name(text: str, warn: Warn) -> WireName:
         return _reverse_zone(network)
     if reverse_name(text):
         example = "2001:db8::/48" if ":" in text else f"{text.rstrip('.').rpartition('.')[0]}.0/24"
-        raise BadName(f"{text} is an address; for a reverse zone, write a network like {example}")
+        raise NameParseError(
+            f"{text} is an address; for a reverse zone, write a network like {example}"
+        )
     zone = parse_name(text)
     has_path = "/" in text and not is_subdomain(zone, _ARPA)
     if has_path or is_wildcard(zone) or _find_odd_character(text):
-        raise BadName(f'"{text[:80]}" is not the name of a zone. {name_hint(text)}'.rstrip(". "))
+        raise NameParseError(
+            f'"{text[:80]}" is not the name of a zone. {name_hint(text)}'.rstrip(". ")
+        )
     return zone
 
 
@@ -199,11 +205,11 @@ def _reverse_zone(network: ipaddress.IPv4Network | ipaddress.IPv6Network) -> Wir
         return parse_name(zones[0])
     if network.version == 4 and network.prefixlen > 24:
         first, _, parent = zones[0].partition(".")
-        raise BadName(
+        raise NameParseError(
             f"{network} is a part of the zone {parent}; write that name, or the one that your"
             f" provider delegates to you, such as {first}/{network.prefixlen}.{parent} (RFC 2317)"
         )
-    raise BadName(
+    raise NameParseError(
         f"{network} spans {len(zones)} zones, from {zones[0]} to {zones[-1]}; create each of them"
     )
 
@@ -222,8 +228,10 @@ def is_entered_ttl(text: str) -> bool:
 
 def read_ttl(text: str) -> int | None:
     """Return the seconds in ``300``, ``1h30m`` or ``2 days``; None for an empty text and for
-    ``auto``.  Raises BadTtl."""
+    ``auto``.  Raises TtlParseError."""
     compact = _compact_ttl(text)
     if not is_entered_ttl(text):
-        raise BadTtl(f'write seconds, or a time like 5m, 1h or 2 days, not "{trim(text)[:40]}"')
+        raise TtlParseError(
+            f'write seconds, or a time like 5m, 1h or 2 days, not "{trim(text)[:40]}"'
+        )
     return None if compact in _AUTOMATIC else parse_ttl(compact)

@@ -11,11 +11,11 @@ from typing import Final
 
 from dns_node.config.new_zone_names import parse_mailbox
 from dns_node.dns.zone.entered_names import Context, read_host, read_ttl, trim
-from dns_node.dns.zone.logical_lines import BadLine, LogicalLines
+from dns_node.dns.zone.logical_lines import LineParseError, LogicalLines
 from dns_node.wire.display import display_rdata
-from dns_node.wire.names import BadText, name_text
+from dns_node.wire.names import ParseError, name_text
 from dns_node.wire.pasted_text import straighten_quotes
-from dns_node.wire.rdata import STRING_OCTETS_MAX, BadRdata, spell_rdata, type_text
+from dns_node.wire.rdata import STRING_OCTETS_MAX, RdataParseError, spell_rdata, type_text
 from dns_node.wire.rrtypes import (
     ALIAS,
     CAA,
@@ -80,7 +80,7 @@ _RECORD_HEAD: Final = re.compile(r'\S++\s++(?:\d++\s++)?(?:IN\s++)?TXT\s++(?=[("
 _EMAIL: Final = re.compile(r"((?:[\w+-]|\\\.)++)\.([^.\\]++\.[^\\]+)\.", re.ASCII)
 
 
-class BadField(BadRdata):
+class FieldParseError(RdataParseError):
     """Invalid text in the field with the index *part*."""
 
     def __init__(self, what: str, part: int):
@@ -94,7 +94,7 @@ def split_words(text: str) -> list[str]:
 
 
 def read_value(rrtype: int, text: str, context: Context) -> bytes:
-    """Parse rdata entered as a single *text* into wire form, preserving case; raises BadText."""
+    """Parse rdata entered as a single *text* into wire form, preserving case; raises ParseError."""
     text = trim(text)
     if _GENERIC.match(text):
         return spell_rdata(rrtype, text)
@@ -112,25 +112,25 @@ def read_value(rrtype: int, text: str, context: Context) -> bytes:
     if len(words) < len(kinds) - (kinds[last] is Kind.PARAMETERS):
         known = TYPES[rrtype]
         needs = "a host name" if rrtype == ALIAS else f"{known.needs} such as {known.example}"
-        raise BadRdata(f'{known.name} needs {needs}, not "{text[:60]}"')
+        raise RdataParseError(f'{known.name} needs {needs}, not "{text[:60]}"')
     return read_fields(rrtype, [*words[:last], " ".join(words[last:])], context)
 
 
 def read_fields(rrtype: int, fields: Sequence[str], context: Context) -> bytes:
-    """Parse rdata entered as form *fields* into wire form, preserving case.  Raises BadField if a
-    particular field is invalid, otherwise BadText."""
+    """Parse rdata entered as form *fields* into wire form, preserving case.  Raises FieldParseError
+    if a particular field is invalid, otherwise ParseError."""
     kinds = FIELDS.get(rrtype)
     count = len(kinds) if kinds else 1
     if len(fields) != count:
-        raise BadRdata(f"{type_text(rrtype)} data has {count} fields, not {len(fields)}")
+        raise RdataParseError(f"{type_text(rrtype)} data has {count} fields, not {len(fields)}")
     if kinds is None or (_GENERIC.match(fields[0]) and not any(fields[1:])):
         return read_value(rrtype, fields[0], context)
     words = []
     for part, (kind, text) in enumerate(zip(kinds, fields, strict=True)):
         try:
             words.append(_read_field(kind, trim(text), context))
-        except BadText as error:
-            raise BadField(str(error), part) from None
+        except ParseError as error:
+            raise FieldParseError(str(error), part) from None
     return spell_rdata(rrtype, " ".join(words))
 
 
@@ -139,19 +139,19 @@ def _read_field(kind: Kind, text: str, context: Context) -> str:
     if kind is Kind.PARAMETERS:
         return _one_line(text, context)
     if not text:
-        raise BadRdata("a field is empty; fill it in")
+        raise RdataParseError("a field is empty; fill it in")
     match kind:
         case Kind.NUMBER if not (text.isascii() and text.isdigit()):
-            raise BadRdata(f'a number is needed here, not "{text[:40]}"')
+            raise RdataParseError(f'a number is needed here, not "{text[:40]}"')
         case Kind.WORD if not text.isalnum():
-            raise BadRdata(f'one word or number is needed here, not "{text[:40]}"')
+            raise RdataParseError(f'one word or number is needed here, not "{text[:40]}"')
         case Kind.MAILBOX if "@" in text[1:-1].replace("\\@", ""):
             return name_text(parse_mailbox(text.removeprefix("mailto:")))
         case Kind.HOST | Kind.MAILBOX:
             return name_text(read_host(text, context))
         case Kind.DURATION if not text.isdigit():
             if (seconds := read_ttl(text)) is None:
-                raise BadRdata("write seconds, or a time like 5m, 1h or 2 days")
+                raise RdataParseError("write seconds, or a time like 5m, 1h or 2 days")
             return str(seconds)
         case Kind.STRING:
             quoted = straighten_quotes(text)
@@ -179,12 +179,14 @@ def _one_line(text: str, context: Context) -> str:
     if before := _BEFORE_COMMENT.match(text):
         comment = text[before.end() :].partition("\n")[0][:60]
         if not before[0].endswith((" ", "\t", ")")):
-            raise BadRdata(f'"{comment}" would be lost as a comment; remove it, or quote it too')
+            raise RdataParseError(
+                f'"{comment}" would be lost as a comment; remove it, or quote it too'
+            )
         context.warn(f'"{comment}" is a comment, and is left out.')
     lines = [line for _, line in LogicalLines(text)]
     if len(lines) > 1:
-        raise BadRdata("there are several lines; enter each value separately")
-    if lines and isinstance(lines[0], BadLine):
+        raise RdataParseError("there are several lines; enter each value separately")
+    if lines and isinstance(lines[0], LineParseError):
         raise lines[0]
     return str(lines[0]).lstrip() if lines else ""
 
@@ -204,12 +206,16 @@ def _read_text(text: str, context: Context) -> str:
         # Strings on several lines belong together, also if the parentheses were not copied.
         strings = _one_line(f"({lines}\n)" if "\n" in lines else lines, context)
         if not _STRINGS.fullmatch(strings):
-            raise BadRdata("a part of the text is outside the quotes; quote all of it, or nothing")
+            raise RdataParseError(
+                "a part of the text is outside the quotes; quote all of it, or nothing"
+            )
         return strings
     if not text:
-        raise BadRdata('the text is empty; for an empty string, write ""')
+        raise RdataParseError('the text is empty; for an empty string, write ""')
     if "\n" in text:
-        raise BadRdata("the text has several lines; join them, or enter each value separately")
+        raise RdataParseError(
+            "the text has several lines; join them, or enter each value separately"
+        )
     if "\\" in text or text.count('"') % 2:
         context.warn("Backslashes and quotes within the text are published literally.")
     return quote(text)

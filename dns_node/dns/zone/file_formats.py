@@ -24,10 +24,10 @@ from dns_node.dns.zone.contents import ZoneContents, read_text
 from dns_node.dns.zone.legacy_file import read_legacy_file
 from dns_node.dns.zone.logical_lines import TOO_LONG
 from dns_node.dns.zone.master_file import read_master_file
-from dns_node.dns.zone.reading_limits import RECORD_CHARACTERS_MAX, Allowance
+from dns_node.dns.zone.reading_limits import RECORD_CHARACTERS_MAX, ReadBudget
 from dns_node.dns.zone.record_line import INTERNET, is_ttl
 from dns_node.dns.zone.record_template import ZoneTemplate
-from dns_node.wire.names import BadText
+from dns_node.wire.names import ParseError
 from dns_node.wire.rdata import parse_type
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import MX, TXT
@@ -49,7 +49,7 @@ def read_zone_file(
     *,
     limits: ZoneLimits = DEFAULT_LIMITS,
     make_template: Callable[[WireName], ZoneTemplate] = template,
-    allowance: Allowance | None = None,
+    allowance: ReadBudget | None = None,
     text: str | None = None,
     may_be_legacy: bool = True,
     records: "ZoneRecords | None" = None,
@@ -150,6 +150,6 @@ def _is_record(line: str) -> bool:
         return False
     try:
         parse_type(fields[1])
-    except BadText:
+    except ParseError:
         return False
     return True

@@ -8,9 +8,9 @@ from dns_node.dns.zone.contents import ZoneBuilder
 from dns_node.dns.zone.file_formats import is_legacy
 from dns_node.dns.zone.legacy_file import read_legacy_file
 from dns_node.dns.zone.master_file import MasterFileReader
-from dns_node.dns.zone.reading_limits import Allowance
+from dns_node.dns.zone.reading_limits import ReadBudget
 from dns_node.dns.zone.zone_name import ZoneNaming
-from dns_node.wire.names import ROOT, BadName
+from dns_node.wire.names import ROOT, NameParseError
 from dns_node.wire.rrset import WireName
 
 _HEAD_CHARACTERS: Final = 100_000
@@ -19,9 +19,9 @@ _REMARK: Final = re.compile(
 )
 
 
-def find_file_zone(file_name: str, text: str, allowance: Allowance) -> WireName:
+def find_file_zone(file_name: str, text: str, allowance: ReadBudget) -> WireName:
     """Return the zone that loading *text* from a file called *file_name* would give.  Only the
-    beginning is read.  Raises BadName if the zone is unclear."""
+    beginning is read.  Raises NameParseError if the zone is unclear."""
     text = text.removeprefix("\ufeff").replace("\r\n", "\n")
     if len(text) > _HEAD_CHARACTERS:
         text = text[:_HEAD_CHARACTERS].rpartition("\n")[0]
@@ -35,10 +35,12 @@ def find_file_zone(file_name: str, text: str, allowance: Allowance) -> WireName:
     try:
         reader.read(file_name, text)
     except InputError as error:
-        raise BadName(f"{error.problems[0].what} Enter the name of the zone") from None
+        raise NameParseError(f"{error.problems[0].what} Enter the name of the zone") from None
     zone = reader.apex() or reader.state.origin
     if zone is None or (zone == ROOT and reader.apex() is None):
-        raise BadName("cannot determine which zone this file holds. Enter the name of the zone")
+        raise NameParseError(
+            "cannot determine which zone this file holds. Enter the name of the zone"
+        )
     return zone.lower()
 
 

@@ -9,7 +9,7 @@ from dns_node.dns.zone.nodes import ZoneNodes
 from dns_node.dns.zone.signed import is_signed
 from dns_node.wire.names import (
     ROOT,
-    BadText,
+    ParseError,
     is_subdomain,
     name_text,
     parse_name,
@@ -47,7 +47,7 @@ def has_names_without_dots(apex: WireName, nodes: ZoneNodes) -> bool:
 
 def complete_owner(text: str, origin: WireName | None, apex: WireName) -> tuple[str, str]:
     """Add a final dot to the owner *text* if it would otherwise end with *apex* twice.  Return the
-    text and a warning or ''.  Raises BadText."""
+    text and a warning or ''.  Raises ParseError."""
     if not is_doubled(parse_name(text, origin), apex):
         return text, ""
     return f"{text}.", f"a final dot was missing: {name_text(parse_name(text))}"
@@ -70,7 +70,7 @@ def complete_names(
             if not is_doubled(name, apex) and (name in known or not _looks_absolute(fields[at])):
                 continue
             completed.append(name_text(parse_name(fields[at])))
-        except BadText:
+        except ParseError:
             continue
         fields[at] += "."
     if not completed:

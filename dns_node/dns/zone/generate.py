@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator
 
-from dns_node.wire.names import BadText
+from dns_node.wire.names import ParseError
 
 GENERATED_MAX = 65_536
 """Maximum number of records that all ``$GENERATE`` directives of one file may produce."""
@@ -25,23 +25,25 @@ def generated_lines(
 
     In owner and data, ``$`` stands for the number, and ``${offset,width,base}`` for the number plus
     offset, zero-padded to width, in base d, o, x, X, n or N (nibbles); ``$$`` and ``\\$`` are a
-    dollar sign.  Raises BadText when *text* is malformed, or would generate more than *left*
+    dollar sign.  Raises ParseError when *text* is malformed, or would generate more than *left*
     records or *characters_left*.
     """
     fields = text.split(None, 1)
     match = _RANGE.fullmatch(fields[0]) if len(fields) == 2 else None
     if match is None:
-        raise BadText("$GENERATE looks like: $GENERATE 1-254 host-$ A 192.0.2.$")
+        raise ParseError("$GENERATE looks like: $GENERATE 1-254 host-$ A 192.0.2.$")
     start, stop, step = int(match[1]), int(match[2]), int(match[3] or 1)
     if stop < start or step < 1:
-        raise BadText(f"$GENERATE {fields[0]}: the range must ascend in steps of 1 or more")
+        raise ParseError(f"$GENERATE {fields[0]}: the range must ascend in steps of 1 or more")
     count = (stop - start) // step + 1
     if count > left:
-        raise BadText(f"$GENERATE {fields[0]} makes {count} records; {left} are left for this file")
+        raise ParseError(
+            f"$GENERATE {fields[0]} makes {count} records; {left} are left for this file"
+        )
     # Larger numbers don't make shorter lines.
     length = count * len(substitute(fields[1], stop))
     if length > characters_left:
-        raise BadText(
+        raise ParseError(
             f"$GENERATE {fields[0]} makes {length} characters; {characters_left} are left for this"
             " file. Write the records out, or use several files."
         )
@@ -50,7 +52,7 @@ def generated_lines(
 
 
 def substitute(template: str, number: int) -> str:
-    """Return *template* with *number* in place of each ``$`` form; raises BadText."""
+    """Return *template* with *number* in place of each ``$`` form; raises ParseError."""
 
     def replace(match: re.Match[str]) -> str:
         found = match[0]
@@ -67,7 +69,9 @@ def substitute(template: str, number: int) -> str:
 def _modified(modifier: str, number: int) -> str:
     match = _MODIFIER.fullmatch(modifier)
     if match is None or int(match[2] or 0) > _WIDTH_MAX:
-        raise BadText(f"$GENERATE: ${{{modifier}}} must be ${{offset,width,base}}, like ${{0,3,d}}")
+        raise ParseError(
+            f"$GENERATE: ${{{modifier}}} must be ${{offset,width,base}}, like ${{0,3,d}}"
+        )
     value, width, base = number + int(match[1]), int(match[2] or 0), match[3] or "d"
     if value < 0 and base != "d":
         value &= 0xFFFFFFFF  # as in BIND

@@ -17,21 +17,21 @@ from dns_node.dns.zone.contents import (
     Problems,
     ZoneBuilder,
     ZoneContents,
-    find_other_encoding,
+    find_invalid_utf8,
 )
 from dns_node.dns.zone.logical_lines import TOO_LONG
-from dns_node.dns.zone.reading_limits import RECORD_CHARACTERS_MAX, Allowance, TooLongError
+from dns_node.dns.zone.reading_limits import RECORD_CHARACTERS_MAX, ReadBudget, TooLongError
 from dns_node.dns.zone.record_line import is_ttl
 from dns_node.dns.zone.record_template import ZoneTemplate
 from dns_node.wire.names import (
-    BadText,
+    ParseError,
     ancestors,
     is_subdomain,
     name_text,
     reverse_name,
     spell_name,
 )
-from dns_node.wire.rdata import BadRdata, parse_type, spell_rdata
+from dns_node.wire.rdata import RdataParseError, parse_type, spell_rdata
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import NS, SOA
 
@@ -46,7 +46,7 @@ def read_legacy_file(
     *,
     limits: ZoneLimits = DEFAULT_LIMITS,
     make_template: Callable[[WireName], ZoneTemplate] = template,
-    allowance: Allowance | None = None,
+    allowance: ReadBudget | None = None,
 ) -> list[ZoneContents]:
     """Return the zones in *text*; *path* is only used in messages.
 
@@ -55,7 +55,7 @@ def read_legacy_file(
     records come from *make_template*, with a warning.  Raises InputError with every bad line.
     """
     draft, problems = ZoneBuilder(), Problems()
-    allowance = allowance or Allowance()
+    allowance = allowance or ReadBudget()
     base = draft.start_file(path)
     for line, record in _joined_lines(text):
         if problems.are_too_many:
@@ -63,10 +63,10 @@ def read_legacy_file(
         try:
             allowance.take_record(len(record))
             if len(record) > RECORD_CHARACTERS_MAX:
-                raise BadText(TOO_LONG)
+                raise ParseError(TOO_LONG)
             _check_encoding(record)
             draft.add(*_parse(record), base + line)
-        except BadText as error:
+        except ParseError as error:
             problems.add(draft.where(base + line), str(error))
         except TooLongError as error:
             raise InputError([Problem(draft.where(base + line), str(error))]) from None
@@ -104,23 +104,23 @@ def _joined_lines(text: str) -> Iterator[tuple[int, str]]:
 
 
 def _check_encoding(record: str) -> None:
-    if (found := find_other_encoding(record)) is not None:
-        raise BadText(
+    if (found := find_invalid_utf8(record)) is not None:
+        raise ParseError(
             f"octet 0x{found[1]:02x} is not UTF-8; convert the file, for example with"
             " iconv -f latin1 -t utf-8 FILE > NEW-FILE"
         )
     if "\0" in record:
-        raise BadText(ZERO_OCTET)
+        raise ParseError(ZERO_OCTET)
 
 
 def _parse(record: str) -> tuple[bytes, int, int, bytes]:
     host, *rest = record.split(None, 2)
     if len(rest) < 2:
-        raise BadRdata('expected "<host> <TYPE> <data>", but a part is missing')
+        raise RdataParseError('expected "<host> <TYPE> <data>", but a part is missing')
     if is_ttl(rest[0]) or rest[0].upper() == "IN":
-        raise BadRdata(f'this format has no column for TTL or class; remove "{rest[0]}"')
+        raise RdataParseError(f'this format has no column for TTL or class; remove "{rest[0]}"')
     if (reverse := reverse_name(host)) is not None:
-        raise BadRdata(f"{host} is an IP address, not a name; its name is {reverse}.")
+        raise RdataParseError(f"{host} is an IP address, not a name; its name is {reverse}.")
     owner, rrtype = spell_name(host), parse_type(rest[0])
     return owner, rrtype, TTL_S, spell_rdata(rrtype, rest[1])
 

@@ -12,7 +12,7 @@ from dns_node.dns.zone.record_line import TTL_S_MAX
 from dns_node.wire.own_types import OBSOLETE
 from dns_node.wire.pasted_text import ANY_QUOTE, straighten_line
 from dns_node.wire.rdata import (
-    BadRdata,
+    RdataParseError,
     has_at_sign,
     replace_at_sign,
     spell_master_rdata,
@@ -56,14 +56,14 @@ def without_age(fields: str) -> tuple[str, str]:
     return fields[found.end() :], f"{found[0].strip()}, a time stamp of Windows DNS, is left out."
 
 
-def type_of_others(fields: str) -> str:
+def vendor_type(fields: str) -> str:
     """Return the record type in *fields* (the text after the owner) if it is vendor-specific, such
     as WINS or LUA; otherwise ''."""
     found = _VENDOR_TYPE.match(fields)
     return found[1].upper() if found else ""
 
 
-def fitting_ttl(ttl_s: int) -> tuple[int, str]:
+def normalize_ttl(ttl_s: int) -> tuple[int, str]:
     """Return (*ttl_s*, ''), or (0, a warning) if the TTL exceeds the maximum of RFC 2181."""
     if ttl_s <= TTL_S_MAX:
         return ttl_s, ""
@@ -72,16 +72,16 @@ def fitting_ttl(ttl_s: int) -> tuple[int, str]:
 
 def read_rdata(rrtype: int, text: str, origin: bytes | None) -> tuple[bytes, str]:
     """Parse rdata like `spell_master_rdata`, but tolerate minor errors.  Return the rdata and a
-    warning or ''.  Raises BadType if a zone can't store the type, and BadRdata if *text* is
-    invalid."""
+    warning or ''.  Raises TypeParseError if a zone can't store the type, and RdataParseError if
+    *text* is invalid."""
     if rrtype == NS and text != "@" and _NO_HOST.search(text.removesuffix(".@")):
-        raise BadRdata(f"{text[:60]} is not a host name; write the name of your name server")
+        raise RdataParseError(f"{text[:60]} is not a host name; write the name of your name server")
     if (plain := replace_at_sign(rrtype, text, origin)) != text:
         rdata, _ = read_rdata(rrtype, plain, origin)
         return rdata, f"the trailing @ in {text[:60]} stands for the origin."
     try:
         rdata = spell_master_rdata(rrtype, text, origin, signatures=True)
-    except BadRdata as error:
+    except RdataParseError as error:
         odd = (
             _read_digest(rrtype, text)
             or _read_alias(rrtype, text, origin)
@@ -122,7 +122,7 @@ def _read_locator(rrtype: int, text: str) -> bytes | None:
     try:
         whole = ":".join(group.zfill(4) for group in groups)
         return spell_master_rdata(rrtype, f"{preference} {whole}")
-    except BadRdata:
+    except RdataParseError:
         return None
 
 
@@ -134,5 +134,5 @@ def _read_alias(rrtype: int, text: str, origin: bytes | None) -> bytes | None:
         return None
     try:
         return bytes(2) + spell_master_rdata(rrtype, f"1 {rest}", origin)[2:]
-    except BadRdata:
+    except RdataParseError:
         return None

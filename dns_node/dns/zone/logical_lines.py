@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 from dns_node.dns.zone.chunks import clear_in_steps, split_lines
 from dns_node.dns.zone.reading_limits import RECORD_CHARACTERS_MAX
-from dns_node.wire.names import BadText
+from dns_node.wire.names import ParseError
 
 LINES_PER_RECORD_MAX = 4096
 TOO_LONG = f"the record is longer than {RECORD_CHARACTERS_MAX} characters"
@@ -14,7 +14,7 @@ _SPECIAL = re.compile(r'[()";]')
 _PART = re.compile(r'"(?:[^"\\]|\\.)*"|"|\\.|;.*|[()]')
 
 
-class BadLine(BadText):
+class LineParseError(ParseError):
     """The error for a record with unbalanced quotes or parentheses.
 
     The fault is *offset* lines below the record's first line. *characters* is the amount of text
@@ -29,8 +29,8 @@ class BadLine(BadText):
 class LogicalLines:
     """The records and directives in *text*, from line number *first* on.
 
-    Within parentheses, line ends count as blanks (RFC 1035 section 5.1).  A BadLine takes the place
-    of a record that can't be delimited; reading continues after it.
+    Within parentheses, line ends count as blanks (RFC 1035 section 5.1).  A LineParseError takes
+    the place of a record that can't be delimited; reading continues after it.
     """
 
     def __init__(self, text: str, first: int = 1):
@@ -40,7 +40,7 @@ class LogicalLines:
         # Lines after an unclosed parenthesis are read again to report their own errors.
         self._rereading_left = RECORD_CHARACTERS_MAX + len(text)
 
-    def __iter__(self) -> Iterator[tuple[int, str | BadLine]]:
+    def __iter__(self) -> Iterator[tuple[int, str | LineParseError]]:
         """Yield (number of the first line, record on one line) for each record or directive."""
         while self.at < len(self.lines):
             line = self.lines[self.at]
@@ -52,23 +52,23 @@ class LogicalLines:
                 yield self.at, line
         clear_in_steps(self.lines)
 
-    def take(self) -> list[tuple[int, str | BadLine]]:
+    def take(self) -> list[tuple[int, str | LineParseError]]:
         """Consume the lines of the next record, and return the joined record or its errors, each
         with a line number."""
         first = self.lines[self.at]
         self.at += 1
         number = self.at
-        found: list[tuple[int, str | BadLine]] = []
+        found: list[tuple[int, str | LineParseError]] = []
         try:
             if len(first) > RECORD_CHARACTERS_MAX:
-                raise BadLine(TOO_LONG)
+                raise LineParseError(TOO_LONG)
             joined, taken = _join(self.lines, number - 1)
-        except BadLine as error:
+        except LineParseError as error:
             found.append((number + error.offset, error))
             self._rereading_left -= error.characters
             if self._rereading_left < 0:
                 what = "too many parentheses are not closed; the rest was not read"
-                found.append((number, BadLine(what)))
+                found.append((number, LineParseError(what)))
                 self.at = len(self.lines)
             elif "(" in first:
                 # The remaining lines of a broken record in parentheses are not records.
@@ -94,14 +94,14 @@ def _join(lines: list[str], first: int) -> tuple[str, int]:
         length += len(lines[at])
         try:
             line, depth = _strip(lines[at], depth)
-        except BadLine as error:
-            raise BadLine(str(error), at - first, length) from None
+        except LineParseError as error:
+            raise LineParseError(str(error), at - first, length) from None
         parts.append(line)
         if length > RECORD_CHARACTERS_MAX:
-            raise BadLine(TOO_LONG, at - first, length)
+            raise LineParseError(TOO_LONG, at - first, length)
         if not depth:
             return " ".join(parts), at - first + 1
-    raise BadLine("a parenthesis is opened here and never closed", 0, length)
+    raise LineParseError("a parenthesis is opened here and never closed", 0, length)
 
 
 def _strip(line: str, depth: int) -> tuple[str, int]:
@@ -114,13 +114,13 @@ def _strip(line: str, depth: int) -> tuple[str, int]:
         kept.append(line[end : match.start()])
         end = match.end()
         if part == '"':
-            raise BadLine("a quote is not closed on its line")
+            raise LineParseError("a quote is not closed on its line")
         if part == "(":
             depth += 1
         elif part == ")":
             depth -= 1
             if depth < 0:
-                raise BadLine("a parenthesis is closed that was not opened")
+                raise LineParseError("a parenthesis is closed that was not opened")
         if part[0] not in "();":
             kept.append(part)
         elif match.start():

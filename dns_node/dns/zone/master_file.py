@@ -21,25 +21,25 @@ from dns_node.dns.zone.contents import (
     Problems,
     ZoneBuilder,
     ZoneContents,
-    find_other_encoding,
+    find_invalid_utf8,
     read_text,
 )
 from dns_node.dns.zone.final_dots import complete_names, complete_owner, has_names_without_dots
 from dns_node.dns.zone.generate import GENERATED_CHARACTERS_MAX, GENERATED_MAX, generated_lines
 from dns_node.dns.zone.leniency import (
     WRITTEN_TTL_S_MAX,
-    fitting_ttl,
+    normalize_ttl,
     read_rdata,
     straighten_strings,
-    type_of_others,
+    vendor_type,
     without_age,
 )
-from dns_node.dns.zone.logical_lines import BadLine
+from dns_node.dns.zone.logical_lines import LineParseError
 from dns_node.dns.zone.packed_builder import PackedBuilder
-from dns_node.dns.zone.reading_limits import Allowance, TooLongError
+from dns_node.dns.zone.reading_limits import ReadBudget, TooLongError
 from dns_node.dns.zone.record_line import parse_fields, parse_ttl, split_field
 from dns_node.dns.zone.zone_name import ZoneNaming
-from dns_node.wire.names import ROOT, BadText, name_text, parse_name, reverse_name, spell_name
+from dns_node.wire.names import ROOT, ParseError, name_text, parse_name, reverse_name, spell_name
 from dns_node.wire.plain_record import plain_rdata, split_plain
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import NS, PTR, RRSIG, SOA
@@ -63,7 +63,7 @@ def read_master_file(
     origin: WireName | None = None,
     limits: ZoneLimits = DEFAULT_LIMITS,
     is_evaluated: bool = True,
-    allowance: Allowance | None = None,
+    allowance: ReadBudget | None = None,
     records: "ZoneRecords | None" = None,
     was_loaded: Callable[[WireName], bool] = lambda zone: False,
     keeps_lua: bool = False,
@@ -88,7 +88,7 @@ def read_master_file(
     """
     draft = ZoneBuilder() if records is None else PackedBuilder(records)
     folders, names = (zone_dir, include_dir), ZoneNaming(path, text, origin, was_loaded)
-    allowance = allowance or Allowance()
+    allowance = allowance or ReadBudget()
     reader = MasterFileReader(draft, folders, names, allowance, keeps_lua)
     reader.read(path, text)
     contents = reader.finish(path, limits if is_evaluated else None)
@@ -127,7 +127,7 @@ class WrittenRecords(ZoneBuilder):
                 rrset.ttl_s = ttl_s
 
 
-def read_records(path: str, text: str, origin: WireName, allowance: Allowance) -> WrittenRecords:
+def read_records(path: str, text: str, origin: WireName, allowance: ReadBudget) -> WrittenRecords:
     """Return the records in *text*, which is any part of a master file without ``$INCLUDE``.
     Raises InputError as `read_master_file` does for bad lines."""
     draft, names = WrittenRecords(), ZoneNaming(path, text, origin, lambda zone: False)
@@ -146,7 +146,7 @@ class MasterFileReader:
         draft: ZoneBuilder,
         include_dirs: tuple[str | None, str | None],
         names: ZoneNaming,
-        allowance: Allowance,
+        allowance: ReadBudget,
         keeps_lua: bool,
         first_pass: ZoneContents | None = None,
     ) -> None:
@@ -177,7 +177,7 @@ class MasterFileReader:
         text, changed = straighten_strings(text)
         for number in changed:
             self.draft.warn(base + number, "typographic quotes count as straight ones.")
-        if (found := find_other_encoding(text)) is not None:
+        if (found := find_invalid_utf8(text)) is not None:
             what = f"octet 0x{found[1]:02x} is not UTF-8; in records it is served unchanged."
             self.draft.warn(base + found[0], what)
         lines = self.draft.lines(text, base, self.state, self.allowance)
@@ -185,18 +185,18 @@ class MasterFileReader:
             if self.problems.are_too_many:
                 break
             try:
-                if isinstance(line, BadLine):
+                if isinstance(line, LineParseError):
                     self.allowance.take_record(line.characters)
                     raise line
                 self.allowance.take_record(len(line))
                 if "\0" in line:
-                    raise BadText(ZERO_OCTET)
+                    raise ParseError(ZERO_OCTET)
                 line = escape_octets(line)
                 if line[0] == "$":
                     self.directive(line, base + number)
                 else:
                     self.record(line, base + number)
-            except BadText as error:
+            except ParseError as error:
                 self.problems.add(self.draft.where(base + number), str(error))
             except TooLongError as error:
                 where = self.draft.where(base + number)
@@ -205,7 +205,7 @@ class MasterFileReader:
         self.path = outer
 
     def record(self, line: str, place: int) -> None:
-        """Read one record; raises BadText."""
+        """Read one record; raises ParseError."""
         state = self.state
         plain = split_plain(line) if state.origin is not None else None
         if plain is not None and state.origin is not None:
@@ -214,15 +214,15 @@ class MasterFileReader:
         else:
             owner_text, rest = ("", line) if line[0] in " \t" else split_field(line)
             if not owner_text and line[0] not in " \t":
-                raise BadText(f"there is no owner name at the start of {line[:40]!r}")
+                raise ParseError(f"there is no owner name at the start of {line[:40]!r}")
             rest = self.note_once(place, *without_age(rest))
-            if foreign := type_of_others(rest):
+            if foreign := vendor_type(rest):
                 self.find_origin(place)
                 self.skip_vendor_record(owner_text, foreign, rest, place)
                 return
             ttl_s, rrtype, data = parse_fields(rest, WRITTEN_TTL_S_MAX)
             if ttl_s is not None:
-                ttl_s = self.note(place, *fitting_ttl(ttl_s))
+                ttl_s = self.note(place, *normalize_ttl(ttl_s))
             rdata = None
             self.find_origin(place)
         first_pass = self.first_pass
@@ -235,7 +235,7 @@ class MasterFileReader:
             if rrtype == PTR:
                 self.warn_of_address(owner_text, state.owner, place)
         if state.owner is None:
-            raise BadText("the line starts with a blank, but there is no owner name before it")
+            raise ParseError("the line starts with a blank, but there is no owner name before it")
         if first_pass is not None:
             completed = complete_names(
                 rrtype, data, state.origin, first_pass.origin, first_pass.nodes
@@ -299,8 +299,8 @@ class MasterFileReader:
         self.state.origin = self.names.find_origin(self.draft.where(place))
 
     def find_owner(self, text: str, rrtype: int, place: int) -> bytes:
-        """Parse the owner name *text* of a record, preserving case; raises BadText.  The owner of
-        the first SOA may be corrected to the inferred apex."""
+        """Parse the owner name *text* of a record, preserving case; raises ParseError.  The owner
+        of the first SOA may be corrected to the inferred apex."""
         origin = self.state.origin
         if origin == ROOT and text == "@" and self.inferred_apex is not None:
             return self.inferred_apex
@@ -331,17 +331,19 @@ class MasterFileReader:
         for ttl_s in (state.default_ttl_s, state.last_ttl_s, self.draft.minimum_s):
             if ttl_s is not None:
                 return ttl_s
-        raise BadText("the record has no TTL and none was stated before; write $TTL 3600 above it")
+        raise ParseError(
+            "the record has no TTL and none was stated before; write $TTL 3600 above it"
+        )
 
     def directive(self, line: str, place: int) -> None:
-        """Process one directive; raises BadText."""
+        """Process one directive; raises ParseError."""
         word, rest = split_field(line)
         match word.upper():
             case "$ORIGIN":
                 self.state.origin = self.name_of(word, rest)
             case "$TTL":
                 ttl_s = parse_ttl(rest.strip(), WRITTEN_TTL_S_MAX)
-                self.state.default_ttl_s = self.note(place, *fitting_ttl(ttl_s))
+                self.state.default_ttl_s = self.note(place, *normalize_ttl(ttl_s))
             case "$INCLUDE":
                 self.include(rest)
             case "$GENERATE":
@@ -349,10 +351,10 @@ class MasterFileReader:
             case other:
                 near = difflib.get_close_matches(other, _DIRECTIVES, n=1)
                 known = f"did you mean {near[0]}?" if near else f"known: {', '.join(_DIRECTIVES)}"
-                raise BadText(f"{word} is not a directive; {known}")
+                raise ParseError(f"{word} is not a directive; {known}")
 
     def generate(self, rest: str, place: int) -> None:
-        """Add the records of a ``$GENERATE`` line; raises BadText.  Following lines without an
+        """Add the records of a ``$GENERATE`` line; raises ParseError.  Following lines without an
         owner inherit the owner from before the directive."""
         owner = self.state.owner
         for made in generated_lines(rest, self.generated_left, self.characters_left):
@@ -366,24 +368,24 @@ class MasterFileReader:
         """Return the single name after a directive; relative names need an origin."""
         fields = text.split()
         if len(fields) != 1:
-            raise BadText(f"{word} takes one domain name, such as {word} example.com.")
+            raise ParseError(f"{word} takes one domain name, such as {word} example.com.")
         if self.state.origin is None and not fields[0].endswith("."):
             return spell_name(fields[0])  # the first $ORIGIN may lack its dot
         return spell_name(fields[0], self.state.origin)
 
     def include(self, rest: str) -> None:
-        """Read the file of an ``$INCLUDE file [origin]`` line; raises BadText."""
+        """Read the file of an ``$INCLUDE file [origin]`` line; raises ParseError."""
         name, origin_text = split_field(rest)
         name = name.strip('"')
         if not name:
-            raise BadText("$INCLUDE takes a file name and an optional origin")
+            raise ParseError("$INCLUDE takes a file name and an optional origin")
         path = self.included_path(name)
         outer = self.state
         origin = self.name_of("$INCLUDE", origin_text) if origin_text.strip() else outer.origin
         try:
             text = read_text(path, self.allowance)
         except InputError as error:
-            raise BadText(f"$INCLUDE: {error}") from None
+            raise ParseError(f"$INCLUDE: {error}") from None
         # The origin, owner and TTLs of the including file stay as they are (RFC 1035 section 5.1).
         self.state = Inherited(origin, outer.owner, outer.default_ttl_s, outer.last_ttl_s)
         self.read(path, text)
@@ -392,17 +394,17 @@ class MasterFileReader:
     def included_path(self, name: str) -> str:
         """Return the path of an included file, which is relative to the including one."""
         if self.zone_dir is None:
-            raise BadText("$INCLUDE is not allowed here")
+            raise ParseError("$INCLUDE is not allowed here")
         path = os.path.join(self.include_dir or os.path.dirname(self.path), name)
         real, root = os.path.realpath(path), os.path.realpath(self.zone_dir)
         if os.path.commonpath((real, root)) != root:
-            raise BadText(f"$INCLUDE {name} is outside the zone directory {self.zone_dir}")
+            raise ParseError(f"$INCLUDE {name} is outside the zone directory {self.zone_dir}")
         if real in map(os.path.realpath, self.stack):
-            raise BadText(f"$INCLUDE {name} is the file itself, or one that includes it")
+            raise ParseError(f"$INCLUDE {name} is the file itself, or one that includes it")
         if len(self.draft.files) > INCLUDES_MAX:
-            raise BadText(f"$INCLUDE {name}: over {INCLUDES_MAX} files are included")
+            raise ParseError(f"$INCLUDE {name}: over {INCLUDES_MAX} files are included")
         if len(self.stack) > INCLUDE_DEPTH_MAX:
-            raise BadText(f"$INCLUDE {name}: includes are nested over {INCLUDE_DEPTH_MAX} deep")
+            raise ParseError(f"$INCLUDE {name}: includes are nested over {INCLUDE_DEPTH_MAX} deep")
         # Resolve links now, so that none can be redirected between this check and the reading.
         return real
 

@@ -9,10 +9,10 @@ from typing import Final
 from dns_node.dns.dnssec.nsec3 import (
     LIST_BIT,
     Parameters,
+    encode_hash,
     hash_name,
     list_name,
     parse_parameters,
-    spell_hash,
 )
 from dns_node.dns.dnssec.records import parse_nsec3
 from dns_node.dns.dnssec.signing import compose_types
@@ -38,7 +38,7 @@ _LAST: Final = b"\x01w"
 """A label that sorts after every hash."""
 
 
-class HashedZone(SignedZone):
+class Nsec3Zone(SignedZone):
     """A signed zone that uses NSEC3.  With *has_opt_out*, delegations without a DS record get no
     NSEC3 record (RFC 5155 section 6)."""
 
@@ -46,7 +46,7 @@ class HashedZone(SignedZone):
 
     def sign(self) -> dict[WireName, dict[int, RRset]]:
         """Return the signed RRsets of each affected name; a name without RRsets is deleted."""
-        affected = dict.fromkeys(super().find_concerned())
+        affected = dict.fromkeys(super().affected_names())
         links = self._link(affected)
         return {owner: self._compose(owner, links) for owner in affected | dict.fromkeys(links)}
 
@@ -71,7 +71,7 @@ class HashedZone(SignedZone):
         self._removed: dict[bytes, None] = {}
         self._added: list[bytes] = []
         for name in self._with_ancestors(affected):
-            label = b"\x20" + spell_hash(hash_name(name, b"", 0))
+            label = b"\x20" + encode_hash(hash_name(name, b"", 0))
             was_there = NSEC3 in self.before(label + self._apex)
             if self._exists(name):
                 present[label] = self._compose_types(name)
@@ -96,9 +96,9 @@ class HashedZone(SignedZone):
             found[owner] = {NSEC3: self.sign_rrset(owner, rrset)}
         return found
 
-    def find_concerned(self) -> Iterator[WireName]:
+    def affected_names(self) -> Iterator[WireName]:
         """Yield the names that must be re-signed, including the ancestors of changed names."""
-        return self._with_ancestors(super().find_concerned())
+        return self._with_ancestors(super().affected_names())
 
     def has_too_many_labels(self, owners: Iterable[WireName]) -> bool:
         """Return whether the new names in *owners* and their ancestors need more NSEC3 records than
@@ -191,7 +191,7 @@ class HashedZone(SignedZone):
         return label not in self._removed
 
 
-class OptOutZone(HashedZone):
+class OptOutZone(Nsec3Zone):
     """A signed zone that uses NSEC3 with opt-out."""
 
     has_opt_out = True

@@ -149,7 +149,7 @@ class SignedZone:
         """Return the signed RRsets of each affected name; a name without RRsets is deleted."""
         found: dict[WireName, dict[int, RRset]] = {}
         linked: dict[WireName, None] = {}
-        for owner in dict.fromkeys(self.find_concerned()):
+        for owner in dict.fromkeys(self.affected_names()):
             is_member, was_member = self.is_member(owner), NSEC in self.before(owner)
             if is_member:
                 linked[owner] = None
@@ -166,7 +166,7 @@ class SignedZone:
             found[owner][NSEC] = self.sign_rrset(owner, spell_owner_like(nsec, found[owner]))
         return found
 
-    def find_concerned(self) -> Iterator[WireName]:
+    def affected_names(self) -> Iterator[WireName]:
         """Yield the names that must be re-signed, possibly with duplicates: the changed names, and
         the names below a zone cut that was added or removed."""
         yield from self._changed

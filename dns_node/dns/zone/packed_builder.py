@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Final
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.check import ZoneLimits
 from dns_node.dns.zone.contents import Inherited, ZoneBuilder
-from dns_node.dns.zone.logical_lines import BadLine, LogicalLines
+from dns_node.dns.zone.logical_lines import LineParseError, LogicalLines
 from dns_node.dns.zone.nodes import PackedNodes
-from dns_node.dns.zone.reading_limits import Allowance, TooLongError
+from dns_node.dns.zone.reading_limits import ReadBudget, TooLongError
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import SOA
 
@@ -28,8 +28,8 @@ class PackedBuilder(ZoneBuilder):
         self._records = records
 
     def lines(
-        self, text: str, base: int, state: Inherited, allowance: Allowance
-    ) -> Iterator[tuple[int, str | BadLine]]:
+        self, text: str, base: int, state: Inherited, allowance: ReadBudget
+    ) -> Iterator[tuple[int, str | LineParseError]]:
         """Parse *text* natively, and yield only the lines that the caller must parse in Python.
         *state* is up to date at each yield.  Raises InputError if reading takes too long."""
         place, is_over = (0, 1), False

@@ -14,9 +14,9 @@ from dns_node.dns.zone.contents import PROBLEMS_MAX, ZERO_OCTET, ZoneBuilder
 from dns_node.dns.zone.entered_names import Context, read_owner, read_ttl
 from dns_node.dns.zone.entered_values import TEXT_TYPES, read_value
 from dns_node.dns.zone.leniency import without_age
-from dns_node.dns.zone.logical_lines import TOO_LONG, BadLine, LogicalLines
+from dns_node.dns.zone.logical_lines import TOO_LONG, LineParseError, LogicalLines
 from dns_node.dns.zone.master_file import MasterFileReader
-from dns_node.dns.zone.reading_limits import RECORD_CHARACTERS_MAX, Allowance
+from dns_node.dns.zone.reading_limits import RECORD_CHARACTERS_MAX, ReadBudget
 from dns_node.dns.zone.record_line import INTERNET, parse_fields, split_field
 from dns_node.dns.zone.table_rows import (
     Header,
@@ -28,7 +28,7 @@ from dns_node.dns.zone.table_rows import (
 )
 from dns_node.dns.zone.zone_name import ZoneNaming
 from dns_node.wire.display import display_name
-from dns_node.wire.names import BadText
+from dns_node.wire.names import ParseError
 from dns_node.wire.rdata import check_data_type, type_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import CAA, RRSIG
@@ -63,7 +63,7 @@ class Pasted:
     warnings: list[tuple[int, str]] = field(default_factory=list)
 
 
-def read_pasted(text: str, zone: WireName, allowance: Allowance) -> Pasted:
+def read_pasted(text: str, zone: WireName, allowance: ReadBudget) -> Pasted:
     """Parse the pasted *text* as records of *zone*.
 
     Each line that is neither empty nor a comment results in records, a problem or a warning. Raises
@@ -76,7 +76,7 @@ def read_pasted(text: str, zone: WireName, allowance: Allowance) -> Pasted:
         number = lines.at + 1
         try:
             reader.read_next(lines)
-        except BadText as error:
+        except ParseError as error:
             reader.refuse(number, lines.lines[number - 1], str(error))
         lines.at = max(lines.at, number)
     if lines.at < len(lines.lines):
@@ -90,7 +90,7 @@ def read_pasted(text: str, zone: WireName, allowance: Allowance) -> Pasted:
 class _PasteReader(MasterFileReader):
     """Parses records with the rules of forms, and directives with those of master files."""
 
-    def __init__(self, zone: WireName, allowance: Allowance):
+    def __init__(self, zone: WireName, allowance: ReadBudget):
         naming = ZoneNaming("", "", zone, lambda zone: False)
         super().__init__(ZoneBuilder(), (None, None), naming, allowance, keeps_lua=False)
         self.draft.start_file("")
@@ -113,14 +113,14 @@ class _PasteReader(MasterFileReader):
             self.state.owner = b""
 
     def read_next(self, lines: LogicalLines) -> None:
-        """Read the next line, and those that parentheses join to it; raises BadText."""
+        """Read the next line, and those that parentheses join to it; raises ParseError."""
         line, number = lines.lines[lines.at], lines.at + 1
         warn = partial(self._warn, number)
         if _IGNORED_LINE.fullmatch(line):
             return
         self.allowance.take_record(len(line))
         if len(line) > RECORD_CHARACTERS_MAX or "\0" in line:
-            raise BadText(ZERO_OCTET if "\0" in line else TOO_LONG)
+            raise ParseError(ZERO_OCTET if "\0" in line else TOO_LONG)
         is_comment = _COMMENT.match(line) is not None
         if is_comment and (line[0] != ";" or not self._header or self._header.delimiter != ";"):
             return
@@ -148,8 +148,8 @@ class _PasteReader(MasterFileReader):
         first = lines.lines[lines.at]
         taken = lines.take()
         if not taken:
-            raise BadText("there is nothing between the parentheses")
-        if isinstance(line := taken[0][1], BadLine):
+            raise ParseError("there is nothing between the parentheses")
+        if isinstance(line := taken[0][1], LineParseError):
             lines.at = number  # The lines below get messages of their own.
             raise line
         if first.count(";") > line.count(";"):
@@ -157,10 +157,10 @@ class _PasteReader(MasterFileReader):
         return line
 
     def record(self, line: str, place: int) -> None:
-        """Read one line of a zone file; raises BadText."""
+        """Read one line of a zone file; raises ParseError."""
         try:
             row = _split_line(line)
-        except BadText:
+        except ParseError:
             spaced = guess_spaced_row(line, partial(self._warn, place))
             if spaced is None:
                 raise
@@ -176,7 +176,7 @@ class _PasteReader(MasterFileReader):
             state.owner, self._owner_line = b"", number
             state.owner = read_owner(row.name or "", context)
         if not state.owner:
-            raise BadText("the line inherits an owner name that was refused")
+            raise ParseError("the line inherits an owner name that was refused")
         if row.rrtype == RRSIG:
             warn("RRSIG records are left out: signatures come from signing the zone.")
             return
@@ -198,7 +198,7 @@ class _PasteReader(MasterFileReader):
 
 
 def _split_line(line: str) -> Row:
-    """Return the parts of ``[name] [ttl] [IN] TYPE data``; raises BadText."""
+    """Return the parts of ``[name] [ttl] [IN] TYPE data``; raises ParseError."""
     first, rest = split_field(line)
     if first in INTERNET:
         return _split_fields(None, line)
@@ -209,7 +209,7 @@ def _split_line(line: str) -> Row:
         try:
             if (row := _split_fields(None, rest)).value:
                 return replace(row, name=first)
-        except BadText:
+        except ParseError:
             pass
     return _split_fields(None, line)
 
@@ -223,7 +223,7 @@ def _has_bare_text(line: str) -> bool:
     """Return whether *line* ends with a text without quotes, whose semicolons are not comments."""
     try:
         row = _split_line(line)
-    except BadText:
+    except ParseError:
         words = line.split()
         return words[0] == "TXT"
     if row.rrtype == CAA:

@@ -10,7 +10,7 @@ RECORD_CHARACTERS_MAX = 300_000
 r"""Maximum length of a record's text: enough for 65,535 octets of rdata (RFC 1035 section 3.2.1),
 each written as ``\DDD``, with room to spare."""
 
-CHARACTERS_PER_LOOK = 16_384
+CHARACTERS_PER_TIME_CHECK = 16_384
 """The clock is read once per this many characters."""
 
 
@@ -32,7 +32,7 @@ class FileLimits:
 
 
 @dataclass(slots=True)
-class Allowance:
+class ReadBudget:
     """Enforces resource *limits* while one zone file is read; *seconds* returns the time.
 
     *is_postponed* is called from time to time with the seconds and octets used so far.  If it
@@ -78,7 +78,7 @@ class Allowance:
                 "generated ones, and is not loaded. To allow larger files, raise "
                 "limits.zone_file_records."
             )
-        if self._unchecked_characters >= CHARACTERS_PER_LOOK:
+        if self._unchecked_characters >= CHARACTERS_PER_TIME_CHECK:
             self._unchecked_characters = 0
             self._check_time()
 

@@ -5,9 +5,9 @@ from collections.abc import Callable, Iterator
 
 import msgspec
 
-from dns_node.wire.names import BadText, name_text, spell_name
+from dns_node.wire.names import ParseError, name_text, spell_name
 from dns_node.wire.rdata import (
-    BadType,
+    TypeParseError,
     check_data_type,
     is_meta_type,
     parse_type,
@@ -31,7 +31,7 @@ INTERNET = frozenset(("IN", "CLASS1"))
 _OTHER_CLASS = re.compile(r"CH|CHAOS|HS|HESIOD|CS|NONE|CLASS\d+", re.ASCII)
 
 
-class BadTtl(BadText):
+class TtlParseError(ParseError):
     """The text is not a valid TTL."""
 
 
@@ -64,17 +64,17 @@ def is_ttl(text: str) -> bool:
 
 
 def parse_ttl(text: str, ttl_s_max: int = TTL_S_MAX) -> int:
-    """Return the seconds in ``3600`` or ``1h30m`` (units w d h m s).  Raises BadTtl for other text,
-    and above *ttl_s_max*."""
+    """Return the seconds in ``3600`` or ``1h30m`` (units w d h m s).  Raises TtlParseError for
+    other text, and above *ttl_s_max*."""
     if not is_ttl(text):
-        raise BadTtl(f'a TTL is a number of seconds or looks like 1h30m, not "{text[:40]}"')
+        raise TtlParseError(f'a TTL is a number of seconds or looks like 1h30m, not "{text[:40]}"')
     parts = _TTL_PART.findall(text)
     # Python refuses to parse numbers with thousands of digits; a TTL has at most ten.
     if any(len(number.lstrip("0")) > 10 for number, _ in parts):
-        raise BadTtl(f"the TTL {text[:20]}... is above {ttl_s_max}")
+        raise TtlParseError(f"the TTL {text[:20]}... is above {ttl_s_max}")
     ttl_s = sum(int(number) * _UNIT_S[unit.lower()] for number, unit in parts)
     if ttl_s > ttl_s_max:
-        raise BadTtl(f"the TTL {text[:40]} is above {ttl_s_max}")
+        raise TtlParseError(f"the TTL {text[:40]} is above {ttl_s_max}")
     return ttl_s
 
 
@@ -88,19 +88,22 @@ def split_field(text: str) -> tuple[str, str]:
 
 def parse_fields(text: str, ttl_s_max: int = TTL_S_MAX) -> tuple[int | None, int, str]:
     """Return (TTL or None, type, text of the rdata) of ``[ttl] [IN] TYPE rdata``; TTL and class may
-    be swapped (RFC 1035 section 5.1).  Raises BadTtl (also above *ttl_s_max*) and BadType."""
+    be swapped (RFC 1035 section 5.1).  Raises TtlParseError (also above *ttl_s_max*) and
+    TypeParseError."""
     ttl_s: int | None = None
     has_class = False
     while True:
         field, text = split_field(text)
         if not field:
-            raise BadType("there is no record type; a record is written: name [ttl] TYPE data")
+            raise TypeParseError(
+                "there is no record type; a record is written: name [ttl] TYPE data"
+            )
         if ttl_s is None and field[0].isdigit():
             ttl_s = parse_ttl(field, ttl_s_max)
         elif not has_class and field.upper() in INTERNET:
             has_class = True
         elif not has_class and _OTHER_CLASS.fullmatch(field.upper()):
-            raise BadType(f"class {field.upper()} is not served here; only IN is")
+            raise TypeParseError(f"class {field.upper()} is not served here; only IN is")
         else:
             return ttl_s, parse_type(field), _strip(text)
 
@@ -116,11 +119,12 @@ def parse_record(text: str, origin: WireName | None = None) -> ParsedRecord:
     """Parse one record line, whose data may be in master file or legacy syntax (see `spell_rdata`).
 
     Spaces or tabs separate the fields.  Names are absolute, with or without the final dot, unless
-    *origin* is given.  Raises BadText (BadName, BadTtl, BadType, BadRdata).
+    *origin* is given.  Raises ParseError (NameParseError, TtlParseError, TypeParseError,
+    RdataParseError).
     """
     owner_text, rest = split_field(text)
     if not owner_text:
-        raise BadText("the line is empty; a record is written: name [ttl] TYPE data")
+        raise ParseError("the line is empty; a record is written: name [ttl] TYPE data")
     owner = spell_name(owner_text, origin)
     ttl_s, rrtype, data = parse_fields(rest)
     if not data:

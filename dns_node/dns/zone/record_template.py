@@ -7,7 +7,7 @@ import msgspec
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.check import check_zone
 from dns_node.dns.zone.record_line import ParsedRecord, parse_record
-from dns_node.wire.names import BadText, name_text
+from dns_node.wire.names import ParseError, name_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import NS, SOA
 from dns_node.wire.spelling import spelled_rrset
@@ -38,7 +38,7 @@ def fill_template(
     for number, line in enumerate(lines):
         try:
             _add(nodes, parse_record(line.replace("{zone}", zone)), default_ttl_s)
-        except BadText as error:
+        except ParseError as error:
             problems.append(Problem(f"{where}.{number}", f"{error}."))
     apex_node = nodes[start.apex]
     nodes[start.apex] = {SOA: start.soa, NS: start.ns} | apex_node
@@ -55,7 +55,7 @@ def fill_template(
 
 def _add(nodes: _Nodes, record: ParsedRecord, default_ttl_s: int) -> None:
     if record.written_rdata is None:
-        raise BadText("the record has no data; a record is written: name [ttl] TYPE data")
+        raise ParseError("the record has no data; a record is written: name [ttl] TYPE data")
     node = nodes.setdefault(record.owner, {})
     known = node.get(record.rrtype)
     ttl_s = record.ttl_s

@@ -13,7 +13,7 @@ from dns_node.dns.zone.entered_values import (
     strings_of,
 )
 from dns_node.wire.display import display_rdata
-from dns_node.wire.names import BadText, parse_name, reverse_name
+from dns_node.wire.names import ParseError, parse_name, reverse_name
 from dns_node.wire.rdata import rdata_text, spell_rdata
 
 _VALUE: Final = re.compile(r'(?:\\.|[^\s",;=()\\])+')
@@ -23,7 +23,7 @@ _MECHANISM: Final = re.compile(r"[-+~?]?(?:ip4|ip6|a|mx|ptr|include|exists):", r
 
 def replace_value(rrtype: int, rdata: bytes, old: str, new: str, context: Context) -> bytes:
     """Return *rdata* with *new* in place of each whole value *old*: 203.0.113.5 is not a part of
-    203.0.113.50.  Raises BadText if the result is invalid."""
+    203.0.113.50.  Raises ParseError if the result is invalid."""
     text = rdata_text(rrtype, rdata)
     if old in (text, display_rdata(rrtype, rdata)):
         return read_value(rrtype, new, context)
@@ -61,5 +61,5 @@ def _comparable(word: str) -> bytes | str:
     """Return a value that is equal for all spellings of one address or one name."""
     try:
         return reverse_name(word) or parse_name(word)
-    except BadText:
+    except ParseError:
         return word

@@ -10,7 +10,7 @@ from typing import Final
 
 from dns_node.dns.zone.entered_names import Warn, is_entered_ttl, trim
 from dns_node.dns.zone.entered_values import FIELDS, TEXT_TYPES, is_quoted_text, split_words
-from dns_node.wire.names import BadText
+from dns_node.wire.names import ParseError
 from dns_node.wire.rdata import parse_type
 from dns_node.wire.rrtypes import AAAA, CAA, MX, SOA, SRV, TXT, TYPES, A
 
@@ -140,7 +140,7 @@ def read_header(line: str) -> Header | None:
 
 def read_row(line: str, header: Header, warn: Warn) -> Row | None:
     """Return the record in a *line* below a complete *header*; None if the line is not a row of
-    this table.  Raises BadText."""
+    this table.  Raises ParseError."""
     columns, delimiter = header.columns, header.delimiter
     cells = _split(line, delimiter)
     if delimiter == _SPACES and len(cells) != len(columns):
@@ -161,7 +161,7 @@ def read_row(line: str, header: Header, warn: Warn) -> Row | None:
     given = {key: text for key, text in found.items() if text.lower() not in _NO_VALUE}
     is_disabled = given.get("disabled", "").lower() in ("1", "true", "yes", "t")
     if is_disabled or given.get("status", "").lower() in ("disabled", "inactive"):
-        raise BadText("this record is disabled; remove the row, or change its status")
+        raise ParseError("this record is disabled; remove the row, or change its status")
     name, value = found.get("name", ""), _value(cells[at], rrtype, delimiter)
     if rrtype in (MX, SRV):
         numbers = [given[key] for key in ("priority", "weight", "port") if key in given]
@@ -185,7 +185,7 @@ def _end_of_text(cells: list[str], at: int, columns: int) -> int:
 
 def guess_row(line: str, warn: Warn, delimiters: tuple[str, ...] = _DELIMITERS) -> Row | None:
     """Return the record in a *line* without a header; None if the line is not a row of a table.
-    Raises BadText."""
+    Raises ParseError."""
     for delimiter in delimiters:
         cells = _split(line, delimiter) if delimiter in line else []
         if (at := _find_type(cells)) is None:
@@ -205,7 +205,7 @@ def guess_row(line: str, warn: Warn, delimiters: tuple[str, ...] = _DELIMITERS) 
 
 def guess_spaced_row(line: str, warn: Warn) -> Row | None:
     """Parse a space-separated *line* that starts with the record type; return None for any other
-    line.  Raises BadText."""
+    line.  Raises ParseError."""
     words = line.split(None, 2)
     if len(words) < 3 or not words[0].isupper() or (rrtype := _type_in(words[0])) is None:
         return None
@@ -290,7 +290,7 @@ def _filled_cells(cells: list[str]) -> list[int]:
 
 
 def _join_text(cells: list[str], delimiter: str, warn: Warn) -> str:
-    """Join several *cells* into the data of one TXT record.  Raises BadText rather than dropping
+    """Join several *cells* into the data of one TXT record.  Raises ParseError rather than dropping
     any text."""
     is_quoted = [is_quoted_text(trim(cell)) for cell in cells if trim(cell)]
     if delimiter in ",;" and not any(is_quoted):
@@ -363,5 +363,5 @@ def _warn_ignored(cells: list[str], warn: Warn) -> None:
             warn(f'"{cell[:60]}" is not part of the record, and is left out.')
 
 
-def _unclear() -> BadText:
-    return BadText("the columns are unclear; add a first row such as Name, Type, Value, TTL")
+def _unclear() -> ParseError:
+    return ParseError("the columns are unclear; add a first row such as Name, Type, Value, TTL")

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from dns_node.dns.zone.file_names import zones_by_file_name
-from dns_node.wire.names import ROOT, BadText, is_subdomain, parse_name
+from dns_node.wire.names import ROOT, ParseError, is_subdomain, parse_name
 from dns_node.wire.rrset import WireName
 
 _EXAMINED_CHARACTERS: Final = 100_000
@@ -108,7 +108,7 @@ def _names(texts: Iterable[str]) -> tuple[WireName, ...]:
         for text in dict.fromkeys(texts):
             try:
                 yield parse_name(text)
-            except BadText:
+            except ParseError:
                 continue
 
     return tuple(dict.fromkeys(parse()))

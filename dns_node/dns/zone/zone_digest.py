@@ -95,7 +95,7 @@ def compose_records(owner: WireName, node: Node) -> bytes:
     return b"".join((*before, *signatures, *after))
 
 
-def find_wrong_digest(apex: WireName, apex_node: Node, rows: Rows) -> str:
+def check_zone_digest(apex: WireName, apex_node: Node, rows: Rows) -> str:
     """Verify the zone's ZONEMD records (section 4), and return the reason if verification fails.
 
     Returns '' if one record matches, or if none has a supported scheme and algorithm.  *rows* is

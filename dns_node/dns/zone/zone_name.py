@@ -140,7 +140,7 @@ class ZoneNaming:
 
     def find_apex(self, text: str, origin: WireName, where: str) -> tuple[WireName, str]:
         """Return the SOA's owner, and a warning if it was corrected (else '').  Raises InputError
-        if the zone is unclear, and BadText if *text* is invalid."""
+        if the zone is unclear, and ParseError if *text* is invalid."""
         owner = self._known(find_apex(text, origin, self.given, self._gather), where)
         if owner == (literal := parse_name(text, origin)):
             return owner, ""

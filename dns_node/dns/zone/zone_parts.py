@@ -8,8 +8,8 @@ another part occludes any of its names.
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final, TypeVar
 
-from dns_node.dns.dnssec.nsec3 import hash_name, spell_hash
-from dns_node.dns.zone.nsec3_chain import HashedZone
+from dns_node.dns.dnssec.nsec3 import encode_hash, hash_name
+from dns_node.dns.zone.nsec3_chain import Nsec3Zone
 from dns_node.dns.zone.nsec_chain import Nodes, SignedZone, SignsRRsets
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import NSEC3
@@ -40,7 +40,7 @@ class _Rows:
         return None
 
 
-class _HashedPart(HashedZone):
+class _HashedPart(Nsec3Zone):
     """Signs one part of a zone that uses NSEC3."""
 
     def sign_names(self, owners: Iterable[WireName]) -> Signed:
@@ -93,7 +93,7 @@ def sign_part(
     """Sign the *nodes* of one part.  Return them and, if *is_hashed* (NSEC3), their hash entries
     for `join_hashes`.
 
-    *has_opt_out* is as in `HashedZone`.  *following* is the first node of the next part, or None
+    *has_opt_out* is as in `Nsec3Zone`.  *following* is the first node of the next part, or None
     for the last part.  Existing signatures in *nodes* may be reused.
     """
     rows = _Rows({signer.apex: apex_node, **nodes})
@@ -154,4 +154,4 @@ def sign_chain(
 
 def denial_owner(entry: bytes, apex: WireName) -> WireName:
     """Return the NSEC3 owner name for *entry*, which starts with the hash of a name."""
-    return b"\x20" + spell_hash(entry[:HASH_OCTETS]) + apex
+    return b"\x20" + encode_hash(entry[:HASH_OCTETS]) + apex

@@ -21,7 +21,7 @@ from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.rule_warnings import check_new_rules
 from dns_node.service.access.rules import parse_rule
-from dns_node.service.changes.answer import TOLD_ONCE, Answer, Done, Refused
+from dns_node.service.changes.answer import TOKEN_ALREADY_SHOWN, Answer, Done, Refused
 from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.changes.request import Actor, Edits, Options, actor_of
 from dns_node.service.changes.resources import Resource
@@ -68,7 +68,7 @@ def check_account(name: str, rules: Sequence[str]) -> None:
         raise InputError(problems)
 
 
-def is_of_provider(row: AccountRow) -> bool:
+def is_provider_account(row: AccountRow) -> bool:
     """Return whether the user of the account *row* logs in through an external identity provider
     (single sign-on)."""
     return row.identity.startswith(OF_PROVIDER)
@@ -77,7 +77,7 @@ def is_of_provider(row: AccountRow) -> bool:
 def require_local(name: str, row: AccountRow | None) -> None:
     """Raise InputError if the account is managed by the identity provider. A password, token or
     login link would keep working after the provider has revoked the user's access."""
-    if row is not None and is_of_provider(row):
+    if row is not None and is_provider_account(row):
         what = f"{name} logs in through the identity provider, whose groups decide the rights."
         raise InputError([Problem("", what, "Change openid.groups, or use another account.")])
 
@@ -131,7 +131,7 @@ async def make_account(
     with store.snapshot() as snapshot:
         row = snapshot.account(name)
     if operation and token and (row is None or row.token_hash != hash_of(token)):
-        return Refused.because(Code.CONFLICT, f"{TOLD_ONCE}.")
+        return Refused.because(Code.CONFLICT, f"{TOKEN_ALREADY_SHOWN}.")
     return NewAccount(name, token, answer)
 
 

@@ -23,7 +23,7 @@ from dns_node.service.actions.messages import Changed
 from dns_node.service.actions.results import Result
 from dns_node.service.changes.answer import Answer, Done
 from dns_node.store.rows import AccountRow
-from dns_node.wire.key_names import spell_key
+from dns_node.wire.key_names import canonical_key_name
 
 
 class Account(Struct):
@@ -89,7 +89,7 @@ async def list_accounts(call: Call) -> Accounts:
                 bool(row.password),
                 row.has_totp,
                 snapshot.secret(f"{TSIG_SECRETS}{name}") is not None,
-                accounts.is_of_provider(row),
+                accounts.is_provider_account(row),
             )
             for name, row in snapshot.accounts()
             if call.path.get("name", name) == name
@@ -111,7 +111,7 @@ class AccountActions:
     )
     async def put_account(self, call: Call) -> AccountSaved:
         """Create an account, or give it new rules, a new token or a new password."""
-        name = spell_key(call.path["name"])
+        name = canonical_key_name(call.path["name"])
         with only_new(call, f"The account {name[:63]}", AccountIs(name, None)):
             return await self._put_account(call, name, call.body)
 
@@ -169,7 +169,7 @@ async def delete_account(call: Call) -> Answer:
 def _existing_account(call: Call) -> tuple[str, AccountRow]:
     """Return the name and the stored row of the account named in the request path. Raises
     ActionError if there is no such account."""
-    name = spell_key(call.path["name"])
+    name = canonical_key_name(call.path["name"])
     with call.api.store.snapshot() as snapshot:
         row = snapshot.account(name)
     if row is None:

@@ -4,7 +4,7 @@ containers."""
 import os
 from typing import Final
 
-from dns_node.config.secret_input import WantedSecret, find_secret
+from dns_node.config.secret_input import SecretSpec, find_secret
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.accounts.accounts import change_account
 from dns_node.features.accounts.logins import Logins
@@ -16,7 +16,7 @@ from dns_node.service.node import NodeApi
 from dns_node.store.rows import AccountRow
 
 NAME: Final = "admin"
-PASSWORD: Final = WantedSecret("administrator's password", "", "DNS_NODE_ADMIN_PASSWORD")
+PASSWORD: Final = SecretSpec("administrator's password", "", "DNS_NODE_ADMIN_PASSWORD")
 FILE: Final = "DNS_NODE_ADMIN_PASSWORD_FILE"
 
 

@@ -70,7 +70,7 @@ class OpenSession:
 
 
 @dataclass(frozen=True, slots=True)
-class NoLogin:
+class LoginRefusal:
     """A rejected login and its reason.  *wait_s* is the delay before a retry (0: none).  *name* is
     the requested account, which the interface logs for the operator."""
 
@@ -141,7 +141,7 @@ class Logins:
 
     async def log_in(
         self, name: str, password: str, code: str, address: str
-    ) -> OpenSession | NoLogin:
+    ) -> OpenSession | LoginRefusal:
         """Begin a session of the account *name*; *code* is a one-time password, '' for none."""
         await self._store.begin()
         row = self._find(name)
@@ -159,35 +159,37 @@ class Logins:
         self._limits.note_success(address, name)
         return session
 
-    async def admit(self, name: str, identity: str) -> OpenSession | NoLogin:
+    async def admit(self, name: str, identity: str) -> OpenSession | LoginRefusal:
         """Begin a session for a user whom the identity provider has authenticated."""
         with suppress(_StaleError):
             return await self._begin(name, (identity, ""))
-        return NoLogin(f"The account {name} was changed a moment ago. Log in again.", name=name)
+        return LoginRefusal(
+            f"The account {name} was changed a moment ago. Log in again.", name=name
+        )
 
     async def _check(
         self, name: str, row: AccountRow | None, password: str, address: str
-    ) -> NoLogin | None:
+    ) -> LoginRefusal | None:
         """Verify *password* under the rate limits.  Return None on success, otherwise the
         refusal."""
         now_s = time.monotonic()
         if wait_s := self._limits.wait_s(address, name, now_s):
-            return NoLogin("There were too many failed logins.", wait_s, name)
+            return LoginRefusal("There were too many failed logins.", wait_s, name)
         # Count the failure in advance, so that parallel attempts can't bypass the limit.
         self._limits.note_failure(address, name, now_s)
         hashed = row.password if row is not None and row.password else NOBODYS
         is_known, client = self._limits.is_known(address, name), network_of(address)
         if not await self._checks.enter(f"{name} {client}" * is_known or client, is_known=is_known):
             self._limits.forgive(address, name)
-            return NoLogin("Too many logins are in progress.", 1.0, name)
+            return LoginRefusal("Too many logins are in progress.", 1.0, name)
         try:
             is_right = await self.in_thread(is_password, password, hashed)
         finally:
             self._checks.leave()
         return None if is_right else self._refuse(name)
 
-    def _refuse(self, name: str) -> NoLogin:
-        return NoLogin("The name, the password or the one-time password is wrong.", name=name)
+    def _refuse(self, name: str) -> LoginRefusal:
+        return LoginRefusal("The name, the password or the one-time password is wrong.", name=name)
 
     def _verify_totp(self, name: str, row: AccountRow, code: str) -> int | None:
         """Verify the one-time password *code* of the account *name*, mark it as used, and return
@@ -277,9 +279,9 @@ class Logins:
             return False
         return not self._limits.wait_s(address, name, time.monotonic())
 
-    async def find_program(
+    async def authenticate_program(
         self, name: str, password: str, interface: str, address: str
-    ) -> Actor | NoLogin:
+    ) -> Actor | LoginRefusal:
         """Authenticate a program as the account *name* with *password*, and return its actor.
 
         Verification is slow, so this process caches successful results.  Programs can't use
@@ -305,7 +307,7 @@ class Logins:
             return self._refuse(name)
         return actor_of(name, row, interface, address)
 
-    async def _check_program(self, name: str, password: str, address: str) -> NoLogin | None:
+    async def _check_program(self, name: str, password: str, address: str) -> LoginRefusal | None:
         """Verify and cache *password*.  Return None on success, otherwise the refusal."""
         row = self._find(name)
         usable = row if row is not None and not row.has_totp else None
@@ -336,13 +338,13 @@ class Logins:
         self._links[hash_of(code)] = name, now_s + LINK_S, version
         return code
 
-    async def use_link(self, code: str) -> OpenSession | NoLogin:
+    async def use_link(self, code: str) -> OpenSession | LoginRefusal:
         """Begin a session with a code from `make_link`."""
         name, until_s, version = self._links.pop(hash_of(code), ("", 0.0, ("", "")))
         if time.monotonic() < until_s:
             with suppress(_StaleError):
                 return await self._begin(name, version)
-        return NoLogin("This link was used already, or is too old. LOGIN prints a new one.")
+        return LoginRefusal("This link was used already, or is too old. LOGIN prints a new one.")
 
     # Changing the user's own password and one-time passwords
 
@@ -355,7 +357,7 @@ class Logins:
 
     async def change_password(
         self, name: str, current: str, new: str, address: str
-    ) -> OpenSession | NoLogin:
+    ) -> OpenSession | LoginRefusal:
         """Set the password of the account *name* to *new*, and end its other sessions.  *current*
         is not required if the account has no password yet (the user logged in with a link)."""
         check_new_password(new)
@@ -400,12 +402,12 @@ class Logins:
             PutSecret(totp_secret(name), sealed),
         )
 
-    async def end_totp(self, name: str, code: str, address: str) -> Answer | NoLogin:
+    async def end_totp(self, name: str, code: str, address: str) -> Answer | LoginRefusal:
         """Turn off one-time passwords for the account *name*.  A valid *code* is required, so that
         access to an unlocked browser is not enough."""
         row, now_s = _existing(name, self._find(name)), time.monotonic()
         if wait_s := self._limits.wait_s(address, name, now_s):
-            return NoLogin("There were too many wrong passwords.", wait_s, name)
+            return LoginRefusal("There were too many wrong passwords.", wait_s, name)
         if row.has_totp and self._verify_totp(name, row, code) is None:
             self._limits.note_failure(address, name, now_s)
             return self._refuse(name)

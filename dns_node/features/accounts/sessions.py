@@ -10,8 +10,8 @@ from typing import Annotated
 from msgspec import Meta, Struct
 
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.features.accounts.accounts import is_of_provider
-from dns_node.features.accounts.logins import LINK_S, Logins, NoLogin, OpenSession
+from dns_node.features.accounts.accounts import is_provider_account
+from dns_node.features.accounts.logins import LINK_S, LoginRefusal, Logins, OpenSession
 from dns_node.features.accounts.passwords import (
     LENGTH_MAX,
     LENGTH_MIN,
@@ -27,7 +27,7 @@ from dns_node.service.actions.messages import Changed, ProblemItem
 from dns_node.service.actions.results import changed
 from dns_node.service.changes.answer import Answer
 from dns_node.service.changes.request import actor_of
-from dns_node.wire.key_names import spell_key
+from dns_node.wire.key_names import canonical_key_name
 
 Password = Annotated[str, Meta(max_length=LENGTH_MAX)]
 NewPassword = Annotated[str, Meta(min_length=LENGTH_MIN, max_length=LENGTH_MAX)]
@@ -105,10 +105,10 @@ class TotpEnd(Struct, forbid_unknown_fields=True):
     code: OneTimeCode = ""
 
 
-def reply_with_session(call: Call, found: OpenSession | NoLogin) -> WithHeaders:
+def reply_with_session(call: Call, found: OpenSession | LoginRefusal) -> WithHeaders:
     """Return the reply that hands the new session *found* to the browser. Raises ActionError if
     *found* is a rejected login."""
-    if isinstance(found, NoLogin):
+    if isinstance(found, LoginRefusal):
         raise _refusal(found)
     with call.api.store.snapshot() as snapshot:
         header = compose_cookie(snapshot, found.cookie, call.is_secure)
@@ -117,7 +117,7 @@ def reply_with_session(call: Call, found: OpenSession | NoLogin) -> WithHeaders:
     return WithHeaders(me, (header,))
 
 
-def _refusal(refusal: NoLogin) -> ActionError:
+def _refusal(refusal: LoginRefusal) -> ActionError:
     code = Code.RATE_LIMITED if refusal.wait_s else Code.UNAUTHENTICATED
     retry_after_s = math.ceil(refusal.wait_s) or None
     item = ProblemItem(refusal.why)
@@ -133,7 +133,7 @@ def _me(call: Call, name: str) -> Me:
     reads_all = actor.may(Need("read"), call.api.store.now_ms())
     return Me(
         name, list(row.rules), bool(row.password), row.has_totp,
-        reads_all=reads_all, has_provider=is_of_provider(row),
+        reads_all=reads_all, has_provider=is_provider_account(row),
     )  # fmt: skip
 
 
@@ -182,7 +182,7 @@ class SessionActions:
     @action("POST /v1/accounts/{name}/login-link", LoginLink, right=Need("accounts"))
     async def make_link(self, call: Call) -> LoginLink:
         """Create a single-use link with which somebody can log in to the given account."""
-        name = spell_key(call.path["name"])
+        name = canonical_key_name(call.path["name"])
         with call.api.store.snapshot() as snapshot:
             if snapshot.account(name) is None:
                 raise ActionError.of(Code.NOT_FOUND, f"There is no account {name[:63]}.")
@@ -226,9 +226,9 @@ class SessionActions:
     @action("DELETE /v1/session/totp", Changed, right=_session_only, query=TotpEnd)
     async def end_totp(self, call: Call) -> Changed:
         """Stop requiring one-time passwords."""
-        found: Answer | NoLogin = await self._logins.end_totp(
+        found: Answer | LoginRefusal = await self._logins.end_totp(
             call.actor.name, call.query.code, call.origin()
         )
-        if isinstance(found, NoLogin):
+        if isinstance(found, LoginRefusal):
             raise _refusal(found)
         return changed(found)

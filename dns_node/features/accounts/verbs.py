@@ -26,7 +26,7 @@ from dns_node.service.actions.verb import (
 )
 from dns_node.service.changes.request import Actor
 from dns_node.service.node import NodeApi
-from dns_node.wire.key_names import spell_key
+from dns_node.wire.key_names import canonical_key_name
 
 USAGE = "ACCOUNT [name [rules | token | tsig [secret] [rules] | delete]]"
 DETAILS = (
@@ -53,7 +53,7 @@ def read_account(text: str, default_ttl_s: int) -> Invocation:
     """Parse the arguments of ACCOUNT: ``[name [rules | token | tsig [secret] [rules] |
     delete]]``."""
     name, _, rest = text.strip().partition(" ")
-    name, tsig = spell_key(name), None
+    name, tsig = canonical_key_name(name), None
     if rest.split(maxsplit=1)[:1] in (["tsig"], ["TSIG"]):
         rest = rest[len("tsig") :].strip()
         secret, _, others = rest.partition(" ")
@@ -105,7 +105,7 @@ def _render_saved(saved: actions.AccountSaved, call: Call) -> Iterator[str]:
     yield from reply_to(saved.done, f"ACCOUNT {name}").lines
 
 
-async def keep_account(
+async def import_account(
     api: NodeApi, logins: Logins, actor: Actor, name: str, password: str, rules: tuple[str, ...]
 ) -> VerbReply:
     """Create the account *name* with a password carried over from another product, which is exempt
@@ -128,7 +128,7 @@ def _read_login(text: str, default_ttl_s: int) -> Invocation:
     words = text.split()
     if len(words) > 1:
         raise bad_line("LOGIN takes one account.", "ACCOUNT lists them.")
-    return Invocation(path={"name": spell_key(words[0]) if words else ADMINISTRATOR})
+    return Invocation(path={"name": canonical_key_name(words[0]) if words else ADMINISTRATOR})
 
 
 _LOGIN = Verb(

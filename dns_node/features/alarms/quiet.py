@@ -24,5 +24,5 @@ class QuietAlarm:
     def problems(self) -> dict[str, str]:
         """Return ``{subject: text}`` for the quiet mode alarm, or an empty dict if quiet mode is
         off."""
-        silence = self._api.find_silence()
+        silence = self._api.quiet_reason()
         return {} if silence in ("", NO_CLUSTER_YET) else {QUIET.name: AlarmText(silence, SUMMARY)}

@@ -81,7 +81,7 @@ class SharedAlarms:
     def look(self) -> None:
         """Tell the other members whether this node has any alarms of the kinds in `SHARED`. When a
         poll is due, also fetch those alarms from the nodes that run cluster-wide tasks."""
-        self._member.say_calm(is_calm=not self._api.alarms.is_any_on(SHARED))
+        self._member.announce_calm(is_calm=not self._api.alarms.is_any_on(SHARED))
         if self._remote:
             self._remote = {
                 node: self._remote[node] for node in self._remote.keys() - self._alarm_free_nodes()

@@ -67,7 +67,7 @@ class AlarmWebhook:
                     self._enqueue(alarm, "firing", alarm.text)
 
     def _url(self) -> str | None:
-        return None if self._api.find_silence() else self._api.settings.alarms.webhook
+        return None if self._api.quiet_reason() else self._api.settings.alarms.webhook
 
     def _enqueue(self, alarm: Alarm, state: str, text: str) -> None:
         if alarm.subject in NEVER_SENT:

@@ -5,7 +5,7 @@ from msgspec import Struct
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.features.backups.kept_backups import KeptBackup, KeptBackups
+from dns_node.features.backups.kept_backups import BackupDirectory, KeptBackup
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call, Stream
@@ -47,7 +47,7 @@ class Deleted(Struct):
 class BackupActions:
     """Makes, lists, sends and deletes the backups of this node."""
 
-    def __init__(self, backups: KeptBackups):
+    def __init__(self, backups: BackupDirectory):
         self._backups = backups
 
     def _shown(self, call: Call, backup: KeptBackup) -> Backup:

@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
-from dns_node.store.rewind import check_reach, revision_at
+from dns_node.store.rewind import check_history_covers, revision_at
 
 
 def wanted_revision(snapshot: LmdbSnapshot, as_of: str | None) -> int:
@@ -15,7 +15,7 @@ def wanted_revision(snapshot: LmdbSnapshot, as_of: str | None) -> int:
         return snapshot.revision()
     moment = parse_moment(as_of, "--as-of")
     revision = moment if isinstance(moment, int) else revision_at(snapshot, unix_ms(moment))
-    check_reach(snapshot, revision)
+    check_history_covers(snapshot, revision)
     return revision
 
 

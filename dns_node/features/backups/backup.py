@@ -83,7 +83,7 @@ def verify(file: str, keys: Mapping[str, bytes] | None) -> list[str]:
     tail = read_tail(path)
     manifest = tail.manifest
     copy_out(path, manifest, None)
-    origin = _unchecked_origin(manifest) if keys is None else evaluate_origin(file, tail, keys)
+    origin = _unchecked_origin(manifest) if keys is None else authenticate_backup(file, tail, keys)
     found = summary_of(path, file)
     stated = (manifest.cluster_uuid, manifest.revision, manifest.applied_index, manifest.digest)
     if (found.cluster_uuid, found.revision, found.applied_index, found.digest) != stated:
@@ -105,7 +105,7 @@ def _unchecked_origin(manifest: BackupManifest) -> tuple[str, ...]:
     return ("authentication not checked: add --key FILE, or run this on a voter",)
 
 
-def evaluate_origin(file: str, tail: Tail, keys: Mapping[str, bytes]) -> tuple[str, ...]:
+def authenticate_backup(file: str, tail: Tail, keys: Mapping[str, bytes]) -> tuple[str, ...]:
     """Check that the backup *file* was made by a voter, and return a line for the report. *keys*
     are the keys that the voters share, by id, with the current one last. Raises InputError if none
     of them authenticates the backup."""

@@ -17,11 +17,11 @@ from twisted.internet.threads import deferToThread
 
 from dns_node.config.typed_values import for_node
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
-from dns_node.service.jobs import NoteProgress, note_nothing
+from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.node import NodeApi
 from dns_node.store.backup_file import read_tail
 from dns_node.store.private_files import make_directory
-from dns_node.system.process import end_text, start_helper
+from dns_node.system.process import exit_reason, start_helper
 
 POLL_S: Final = 0.2
 CHUNK_OCTETS: Final = 256 * 1024
@@ -44,7 +44,7 @@ class KeptBackup:
     revision: int | None = None
 
 
-class KeptBackups:
+class BackupDirectory:
     """Creates, lists, reads and deletes the files in this node's backup directory."""
 
     def __init__(self, api: NodeApi):
@@ -62,7 +62,7 @@ class KeptBackups:
             return Path(self._api.launch.node.data_dir) / "backups"
         return Path(for_node(named, self._api.node_id))
 
-    async def make(self, note: NoteProgress = note_nothing) -> KeptBackup:
+    async def make(self, note: ProgressCallback = ignore_progress) -> KeptBackup:
         """Create a backup and delete the oldest ones, after waiting for any backup in progress.
         *note* receives the progress in octets. Raises InputError if this node can't make backups,
         and StoreError if writing fails or space is short."""
@@ -122,7 +122,7 @@ class KeptBackups:
 
     # Creating a backup
 
-    async def _make(self, note: NoteProgress) -> KeptBackup:
+    async def _make(self, note: ProgressCallback) -> KeptBackup:
         self._check_role()
         writer = self._api.store.open_machine().writer
         store, reusable_octets = writer.path / "data.mdb", writer.reusable_octets()
@@ -130,7 +130,7 @@ class KeptBackups:
         await self._copy(path, lambda done: note(min(done, total), total))
         # In quiet mode, which follows a restore, the directory may hold backups of the old cluster,
         # whose nodes had the same names.
-        keeps_all = bool(self._api.find_silence())
+        keeps_all = bool(self._api.quiet_reason())
         return await self._in_thread(lambda: self._finish(path, keeps_all=keeps_all))
 
     def _check_role(self) -> None:
@@ -193,7 +193,7 @@ class KeptBackups:
                 note(await self._in_thread(self._written_octets))
             why = process.stderr.read().decode(errors="replace").strip()
         if process.returncode:
-            raise StoreError(why or f"the backup ended with {end_text(process.returncode)}.")
+            raise StoreError(why or f"the backup ended with {exit_reason(process.returncode)}.")
 
     def _finish(self, path: Path, *, keeps_all: bool) -> KeptBackup:
         """Delete the oldest backups beyond `backups.keep`, unless *keeps_all* is true, and return a

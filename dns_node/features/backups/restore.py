@@ -36,11 +36,16 @@ from dns_node.cluster.replication.recovery_journal import (
 )
 from dns_node.config.cluster_settings import QUIET
 from dns_node.config.shared_settings import FILE_NAME as SETTINGS_COPY
-from dns_node.config.shared_settings import LIVE, compose_copy
+from dns_node.config.shared_settings import LIVE, compose_cached_settings
 from dns_node.diagnostics.errors import InputError, Problem, StoreError, user_name
 from dns_node.diagnostics.printable import counted
-from dns_node.features.backups.backup import describe, evaluate_origin
-from dns_node.features.backups.restored_store import FOREIGN, renew_keys, take_rows, take_store
+from dns_node.features.backups.backup import authenticate_backup, describe
+from dns_node.features.backups.restored_store import (
+    FOREIGN,
+    renew_keys,
+    restore_authenticated,
+    take_rows,
+)
 from dns_node.store.audit import audit
 from dns_node.store.backup_file import BackupManifest, read_tail
 from dns_node.store.generation import generation_path, point_at, store_directory
@@ -88,7 +93,7 @@ def restore(
     _check_gap(place)
     path = Path(file).absolute()
     tail = read_tail(path)
-    manifest, origin = tail.manifest, () if keys is None else evaluate_origin(file, tail, keys)
+    manifest, origin = tail.manifest, () if keys is None else authenticate_backup(file, tail, keys)
     with _locked_directory(place) as directory:
         left = sorted(set(os.listdir(directory)) - IGNORED_FILES)
         if left:
@@ -121,7 +126,7 @@ def _restore(
     if keys is None:
         done = take_rows(path, manifest, directory, as_of, seed)
     else:
-        done = take_store(path, manifest, directory, as_of, seed, keys)
+        done = restore_authenticated(path, manifest, directory, as_of, seed, keys)
     replace_identity(directory, NodeIdentity(seed.cluster_uuid, place.node))
     sync_directory(generation_path(directory, 1))
     point_at(directory, 1)
@@ -151,7 +156,7 @@ def _copy_settings(directory: Path) -> None:
     with closing(LmdbReader(directory)) as reader:
         shared = {name: value for name, value in reader.settings() if name in LIVE}
     if shared:
-        save_file(directory / SETTINGS_COPY, compose_copy(shared))
+        save_file(directory / SETTINGS_COPY, compose_cached_settings(shared))
 
 
 def recover(place: FirstNode, is_agreed: bool) -> tuple[list[str], bool]:

@@ -44,7 +44,7 @@ class Restored:
     notes: tuple[str, ...]
 
 
-def take_store(
+def restore_authenticated(
     path: Path,
     manifest: BackupManifest,
     directory: Path,

@@ -6,7 +6,7 @@ from typing import Any, Final
 from twisted.internet.defer import ensureDeferred
 
 from dns_node.config.typed_values import duration_s
-from dns_node.features.backups.kept_backups import KeptBackups
+from dns_node.features.backups.kept_backups import BackupDirectory
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 
@@ -19,7 +19,7 @@ disk."""
 class BackupSchedule:
     """Creates backups at the interval set by `backups.every`."""
 
-    def __init__(self, reactor: Any, api: NodeApi, backups: KeptBackups):
+    def __init__(self, reactor: Any, api: NodeApi, backups: BackupDirectory):
         self._reactor, self._api, self._backups = reactor, api, backups
         self._is_busy = False
         self._failed_s = float("-inf")

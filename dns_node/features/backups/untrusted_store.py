@@ -40,8 +40,8 @@ from dns_node.features.backups.untrusted_rows import (
 from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.transaction import WriteTransaction
 from dns_node.store.writer import StoreWriter
-from dns_node.system.process import end_text, start_isolated
-from dns_node.wire.names import BadText
+from dns_node.system.process import exit_reason, start_isolated
+from dns_node.wire.names import ParseError
 from dns_node.wire.rdata import canonical_rdata
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import AAAA, RRSIG, A
@@ -176,7 +176,7 @@ class _Importer:
         try:
             is_right = all(canonical_rdata(rrset.rrtype, each) == each for each in rrset.rdatas)
             is_right = is_right and all(canonical_rdata(RRSIG, e) == e for e in rrset.signatures)
-        except BadText as error:
+        except ParseError as error:
             raise _bad(self._where, str(error)) from None
         if not is_right or rrset.rrtype == RRSIG:
             raise _bad(self._where, "record data is not in canonical form")
@@ -208,7 +208,7 @@ def _messages(descriptor: int, where: str, *words: str) -> Iterator[RowMessage]:
 
 def _end(process: "subprocess.Popen[bytes]") -> str:
     try:
-        return f"ended with {end_text(process.wait(EXIT_TIMEOUT_S))}"
+        return f"ended with {exit_reason(process.wait(EXIT_TIMEOUT_S))}"
     except subprocess.TimeoutExpired:
         return "did not end"
 

@@ -20,7 +20,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import BlockList, belonging, is_upload, owner_of
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.zone_files.actions import ZoneUploads
-from dns_node.features.zone_files.load_run import Sending
+from dns_node.features.zone_files.load_run import ZonePush
 from dns_node.resolver.policy.name_lists import compose_list, decode_list, is_web_page
 from dns_node.resolver.policy.rpz_rules import SkippedRules
 from dns_node.service.access.rules import Need
@@ -135,7 +135,7 @@ class BlockLists:
                 zone = snapshot.zone(apex)
             version = None if zone is None else (zone.zone_id, zone.serial)
             try:
-                sending = Sending(BlockList(), version)
+                sending = ZonePush(BlockList(), version)
                 return await self._uploads.load_zone(
                     call, apex, text, "", sending=sending, beside=beside
                 )

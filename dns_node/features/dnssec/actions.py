@@ -15,7 +15,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.signing import ALGORITHMS, KSK, ZSK, SigningKey, read_key
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.signing_state import SigningState, describe_signing
-from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyWish
+from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyOptions
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
@@ -178,20 +178,20 @@ async def order_signing(call: Call) -> Answer:
     asked: SigningOrder = call.body
     apex = _read_apex(call)
     options = options_of(call, call.query)
-    wish = wish_of(asked)
+    wish = key_options_of(asked)
     return await change_signing(
         call.api, call.actor, apex, asked.order, wish, options, note_progress=call.progress
     )
 
 
-def wish_of(asked: SigningOrder) -> KeyWish:
+def key_options_of(asked: SigningOrder) -> KeyOptions:
     """Return the key options in the request *asked*. Raises InputError if they don't apply to the
     requested command (`order`)."""
     words = filter(None, (asked.algorithm, asked.keys, asked.only, *asked.private_keys))
-    return read_wish(asked.order, words)
+    return read_key_options(asked.order, words)
 
 
-def read_wish(order: str, words: Iterable[str]) -> KeyWish:
+def read_key_options(order: str, words: Iterable[str]) -> KeyOptions:
     """Parse the key options in the *words* that follow an *order*: ``ED25519``, ``15``,
     ``separate``, ``zsk``, or private keys like ``ED25519:BASE64``. Raises InputError for anything
     else."""

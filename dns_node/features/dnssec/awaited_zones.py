@@ -30,7 +30,7 @@ def has_arrived(snapshot: LmdbReader, apex: WireName) -> bool:
     return is_awaited(snapshot, apex) and snapshot.zone(apex) is not None
 
 
-def forget_note(snapshot: LmdbReader, apex: WireName) -> tuple[DeleteKey, ...]:
+def delete_signing_request(snapshot: LmdbReader, apex: WireName) -> tuple[DeleteKey, ...]:
     """Return the operation that deletes the stored request to sign the zone at *apex* whenever it
     is loaded, or () if there is no such request."""
     key = signing_key(apex)

@@ -15,19 +15,19 @@ from dns_node.features.dnssec.delegation_steps import plan_off
 from dns_node.features.dnssec.signed_by_us import (
     plan_denial,
     plan_digest,
-    plan_end,
     plan_mode,
     plan_ordered_step,
     plan_rollover,
     plan_signing,
+    plan_unsigning,
 )
-from dns_node.features.dnssec.wanted_keys import KeyWish
+from dns_node.features.dnssec.wanted_keys import KeyOptions
 from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.service.changes.resources import Resource
 from dns_node.service.changes.zone_signing import find_keys, is_ours
-from dns_node.service.jobs import NoteProgress, note_nothing
+from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.node import NodeApi
 from dns_node.service.signing.parent_ds import ParentDs, ask_parent
 from dns_node.service.signing.zone_keys import WANTED, ParentSet, ds_rdata
@@ -52,9 +52,9 @@ async def change_signing(
     actor: Actor,
     apex: WireName,
     order: str,
-    wish: KeyWish,
+    wish: KeyOptions,
     options: Options,
-    note_progress: NoteProgress = note_nothing,
+    note_progress: ProgressCallback = ignore_progress,
 ) -> Answer:
     """Carry out *order*, one of `ORDERS`, for the zone at *apex*, with the key options *wish*.
 
@@ -68,7 +68,7 @@ async def change_signing(
     now_s, keys = store.now_ms() // 1000, store.keys()
     plan: Plan
     if order == "off" and (options.is_forced or _is_without_our_signatures(api, apex)):
-        plan = partial(plan_end, apex=apex, keys=keys)
+        plan = partial(plan_unsigning, apex=apex, keys=keys)
     elif order == "off":
         found = await ask_about_ds(api, apex)
         plan = partial(plan_off, apex=apex, keys=keys, now_s=now_s, parent=found)
@@ -133,7 +133,7 @@ async def change_zone(
     apex: WireName,
     plan: Plan,
     options: Options = NO_OPTIONS,
-    note_progress: NoteProgress = note_nothing,
+    note_progress: ProgressCallback = ignore_progress,
 ) -> Answer:
     """Lock the zone at *apex*, run *plan* and apply the edits that it returns, if any. Exceptions
     from *plan* propagate."""

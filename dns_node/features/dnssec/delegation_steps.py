@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dns_node.cluster.operations.conditions import SecretIs
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.features.dnssec.signed_by_us import open_ours, plan_end, plan_keys
+from dns_node.features.dnssec.signed_by_us import plan_keys, plan_unsigning, require_zone_keys
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.zone_signing import find_keys, knows_delegations, put_keys
 from dns_node.service.signing.delegation import begin_ending, follow_parent, may_end
@@ -31,14 +31,14 @@ def plan_off(
         hint = "add force if you are sure that the parent zone has no DS record for it"
         raise InputError([Problem("", f"{parent.problem}; {hint}")])
     if not parent.records:
-        return plan_end(snapshot, apex, keys)
+        return plan_unsigning(snapshot, apex, keys)
     if snapshot.zone(apex) is None or not knows_delegations(snapshot):
         what = (
             "the parent zone has a DS record for it. Remove that first, and wait as long as its "
             "TTL: until then, validating resolvers need the signatures"
         )
         raise InputError([Problem("", what)])
-    ending = begin_ending(open_ours(snapshot, apex, keys), parent.ttl_s, now_s * 1000)
+    ending = begin_ending(require_zone_keys(snapshot, apex, keys), parent.ttl_s, now_s * 1000)
     reason = f"{name} asks the parent zone to remove its DS record"
     return plan_keys(snapshot, apex, ending, keys, now_s, reason, is_whole=False)
 
@@ -56,7 +56,7 @@ def plan_delegation(
     if before is None or not knows_delegations(snapshot):
         return None
     if may_end(before, now_s * 1000, parent):
-        return plan_end(snapshot, apex, keys)
+        return plan_unsigning(snapshot, apex, keys)
     after = follow_parent(before, now_s * 1000, parent)
     if after == before:
         return None

@@ -117,7 +117,7 @@ class SignatureRenewer:
         # A partitioned member still answers, with the keys and signatures of the previous step. And
         # while the cluster is in quiet mode, other servers answer, so resolvers would not learn the
         # new keys in time.
-        may_step = not find_outdated(self._api.members()) and not self._api.find_silence()
+        may_step = not find_outdated(self._api.members()) and not self._api.quiet_reason()
         found = None
         if is_asked and may_step:
             found = await signing_orders.ask_about_ds(self._api, apex)

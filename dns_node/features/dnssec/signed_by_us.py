@@ -21,12 +21,12 @@ from dns_node.dns.zone.owner import Secondary, is_secondary, owner_of, primary_s
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.dnssec.awaited_zones import (
-    forget_note,
+    delete_signing_request,
     has_arrived,
     is_awaited,
     plan_awaiting,
 )
-from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyWish, make_keys
+from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyOptions, make_keys
 from dns_node.service.changes.request import Edits, LargeZone
 from dns_node.service.changes.zone_signing import (
     NAME_CHARACTERS_MAX,
@@ -83,7 +83,7 @@ def find_zone(snapshot: LmdbReader, apex: WireName) -> ZoneHeader:
 def plan_signing(
     snapshot: LmdbReader,
     apex: WireName,
-    wish: KeyWish,
+    wish: KeyOptions,
     keys: Mapping[str, bytes],
     now_s: int,
     *,
@@ -109,7 +109,7 @@ def plan_signing(
     _check_signable(snapshot, apex, header, keys, is_known=bool(wish.given) or is_forced)
     published = _published(snapshot, apex, header)
     is_known = not {key.dnskey[2:] for key in wish.given}.isdisjoint(key[2:] for key in published)
-    note: tuple[Operation, ...] = forget_note(snapshot, apex)
+    note: tuple[Operation, ...] = delete_signing_request(snapshot, apex)
     ttl_s = _longest_ttl_s(snapshot, header)
     if published and wish.given and (is_known or not is_forced):
         zone_keys = take_over(apex, wish.given, published, ttl_s, now_s * 1000, is_forced=is_forced)
@@ -128,20 +128,21 @@ def plan_signing(
 
 def _reusable_keys(
     snapshot: LmdbReader, apex: WireName, header: ZoneHeader, keys: Mapping[str, bytes]
-) -> KeyWish:
+) -> KeyOptions:
     """If another signer has signed the zone at *apex* with keys that this cluster still stores from
-    an earlier signing, return a `KeyWish` that reuses those keys. Otherwise return `ANY_KEYS`."""
+    an earlier signing, return a `KeyOptions` that reuses those keys. Otherwise return
+    `ANY_KEYS`."""
     node = snapshot.node(header.zone_id, apex) or {}
     if not is_signed(node) or snapshot.secret(secret_name(apex)) is None:
         return ANY_KEYS
     had = open_keys(snapshot, apex, keys)
-    return KeyWish(given=tuple(had.signing)) if is_signed_with(node, had) else ANY_KEYS
+    return KeyOptions(given=tuple(had.signing)) if is_signed_with(node, had) else ANY_KEYS
 
 
 def _choose_keys(
     snapshot: LmdbReader,
     apex: WireName,
-    wish: KeyWish,
+    wish: KeyOptions,
     keys: Mapping[str, bytes],
     published: tuple[bytes, ...] = (),
 ) -> ZoneKeys:
@@ -168,9 +169,9 @@ def plan_arrived(
         return None
     header = find_zone(snapshot, apex)
     if is_ours(snapshot, apex, header, keys):
-        return Edits(forget_note(snapshot, apex))
+        return Edits(delete_signing_request(snapshot, apex))
     signing = open_keys(snapshot, apex, keys).signing if _published(snapshot, apex, header) else ()
-    return plan_signing(snapshot, apex, KeyWish(given=tuple(signing)), keys, now_s)
+    return plan_signing(snapshot, apex, KeyOptions(given=tuple(signing)), keys, now_s)
 
 
 def _published(snapshot: LmdbReader, apex: WireName, header: ZoneHeader) -> tuple[bytes, ...]:
@@ -227,7 +228,7 @@ def _plan_large(
     return Edits(operations, reason=reason, large=(large,))
 
 
-def open_ours(snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes]) -> ZoneKeys:
+def require_zone_keys(snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes]) -> ZoneKeys:
     """Return the keys of the zone at *apex*. Raises InputError unless this cluster signs it."""
     header, name = find_zone(snapshot, apex), name_text(apex)
     if not is_ours(snapshot, apex, header, keys):
@@ -236,11 +237,11 @@ def open_ours(snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes]) -
 
 
 def plan_rollover(
-    snapshot: LmdbReader, apex: WireName, wish: KeyWish, keys: Mapping[str, bytes], now_s: int
+    snapshot: LmdbReader, apex: WireName, wish: KeyOptions, keys: Mapping[str, bytes], now_s: int
 ) -> Edits:
     """Return the edits that start a key rollover of the zone at *apex*, as specified by *wish*.
     Raises InputError if a rollover is in progress or this cluster does not sign the zone."""
-    zone_keys, name = open_ours(snapshot, apex, keys), name_text(apex)
+    zone_keys, name = require_zone_keys(snapshot, apex, keys), name_text(apex)
     _check_not_ending(apex, zone_keys, now_s)
     if zone_keys.is_rolling:
         what = f"its key is being replaced already: {describe_step(zone_keys, now_s * 1000)}."
@@ -276,7 +277,9 @@ def plan_denial(
     ``nsec3`` or ``opt-out`` (NSEC3 with opt-out). Raises InputError unless this cluster signs the
     zone."""
     changed = msgspec.structs.replace(
-        open_ours(snapshot, apex, keys), is_hashed=how != "nsec", has_opt_out=how == "opt-out"
+        require_zone_keys(snapshot, apex, keys),
+        is_hashed=how != "nsec",
+        has_opt_out=how == "opt-out",
     )
     text = {"nsec": "NSEC", "nsec3": "NSEC3", "opt-out": "NSEC3 and opt-out"}[how]
     reason = f"{name_text(apex)} denies names with {text} from now on"
@@ -289,7 +292,7 @@ def plan_digest(
     """Return the edits that add or remove the ZONEMD record of the zone at *apex*. Raises
     InputError if this cluster does not sign the zone, or it is too large for a digest."""
     zone_keys, header, name = (
-        open_ours(snapshot, apex, keys),
+        require_zone_keys(snapshot, apex, keys),
         find_zone(snapshot, apex),
         name_text(apex),
     )
@@ -308,7 +311,7 @@ def plan_mode(
 ) -> Edits:
     """Return the edits that make the zone's key rollovers manual or automatic. If *is_manual* is
     true, each step waits for a command from the operator."""
-    changed = msgspec.structs.replace(open_ours(snapshot, apex, keys), is_manual=is_manual)
+    changed = msgspec.structs.replace(require_zone_keys(snapshot, apex, keys), is_manual=is_manual)
     how = "when they are told to" if is_manual else "by themselves"
     reason = f"rollovers of {name_text(apex)} go on {how}"
     return plan_keys(snapshot, apex, changed, keys, now_s, reason, is_whole=False)
@@ -350,7 +353,7 @@ def plan_ordered_step(
 ) -> Edits:
     """Return the edits for a rollover step that the operator requested. Raises InputError if no
     step is due yet."""
-    zone_keys, name = open_ours(snapshot, apex, keys), name_text(apex)
+    zone_keys, name = require_zone_keys(snapshot, apex, keys), name_text(apex)
     _check_not_ending(apex, zone_keys, now_s)
     edits = plan_step(snapshot, apex, keys, now_s, parent, is_ordered=True)
     if edits is None:
@@ -390,10 +393,10 @@ def _check_signable(
         raise InputError(problems)
 
 
-def plan_end(snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes]) -> Edits:
+def plan_unsigning(snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes]) -> Edits:
     """Return the edits that remove the signatures and DNSKEY records of the zone at *apex*. Raises
     InputError unless this cluster signs it."""
-    note = forget_note(snapshot, apex)
+    note = delete_signing_request(snapshot, apex)
     if is_awaited(snapshot, apex):
         return Edits(note, reason=f"{name_text(apex)} is not to be signed")
     header = find_zone(snapshot, apex)

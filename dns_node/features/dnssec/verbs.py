@@ -14,7 +14,7 @@ from dns_node.service.changes.answer import Answer, Done
 from dns_node.service.changes.request import FORCE
 from dns_node.service.changes.zone_signing import find_keys
 from dns_node.service.signing.zone_keys import ENDING, time_text
-from dns_node.wire.names import BadText, name_text, parse_name
+from dns_node.wire.names import ParseError, name_text, parse_name
 
 _ORDERS = "|".join(order for order in ORDERS if order != "no-zonemd")
 _KEYS = "|".join((*ALGORITHMS, "separate", "combined", KSK, ZSK))
@@ -55,10 +55,10 @@ def read_dnssec(text: str, default_ttl_s: int) -> Invocation:
         word, others = "no-zonemd", []
     if not name or word not in ("", *ORDERS):
         raise actions.usage_error()
-    wish = actions.read_wish(word, others)
+    wish = actions.read_key_options(word, others)
     try:
         apex = parse_name(name.removesuffix(".") + ".")
-    except BadText as error:
+    except ParseError as error:
         raise bad_line(f"{error}.") from None
     path = {"zone": name_text(apex)}
     if not word:

@@ -9,7 +9,7 @@ from dns_node.service.signing.zone_keys import ZoneKeys
 
 
 @dataclass(frozen=True, slots=True)
-class KeyWish:
+class KeyOptions:
     """The keys requested for a zone: the imported keys *given* (their `role` is ignored), or new
     ones.
 
@@ -34,7 +34,7 @@ class KeyWish:
         return has_algorithm and self.is_separate in (None, keys.is_separate)
 
 
-ANY_KEYS: Final = KeyWish()
+ANY_KEYS: Final = KeyOptions()
 
 
 def make_keys(algorithm: int, roles: Iterable[str], others: Iterable[bytes]) -> list[SigningKey]:

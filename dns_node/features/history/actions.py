@@ -43,7 +43,7 @@ from dns_node.store.history import (
 )
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.display import display_text
-from dns_node.wire.names import BadText, name_text, parse_name
+from dns_node.wire.names import ParseError, name_text, parse_name
 
 REVISIONS_MAX: Final = 50_000
 """Maximum number of revisions scanned per page when filtering by name or omitting automatic
@@ -78,7 +78,7 @@ async def list_history(call: Call, *, may_be_name: bool = False) -> Revisions:
     found, slices = Revisions([]), Slices()
     try:
         apex = parse_name(query.zone) if query.zone else None
-    except BadText:
+    except ParseError:
         return found
     name = read_parameter("name", parse_name, query.name or None)
     wanted = HistoryFilter(apex, name, query.automatic, may_be_name)
@@ -128,7 +128,7 @@ def _has_more(row: HistoryRow, part: HistoryRow) -> bool:
     *part*."""
 
     def count(of: HistoryRow) -> tuple[int, ...]:
-        records = sum(not entry.is_of_signer for zone in of.zones for entry in zone.diff)
+        records = sum(not entry.is_signer_generated for zone in of.zones for entry in zone.diff)
         in_overlays = sum(len(overlay.edited) for zone in of.zones for overlay in zone.overlays)
         notes = sum(not key.key.startswith(PREFIX) or bool(zone_of(key)) for key in of.keys)
         return len(of.zones), records, in_overlays, notes, len(of.settings)

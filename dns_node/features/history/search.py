@@ -180,7 +180,9 @@ class _NameHistory:
         return part if part.diff or part.overlays else None
 
     def _at_name(self, diff: Sequence[RRsetDiff]) -> tuple[RRsetDiff, ...]:
-        return tuple(each for each in diff if each.owner == self._name and not each.is_of_signer)
+        return tuple(
+            each for each in diff if each.owner == self._name and not each.is_signer_generated
+        )
 
     def _is_note_on_name(self, key: KeyDiff) -> bool:
         subject = parse_key(key.key)

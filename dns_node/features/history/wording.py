@@ -13,7 +13,7 @@ from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.service.changes.overlay_wording import describe_hiding, describe_pool_change, in_view
 from dns_node.store.history import HistoryRow, KeyDiff, OverlayDiff, RRsetDiff, ZoneDiff
 from dns_node.wire.names import name_text
-from dns_node.wire.spelling import written_otherwise
+from dns_node.wire.spelling import differing_records
 
 DIFF_LINES_MAX = 20
 TEXT_MAX = 200
@@ -86,7 +86,7 @@ def overlay_lines(overlay: OverlayDiff) -> Iterator[str]:
 
 
 def _diff_lines(parts: Sequence[RRsetDiff], *, is_of_pools: bool = False) -> Iterator[str]:
-    diff = [part for part in parts if not part.is_of_signer]
+    diff = [part for part in parts if not part.is_signer_generated]
     for part in diff[:DIFF_LINES_MAX]:
         if is_of_pools:
             yield _shorten(describe_pool_change(part))
@@ -104,7 +104,7 @@ def _describe_rrset(part: RRsetDiff) -> Iterator[tuple[str, str]]:
         if lost is None:
             continue
         if kept is not None and kept.ttl_s == lost.ttl_s:
-            lost = written_otherwise(lost, kept)
+            lost = differing_records(lost, kept)
         yield from ((sign, line) for line in rrset_lines(part.owner, lost))
 
 

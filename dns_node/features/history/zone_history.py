@@ -36,12 +36,12 @@ from dns_node.service.slices import Slices, find_smallest
 from dns_node.store.past_view import PastView, compare_contents
 from dns_node.store.past_zone import PastZone, search_changes, search_deleted_zones
 from dns_node.store.reader import LmdbReader
-from dns_node.store.rewind import check_reach, search_revision_at
+from dns_node.store.rewind import check_history_covers, search_revision_at
 from dns_node.store.rows import DeadZone
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import Node, RRset, WireName
-from dns_node.wire.spelling import written_otherwise
+from dns_node.wire.spelling import differing_records
 
 FILE_TYPE = "text/dns; charset=utf-8"
 SMALL_OCTETS = 1 << 20
@@ -266,7 +266,7 @@ def _compare(owner: WireName, old: Node, new: Node) -> Iterator[Difference]:
 
 def _without(rrset: RRset | None, other: RRset | None) -> list[str]:
     """Return the records of *rrset* that *other* lacks or has in a different letter case."""
-    return records_of(rrset and written_otherwise(rrset, other))
+    return records_of(rrset and differing_records(rrset, other))
 
 
 async def _find_revision(snapshot: LmdbReader, parameter: str, text: str | None) -> int:
@@ -287,7 +287,7 @@ async def _find_revision(snapshot: LmdbReader, parameter: str, text: str | None)
             for found in search_revision_at(snapshot, unix_ms(moment)):
                 await slices.rest()
                 revision = revision if found is None else found
-        check_reach(snapshot, revision)
+        check_history_covers(snapshot, revision)
         return revision
     except InputError as error:
         is_to_come = isinstance(moment, int) and moment > last
@@ -302,7 +302,7 @@ async def _find_past(snapshot: LmdbReader, apex: WireName, revision: int) -> Pas
     for change in search_changes(snapshot, apex, revision):
         await slices.rest()
         if change is not None:
-            zone.take_back(change)
+            zone.undo_change(change)
     if not zone.is_kept:
         what = f"The contents of {name_text(apex)} at revision {revision} are not kept any more."
         raise ActionError.of(Code.COMPACTED, what)

@@ -39,7 +39,7 @@ from dns_node.service.changes.validation import (
 )
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import KEY_OCTETS_MAX, VALUE_OCTETS_MAX, compose_key
-from dns_node.wire.names import BadText, name_text, parse_name
+from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
 ROW_OCTETS: Final = 64
@@ -88,7 +88,7 @@ _NO_SHARE: Final = Share("these keys", (), 0)
 
 
 @guard(Stage.EVERY_CHANGE, order=40)
-def check_room(change: PendingChange) -> None:
+def check_quota(change: PendingChange) -> None:
     """Raise InputError if the keys and comments that *change* sets would exceed their quota. A
     change that does not increase the total size is always allowed."""
     snapshot, actor, now_ms = change.snapshot, change.actor, change.now_ms
@@ -178,7 +178,7 @@ def _share_octets(limit_octets: int) -> int:
 def _zone_of(key: str) -> WireName | None:
     """Return the apex of the zone whose metadata is stored at *key*, or None for a user's key."""
     if key.startswith(SIGNING):
-        with suppress(BadText):
+        with suppress(ParseError):
             return parse_name(key.removeprefix(SIGNING))
     subject = parse_key(key)
     return None if subject is None else subject[0]

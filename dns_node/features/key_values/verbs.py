@@ -1,7 +1,7 @@
 """KV: reads and changes the key-value store."""
 
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
-from dns_node.diagnostics.utf8 import describe_octet
+from dns_node.diagnostics.utf8 import describe_invalid_utf8
 from dns_node.features.key_values.actions import show_key
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
@@ -71,6 +71,6 @@ def check_key(key: str) -> str:
 
 
 def _octets(text: str) -> bytes:
-    if why := describe_octet(text):
+    if why := describe_invalid_utf8(text):
         raise bad_line(f"{why}.")
     return text.encode()

@@ -6,7 +6,7 @@ from typing import Any, Final
 from twisted.internet.defer import ensureDeferred
 from twisted.python.failure import Failure
 
-from dns_node.cluster.members.edge_names import is_made_up
+from dns_node.cluster.members.edge_names import is_generated_edge_name
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.diagnostics.errors import StoreError
 from dns_node.service.changes.answer import Refused
@@ -18,13 +18,13 @@ from dns_node.service.status import MemberStatus
 TASK: Final = "forgetting absent edges"
 
 
-def find_forgotten(members: Iterable[MemberStatus], absence_s_max: float) -> list[str]:
+def find_absent_edges(members: Iterable[MemberStatus], absence_s_max: float) -> list[str]:
     """Return the edges with generated names that have been silent for more than *absence_s_max*."""
     return [
         member.node
         for member in members
         if member.role == "edge"
-        and is_made_up(member.node)
+        and is_generated_edge_name(member.node)
         and not member.is_connected
         and member.silence_s > absence_s_max
     ]
@@ -47,7 +47,7 @@ class AbsentEdges:
         if self._is_busy or not self._member.log.is_leading():
             return
         absence_s_max = self._api.settings.members.edge_absence_s_max
-        for node in find_forgotten(self._api.members(), absence_s_max)[:1]:
+        for node in find_absent_edges(self._api.members(), absence_s_max)[:1]:
             self._is_busy = True
             actor = Actor.of_node("upkeep", self._api.node_id)
             ensureDeferred(self._api.remove_member(node, actor)).addBoth(self._removed)

@@ -13,10 +13,10 @@ from dns_node.cluster.members.new_cluster_keys import fresh_keys
 from dns_node.cluster.operations.keyring import (
     FreshKeys,
     Rewrite,
-    has_left_a_voter,
     key_for,
     open_keyring,
     renew_keyring,
+    was_voter_removed,
 )
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.replicated_store import ReplicatedStore
@@ -31,7 +31,7 @@ LOST = (
 _log = logging.getLogger("dns_node.keys")
 
 
-class KeyKeeper:
+class ClusterKeyManager:
     """Keeps the cluster keys of *node* in sync with the store and, on the leader, renews them.
 
     *is_leading()* returns whether this node is the leader. *rewrites* maps the names of secrets
@@ -91,7 +91,7 @@ class KeyKeeper:
 
     async def _renew(self, keyring: Keyring | None, secrets: Mapping[str, str]) -> bool:
         has_key = keyring is not None and keyring.voters in self._exchange.keys
-        is_new = keyring is None or not has_key or has_left_a_voter(keyring)
+        is_new = keyring is None or not has_key or was_voter_removed(keyring)
         if self._made is None or self._made[0] != keyring or bool(self._made[1].voters) != is_new:
             self._made = keyring, fresh_keys(is_new)
         # Retry with the same keys: a change whose outcome is unknown may still be applied.

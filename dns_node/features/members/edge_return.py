@@ -13,7 +13,7 @@ from dns_node.service.node import NodeApi
 log = Logger(namespace="dns_node.cluster")
 
 
-class EdgeReturn:
+class EdgeRejoin:
     """Handles this node's removal from the cluster. An edge rejoins. Any other node, or an edge
     without a valid token, raises an alarm and informs the user through *say*."""
 

@@ -3,7 +3,7 @@
 from dns_node.features.members import actions, verbs
 from dns_node.features.members.absent_edges import AbsentEdges
 from dns_node.features.members.clocks import MemberClocks
-from dns_node.features.members.edge_return import EdgeReturn
+from dns_node.features.members.edge_return import EdgeRejoin
 from dns_node.features.members.health import HealthMonitor
 from dns_node.features.members.leadership import LeaderHandover
 from dns_node.features.members.lost_changes import LostChanges
@@ -16,7 +16,7 @@ FEATURE = Feature(
         actions,
         verbs,
         Removal,
-        EdgeReturn,
+        EdgeRejoin,
         MemberClocks,
         LeaderHandover,
         AbsentEdges,

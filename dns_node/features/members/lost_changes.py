@@ -18,7 +18,7 @@ from dns_node.cluster.operations.command import Applied, Command, NotTaken, Unkn
 from dns_node.cluster.replication.lost_commands import find_repeatable
 from dns_node.cluster.replication.memory import LostRevisions
 from dns_node.diagnostics.errors import StoreError
-from dns_node.features.backups.kept_backups import KeptBackups
+from dns_node.features.backups.kept_backups import BackupDirectory
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.store.private_files import make_directory
@@ -35,7 +35,7 @@ class LostChanges:
     """Saves this node's store before a Raft snapshot overwrites changes that the rest of the
     cluster has lost, and replays those changes if possible."""
 
-    def __init__(self, reactor: Any, api: NodeApi, member: LocalMember, backups: KeptBackups):
+    def __init__(self, reactor: Any, api: NodeApi, member: LocalMember, backups: BackupDirectory):
         self._reactor = reactor
         self._backups, self._member = backups, member
         self._directory = Path(api.launch.node.data_dir).absolute() / DIRECTORY

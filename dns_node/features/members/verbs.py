@@ -3,7 +3,7 @@
 import time
 from collections.abc import Iterator
 
-from dns_node.cluster.members.edge_names import is_made_up
+from dns_node.cluster.members.edge_names import is_generated_edge_name
 from dns_node.cluster.members.join_options import TOKEN
 from dns_node.cluster.operations.join_tokens import TokenLimits, read_limits
 from dns_node.config.address import parse_address
@@ -20,7 +20,7 @@ from dns_node.service.actions.replies import VerbReply, refused, reply_to, table
 from dns_node.service.actions.verb import Invocation, Verb, verb
 from dns_node.service.actions.words import read_no_words, read_words
 from dns_node.service.changes.answer import Answer, Done
-from dns_node.wire.names import BadText
+from dns_node.wire.names import ParseError
 
 USAGE = "JOIN-TOKEN [ttl] [many] [edge] [from network ...]"
 
@@ -62,7 +62,7 @@ def read_join_token(text: str, default_ttl_s: int) -> Invocation:
             continue
         try:
             ttl_s = parse_ttl(word)
-        except BadText:
+        except ParseError:
             raise bad_line(f"usage: {USAGE}.") from None
     role = "edge" if "edge" in flags else ""
     try:
@@ -150,7 +150,7 @@ def _render_removal(answer: Answer, call: Call) -> VerbReply:
     if not isinstance(answer, Done) or not answer.has_changed:
         return reply
     advice = f"Stop node {node} too: until then it answers DNS with its last records."
-    if is_made_up(node):
+    if is_generated_edge_name(node):
         advice += " To keep it from joining again, run REVOKE-TOKENS."
     return VerbReply((advice, *reply.lines), reply.exit_status)
 

@@ -89,7 +89,7 @@ def choose_addresses(
     return tuple(each.address for each in candidates if each.priority == best)
 
 
-def find_dead_end(
+def find_unproven_addresses(
     before: Pool, health_before: Health, after: Pool, health: Health, answered: Collection[str]
 ) -> list[str]:
     """Detect a change from *before* to *after* that would leave a working pool without a member

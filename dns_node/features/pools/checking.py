@@ -46,7 +46,7 @@ class _Member:
         return self.began_s + pause_after(self.opinion, self.check.interval_s)
 
 
-class Checking:
+class CheckScheduler:
     """The health check scheduler.  *run(address, check)* performs one check; *now_ms()* returns the
     cluster time.  Results are counted in *counts*."""
 

@@ -28,7 +28,7 @@ from dns_node.features.pools.addresses import (
     addresses_at,
     choose_addresses,
     choose_for_all_views,
-    find_dead_end,
+    find_unproven_addresses,
     is_overridden,
     put_pool,
 )
@@ -168,7 +168,7 @@ def _forbidden(what: str, hint: str = "") -> Refused:
 def _risk(stored: StoredPool, pool: Pool, verdicts: Mapping[str, Verdict]) -> Problem | None:
     """Return the problem if changing *stored* to *pool* takes away the last member that is up."""
     old, new = (health_of(verdicts_on(stored.name, each, verdicts)) for each in (stored.pool, pool))
-    left = find_dead_end(stored.pool, old, pool, new, stored.answered)
+    left = find_unproven_addresses(stored.pool, old, pool, new, stored.answered)
     if not left:
         return None
     if all(address in new for address in left):

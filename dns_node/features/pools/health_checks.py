@@ -24,7 +24,7 @@ from dns_node.features.pools.addresses import (
 )
 from dns_node.features.pools.alarms import find_alarms
 from dns_node.features.pools.asking import PoolQuestions
-from dns_node.features.pools.checking import Checking
+from dns_node.features.pools.checking import CheckScheduler
 from dns_node.features.pools.limits import describe_full_load
 from dns_node.features.pools.own_ports import find_known_owners, find_own, settle_owners
 from dns_node.features.pools.state import PoolStates, Reports
@@ -75,7 +75,7 @@ class PoolMonitor:
         self._reactor, self._api, self._log, self._states = reactor, api, member.log, pools
         self._index = PoolIndex()
         self._questions = PoolQuestions(reactor, member.serve_questions("pools", self._answer).ask)
-        self._checking = Checking(reactor, self._run_check, api.store.now_ms, pools.checks)
+        self._checking = CheckScheduler(reactor, self._run_check, api.store.now_ms, pools.checks)
         self._reports: dict[str, tuple[float, Report]] = {}
         self._heard_s = self._owners_s = float("-inf")
         """When a majority or the leader last reported, and when all members were last asked for
@@ -100,7 +100,7 @@ class PoolMonitor:
         if self._is_busy or not (self._states.pools or self._api.node_id in self._log.voters()):
             return
         with self._api.store.snapshot() as snapshot:
-            if self._index.follow_quickly(snapshot) and not self._index.pools:
+            if self._index.try_fast_update(snapshot) and not self._index.pools:
                 return
         self._is_busy = True
         ensureDeferred(self._work()).addBoth(self._end)
@@ -127,7 +127,7 @@ class PoolMonitor:
 
     @property
     def _is_checking(self) -> bool:
-        if self._api.launch.node.is_witness or self._api.find_silence():
+        if self._api.launch.node.is_witness or self._api.quiet_reason():
             return False
         return self._api.node_id in self._voters()
 
@@ -135,7 +135,7 @@ class PoolMonitor:
         pools: Sequence[StoredPool] = ()
         if self._api.node_id in self._voters():
             with self._api.store.snapshot() as snapshot:
-                is_followed = self._index.follow_quickly(snapshot)
+                is_followed = self._index.try_fast_update(snapshot)
             if not is_followed:
                 await self._api.store.plan(TASK, self._index.follow)
             pools = self._index.pools
@@ -292,7 +292,7 @@ class PoolMonitor:
                 _log.info("pool %s: revision %d: %s", stored.name, answer.revision, edits.reason)
         elif isinstance(answer, Refused) and not answer.is_temporary:
             with self._api.store.snapshot() as snapshot:
-                is_outdated = any(each.find_objection(snapshot) for each in edits.preconditions)
+                is_outdated = any(each.rejection_reason(snapshot) for each in edits.preconditions)
             if not is_outdated:
                 self._failures[stored.name] = self._reactor.seconds(), " ".join(answer.reasons)
 

@@ -10,13 +10,13 @@ from msgspec.structs import replace
 from dns_node.dns.zone.pool import Pool, PoolMember, canonical_address
 from dns_node.dns.zone.pool_checks import PoolCheck, read_target
 from dns_node.service.actions.options import bad_line
-from dns_node.wire.names import BadText, parse_name
+from dns_node.wire.names import ParseError, parse_name
 from dns_node.wire.rrset import WireName
 
 USAGE: Final = "POOL name [[add] address… | remove | pause | resume] [key=value…]"
 ORDERS: Final = ("add", "remove", "pause", "resume")
-OF_MEMBER: Final = ("weight", "priority", "place")
-OF_POOL: Final = ("check", "status", "text", "interval", "timeout", "ttl")
+MEMBER_OPTIONS: Final = ("weight", "priority", "place")
+POOL_OPTIONS: Final = ("check", "status", "text", "interval", "timeout", "ttl")
 
 _WORD: Final = re.compile(r'([a-zA-Z]+)=(?:"((?:\\.|[^"\\])*)"(?!\S)|([^\s"]*)(?!\S))|(\S+)')
 _DEGREES: Final = r"[-+]?\d{1,3}(?:\.\d{1,12})?"
@@ -46,7 +46,7 @@ def read_owner(text: str) -> WireName:
     """Parse *text* as a domain name. Raises InputError if it is malformed."""
     try:
         return parse_name(text)
-    except BadText as error:
+    except ParseError as error:
         raise bad_line(f"{error}.") from None
 
 
@@ -68,12 +68,14 @@ def read_pool(text: str) -> PoolLine:
         value = word[3] if word[2] is None else re.sub(r"\\(.)", r"\1", word[2])
         if order not in ("", "add"):
             raise bad_line(f"{order} takes only addresses.")
-        if key in OF_MEMBER and members:
+        if key in MEMBER_OPTIONS and members:
             members[next(reversed(members))] |= _read_member_field(key, value)
-        elif key in OF_MEMBER:
+        elif key in MEMBER_OPTIONS:
             raise bad_line(f"{key} must follow the address that it applies to.")
-        elif key not in OF_POOL:
-            raise bad_line(f"{key[:40]} is unknown.", f"Use {', '.join(OF_MEMBER + OF_POOL)}.")
+        elif key not in POOL_OPTIONS:
+            raise bad_line(
+                f"{key[:40]} is unknown.", f"Use {', '.join(MEMBER_OPTIONS + POOL_OPTIONS)}."
+            )
         elif given.setdefault(key, value) != value:
             raise bad_line(f"{key} is given twice.")
     if order == "add" and not members:

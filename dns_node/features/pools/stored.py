@@ -9,7 +9,7 @@ from typing import Final
 import msgspec
 
 from dns_node.config.cluster_settings import VIEWS
-from dns_node.dns.answer.visibility import PUBLIC, visibility_in_force
+from dns_node.dns.answer.visibility import PUBLIC, effective_visibility
 from dns_node.dns.zone.node_row import parse_node
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.pool import Pool, parse_pool
@@ -79,7 +79,7 @@ def _find_hiding_zone(snapshot: StoreSnapshot, apex: WireName, owner: WireName) 
     closest = snapshot.enclosing_zone(owner)
     if closest is None or closest[0] == apex:
         return None
-    visibility = visibility_in_force(snapshot.setting(VIEWS))
+    visibility = effective_visibility(snapshot.setting(VIEWS))
     for name in visibility.views_listing(apex) or [PUBLIC]:
         seen = visibility.zones_for(snapshot, name).enclosing_zone(owner)
         if seen is not None and seen[0] == apex:
@@ -200,7 +200,7 @@ class PoolIndex:
         self._revision = -1
         self._private: frozenset[WireName] = frozenset()
 
-    def follow_quickly(self, snapshot: LmdbSnapshot) -> bool:
+    def try_fast_update(self, snapshot: LmdbSnapshot) -> bool:
         """Fast path of `follow` for a store that is unchanged, or is small and has no pools. Return
         whether the index is now up to date."""
         if snapshot.revision() == self._revision:
@@ -215,7 +215,7 @@ class PoolIndex:
 
     def follow(self, snapshot: LmdbSnapshot) -> None:
         """Update the index with the changes since the last call."""
-        private = visibility_in_force(snapshot.setting(VIEWS)).private
+        private = effective_visibility(snapshot.setting(VIEWS)).private
         changed = self._find_changed(snapshot) if private == self._private else None
         self._private = private
         if changed is None:

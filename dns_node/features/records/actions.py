@@ -36,7 +36,7 @@ from dns_node.service.known_views import find_sections, view_overlays
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.display import display_name, display_rdata, may_differ
-from dns_node.wire.names import ROOT, BadText, name_text, parse_name
+from dns_node.wire.names import ROOT, ParseError, name_text, parse_name
 from dns_node.wire.rdata import is_meta_type, parse_type, spell_rdata, type_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.spelling import without_spelling
@@ -131,7 +131,7 @@ def _parse_place(text: str) -> tuple[WireName, WireName]:
     """Parse the page cursor NAME@ZONE into (zone, name). An @ within a name is escaped."""
     owner, mark, apex = text.partition(".@")
     if not mark:
-        raise BadText(f'"{text[:80]}" is not the next value of a previous page')
+        raise ParseError(f'"{text[:80]}" is not the next value of a previous page')
     return parse_name(apex), parse_name(f"{owner}.")
 
 
@@ -225,7 +225,7 @@ def _searched_data(
     zone: ZoneRecords, owner: WireName, marked: Marked, records: list[str], *, is_unicode: bool
 ) -> list[str]:
     """Return *records* and the RRset's disabled records, in every form that a search matches."""
-    rrset, disabled = marked.rrset, zone.disabled_beside(owner, marked)
+    rrset, disabled = marked.rrset, zone.disabled_records_of(owner, marked)
     found = records + disabled
     if rrset.spelled_rdatas:
         found += records_of(without_spelling(rrset))
@@ -249,7 +249,7 @@ def describe_records(
     if state == BASE and zone.has_pool(owner, rrset.rrtype):
         found.pool = True
     found.comment = zone.comment_on(owner, rrset.rrtype) or UNSET
-    found.disabled = zone.disabled_beside(owner, marked) or UNSET
+    found.disabled = zone.disabled_records_of(owner, marked) or UNSET
     add_display(found, owner, rrset)
     return found
 

@@ -28,7 +28,7 @@ from dns_node.dns.zone.snapshot import AUTO, ZoneHeader
 from dns_node.service.changes.request import Edits
 from dns_node.service.reading import find_holder
 from dns_node.store.rows import StoreSnapshot
-from dns_node.wire.names import BadText, is_subdomain, name_text
+from dns_node.wire.names import ParseError, is_subdomain, name_text
 from dns_node.wire.rdata import is_meta_type, rdata_text, type_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import SOA
@@ -52,7 +52,7 @@ def plan_disabling(
     for index, rdatas in disabled.items():
         try:
             planned[index] = plan.replace(operations[index], rdatas, operations[:index])
-        except BadText as error:
+        except ParseError as error:
             raise InputError([Problem(compose_place(index + 1), f"{error}.")]) from None
     comments: list[Operation] = []
     for index, operation in enumerate(planned):
@@ -87,11 +87,13 @@ class _Plan:
         if found is None or key is None:
             if disabled:
                 why = "the name is too long" if found else "create their zone first"
-                raise BadText(f"no records can be disabled at {name_text(owner)}: {why}")
+                raise ParseError(f"no records can be disabled at {name_text(owner)}: {why}")
             return operation if edit.rdatas else _removal(edit, edit.zone, view_name)
         apex, header = found
         if is_secondary(header):
-            raise BadText(f"{name_text(apex)} is a secondary zone; change it at its primary server")
+            raise ParseError(
+                f"{name_text(apex)} is a secondary zone; change it at its primary server"
+            )
         served = self._read_served(apex, header, owner, rrtype, view_name)
         before = read_record_note(self.snapshot, apex, owner, rrtype, view_name)
         self.conditions[KeyIs(key, self.snapshot.value(key))] = None
@@ -147,17 +149,17 @@ class _Plan:
 
 
 def _check(edit: Replace, disabled: Sequence[bytes]) -> None:
-    """Raise BadText if a record in *disabled* cannot be disabled or is also served by *edit*."""
+    """Raise ParseError if a record in *disabled* cannot be disabled or is also served by *edit*."""
     rrtype, kind = edit.rrtype, type_text(edit.rrtype)
     if is_meta_type(rrtype):
-        raise BadText(f"{kind} is not a type that a zone can hold")
+        raise ParseError(f"{kind} is not a type that a zone can hold")
     if disabled and (rrtype == SOA or rrtype in OF_SIGNER):
-        raise BadText(f"{kind} records can't be disabled")
+        raise ParseError(f"{kind} records can't be disabled")
     served = frozenset(edit.rdatas)
     for spelled in disabled:
         if fold_rdata(rrtype, spelled) in served:
             text = rdata_text(rrtype, spelled)[:200]
-            raise BadText(f"{text} is both in records and in disabled; leave it in one of them")
+            raise ParseError(f"{text} is both in records and in disabled; leave it in one of them")
 
 
 def _note_after(

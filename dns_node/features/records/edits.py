@@ -49,7 +49,7 @@ from dns_node.service.known_views import check_view, find_sections
 from dns_node.service.reading import find_holder
 from dns_node.service.slices import Slices
 from dns_node.store.rows import VALUE_OCTETS_MAX, StoreSnapshot
-from dns_node.wire.names import BadText, ancestors, spell_name
+from dns_node.wire.names import ParseError, ancestors, spell_name
 from dns_node.wire.rdata import parse_type, rdata_text, spell_rdata
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import ANY, SOA
@@ -179,7 +179,7 @@ class EditReader:
     def _read(self, read: Callable[[str], T], text: str, at: str) -> T | None:
         try:
             return read(text)
-        except BadText as error:
+        except ParseError as error:
             self.problems.append(ProblemItem(f"{error}.", at))
         except InputError as error:
             self.problems += items_of(error.problems, at)

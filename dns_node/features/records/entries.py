@@ -21,13 +21,13 @@ from dns_node.dns.zone.entered_names import (
     read_zone_name,
     trim,
 )
-from dns_node.dns.zone.entered_values import FIELDS, BadField, read_fields, read_value
+from dns_node.dns.zone.entered_values import FIELDS, FieldParseError, read_fields, read_value
 from dns_node.dns.zone.file_zone import find_file_zone, has_remarks
 from dns_node.dns.zone.pasted_records import read_pasted
-from dns_node.dns.zone.reading_limits import Allowance, FileLimits, TooLongError
+from dns_node.dns.zone.reading_limits import FileLimits, ReadBudget, TooLongError
 from dns_node.dns.zone.replacement import replace_value
 from dns_node.features.records.display import RecordValue, describe_value
-from dns_node.features.records.entry_places import Places, ReverseRecord
+from dns_node.features.records.entry_places import EntryLookup, ReverseRecord
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
@@ -35,7 +35,7 @@ from dns_node.service.actions.messages import RECORDS_MAX, RecordSet, ViewName
 from dns_node.service.actions.rights import in_some_zone, to_edit_in_zone
 from dns_node.service.slices import Slices
 from dns_node.wire.display import display_name
-from dns_node.wire.names import ROOT, BadText, name_text, parse_name, spell_name
+from dns_node.wire.names import ROOT, ParseError, name_text, parse_name, spell_name
 from dns_node.wire.rdata import (
     check_data_type,
     parse_type,
@@ -221,12 +221,12 @@ class _Notes:
         return lambda text: _add_note(self.warnings, text, **place)
 
     def attempt(self, read: Callable[[], T], **place: Any) -> T | None:
-        """Call *read* and return its result. If it raises BadText, record a problem and return
+        """Call *read* and return its result. If it raises ParseError, record a problem and return
         None; the keywords *place* locate the problem in the input."""
         try:
             return read()
-        except BadText as error:
-            part = error.part if isinstance(error, BadField) else UNSET
+        except ParseError as error:
+            part = error.part if isinstance(error, FieldParseError) else UNSET
             _add_note(self.problems, _sentence(str(error)), **place, part=part)
             return None
 
@@ -239,7 +239,7 @@ def _add_note(notes: list[EntryNote], text: str, **place: Any) -> None:
 
 
 def _sentence(reason: str) -> str:
-    """Return the reason of a BadText as a sentence.  A name at its beginning keeps its case."""
+    """Return the reason of a ParseError as a sentence.  A name at its beginning keeps its case."""
     is_word = reason.partition(" ")[0].isalpha()
     return f"{reason[0].upper() + reason[1:] if is_word else reason}".removesuffix(".") + "."
 
@@ -264,7 +264,7 @@ async def read_entered_set(call: Call) -> ReadSet:
     _check_size(map(_text_of, body.values))
     owner, rrtype, rdatas, values = await deferToThread(_read_set, body, apex, notes)
     with call.api.store.snapshot() as snapshot:
-        places = Places(call, snapshot, apex, body.view or "")
+        places = EntryLookup(call, snapshot, apex, body.view or "")
         existing, default_ttl_s = None, call.api.settings.default_ttl_s
         if owner is not None and rrtype is not None:
             existing, default_ttl_s = places.find(owner.lower(), rrtype, notes.warner(field="name"))
@@ -334,7 +334,7 @@ def _read_stored(rrtype: int, data: str) -> tuple[bytes | None, RecordValue]:
     verbatim."""
     try:
         rdata = spell_master_rdata(rrtype, data, signatures=True)
-    except BadText:
+    except ParseError:
         return None, RecordValue(data, data, [data, *[""] * (len(FIELDS.get(rrtype, ())) - 1)])
     value = describe_value(rrtype, rdata)
     value.data = data
@@ -364,7 +364,7 @@ async def read_pasted_lines(call: Call) -> ReadLines:
         _add_note(notes.warnings, text, line=line)
     rrsets, slices = [], Slices()
     with call.api.store.snapshot() as snapshot:
-        places = Places(call, snapshot, apex, body.view or "")
+        places = EntryLookup(call, snapshot, apex, body.view or "")
         for (owner, rrtype), each in pasted.rrsets.items():
             existing, default_ttl_s = places.find(owner, rrtype, notes.warner(line=each.line))
             values = []
@@ -380,10 +380,10 @@ async def read_pasted_lines(call: Call) -> ReadLines:
     return ReadLines(rrsets, notes.problems, notes.warnings)
 
 
-def _allowance() -> Allowance:
+def _allowance() -> ReadBudget:
     """Return a new budget that limits the parsing work of one request. It measures the CPU time of
     the current thread, so call this in the thread that parses."""
-    return Allowance(LIMITS, time.thread_time)
+    return ReadBudget(LIMITS, time.thread_time)
 
 
 @action(

@@ -33,7 +33,7 @@ class ReverseRecord(Struct):
     creates_zone: bool = False
 
 
-class Places:
+class EntryLookup:
     """Looks up names in the zone at *apex*, for a view ('': the base zone)."""
 
     def __init__(self, call: Call, snapshot: LmdbReader, apex: WireName, view_name: str):

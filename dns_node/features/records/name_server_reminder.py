@@ -9,7 +9,7 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone.apex import candidate_apex
 from dns_node.dns.zone.snapshot import AUTO, ZoneHeader
 from dns_node.service.changes.name_servers import (
-    STAND_INS,
+    PLACEHOLDER_SERVERS,
     answers_beyond_loopback,
     read_name_servers,
     suggest_server,
@@ -22,7 +22,7 @@ from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
-ZONES_PER_LOOK: Final = 200
+SCAN_ZONES_PER_STEP: Final = 200
 """Number of zones checked per step. A step blocks the reactor for a few milliseconds."""
 
 _log = logging.getLogger("dns_node")
@@ -71,14 +71,16 @@ class NameServerWatch:
             if not answers_beyond_loopback(snapshot, settings):
                 self._update_reminder()
                 return
-        rows = list(islice(snapshot.rows_of("zones", self._key or b""), ZONES_PER_LOOK))
+        rows = list(islice(snapshot.rows_of("zones", self._key or b""), SCAN_ZONES_PER_STEP))
         for key, value in rows:
             apex, header = layout.parse_zone_key(key), layout.parse_zone(value)
-            found = STAND_INS.intersection(read_name_servers(snapshot, apex, header, settings))
+            found = PLACEHOLDER_SERVERS.intersection(
+                read_name_servers(snapshot, apex, header, settings)
+            )
             if found and not _is_single_name(apex, header):
                 self._first = self._first or (apex, max(found))
                 self._count += 1
-        self._key = rows[-1][0] + b"\0" if len(rows) == ZONES_PER_LOOK else None
+        self._key = rows[-1][0] + b"\0" if len(rows) == SCAN_ZONES_PER_STEP else None
         if self._key is None:
             self._update_reminder()
 

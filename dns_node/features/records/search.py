@@ -14,7 +14,7 @@ from typing import Final
 from dns_node.dns.zone.differences import HIDDEN
 from dns_node.dns.zone.node_row import parse_rdatas
 from dns_node.wire import rrtypes
-from dns_node.wire.names import BadText
+from dns_node.wire.names import ParseError
 from dns_node.wire.rdata import parse_type, rdata_text, type_text
 
 _DataTest = Callable[[bytes], object]
@@ -67,7 +67,7 @@ def is_type(word: str) -> bool:
     """Return whether *word* is the name of a record type, written in capitals."""
     try:
         return type_text(parse_type(word)) == word
-    except BadText:
+    except ParseError:
         return False
 
 

@@ -5,7 +5,7 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone.record_line import ParsedRecord, is_ttl, parse_record, split_field
 from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.words import refuse_address
-from dns_node.wire.names import BadText, labels, name_text, reverse_name
+from dns_node.wire.names import ParseError, labels, name_text, reverse_name
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import PTR, TYPES
@@ -32,7 +32,7 @@ def read_record(text: str, example: str) -> ParsedRecord:
                        f"For example: {example.replace('{name}', owner)}")  # fmt: skip
     try:
         return parse_record(text)
-    except BadText as error:
+    except ParseError as error:
         raise _missing_type(owner, rest) or bad_line(f"{error}.") from None
 
 

@@ -89,7 +89,7 @@ class ZoneRecords:
             return ""
         return find_comment(self._snapshot, self.apex, owner, rrtype)
 
-    def disabled_beside(self, owner: WireName, marked: Marked) -> list[str]:
+    def disabled_records_of(self, owner: WireName, marked: Marked) -> list[str]:
         """Return the data of the disabled records that belong to *marked*."""
         if not self._has_notes or marked.state == HIDDEN:
             return []

@@ -9,7 +9,7 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.comment_lines import read_comments
 from dns_node.dns.zone.master_file import read_records
-from dns_node.dns.zone.reading_limits import Allowance, FileLimits
+from dns_node.dns.zone.reading_limits import FileLimits, ReadBudget
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
@@ -65,7 +65,7 @@ async def read_text(call: Call) -> WrittenSets:
 
 
 def _read(text: str, apex: WireName) -> WrittenSets:
-    found = read_records("line", text, apex, Allowance(LIMITS, time.thread_time))
+    found = read_records("line", text, apex, ReadBudget(LIMITS, time.thread_time))
     comments = read_comments(text, apex)
     rrsets = [
         WrittenSet(

@@ -32,7 +32,7 @@ from dns_node.transports.worker_requests import (
     ManageCache,
     ResolverRequest,
 )
-from dns_node.wire.names import BadText, name_text, parse_name
+from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rdata import parse_type
 
 RIGHT = Need("resolver")
@@ -445,30 +445,30 @@ def _checked(replies: Replies) -> Replies:
 def _name(text: str) -> str:
     try:
         return name_text(parse_name(text))
-    except BadText as error:
+    except ParseError as error:
         raise ActionError.of(Code.INVALID, f"{error}.") from None
 
 
 def _address(text: str) -> str:
     try:
         return client_address(text)
-    except BadText as error:
+    except ParseError as error:
         raise ActionError.of(Code.INVALID, f"{error}.") from None
 
 
 def _type(text: str) -> int:
     try:
         return parse_type(text)
-    except BadText as error:
+    except ParseError as error:
         raise ActionError.of(Code.INVALID, f"{error}.") from None
 
 
 def client_address(text: str) -> str:
-    """Normalize an IP address to the form used for client addresses; raises BadText."""
+    """Normalize an IP address to the form used for client addresses; raises ParseError."""
     try:
         address = ip_address(text.partition("%")[0])
     except ValueError:
-        raise BadText(f"{text[:60]!r} is not an IP address, such as 192.0.2.7") from None
+        raise ParseError(f"{text[:60]!r} is not an IP address, such as 192.0.2.7") from None
     return str(isinstance(address, IPv6Address) and address.ipv4_mapped or address)
 
 

@@ -6,7 +6,7 @@ from msgspec import Struct
 
 from dns_node.config.recursion import RecursionSection
 from dns_node.config.section import read_section
-from dns_node.config.typed_values import Reading
+from dns_node.config.typed_values import ParseContext
 from dns_node.config.upstream import Upstream
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.resolver.service.own_addresses import OwnAddresses
@@ -73,7 +73,7 @@ async def try_upstreams(call: Call) -> TriedServers:
 
 def _read(trial: Trial, now: RecursionSection) -> list[Candidate]:
     """Return the distinct servers in *trial*; raises ActionError if it is invalid as settings."""
-    reading = Reading("/")
+    reading = ParseContext("/")
     given = {name: getattr(trial, name) for name in Trial.__struct_fields__}
     section = read_section(RecursionSection, given, "recursion", reading)
     if reading.problems:

@@ -14,7 +14,7 @@ from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.replies import REFUSED, UNKNOWN, VerbReply, refused
 from dns_node.service.actions.verb import Invocation, Verb, verb
 from dns_node.service.actions.words import read_type
-from dns_node.wire.names import BadText, name_text, parse_name, reverse_name
+from dns_node.wire.names import ParseError, name_text, parse_name, reverse_name
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrtypes import PTR, A
 
@@ -73,7 +73,7 @@ def _read_client(options: list[str]) -> tuple[str | None, str | None]:
     key, _, value = options[0].lower().partition("=")
     try:
         return (actions.client_address(value), None) if key == "from" else (None, value)
-    except BadText as error:
+    except ParseError as error:
         raise bad_line(f"{error}.") from None
 
 
@@ -161,7 +161,7 @@ def read_nta(text: str, default_ttl_s: int) -> Invocation:
 def _read_validity_s(text: str) -> int:
     try:
         valid_s = parse_ttl(text)
-    except BadText as error:
+    except ParseError as error:
         raise bad_line(f"{error}.") from None
     if not 1 <= valid_s <= actions.NTA_TTL_S_MAX:
         raise bad_line("a negative trust anchor can last at most a week (7d).")
@@ -267,5 +267,5 @@ def _location(address: str, port: int) -> str:
 def _name(text: str) -> str:
     try:
         return name_text(parse_name(reverse_name(text) or text))
-    except BadText as error:
+    except ParseError as error:
         raise bad_line(f"{error}.") from None

@@ -96,7 +96,7 @@ def replaced(plain: bytes, now_s: int) -> bytes:
     return compose_secrets(following)
 
 
-class CookieSecretKeeper:
+class CookieSecretManager:
     """Creates and renews the cookie secrets in *store*, and passes them to the workers of *node*
     through *put*.
 

@@ -5,7 +5,7 @@ from typing import Final
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.features.members.health_rules import describe_hanging
-from dns_node.features.serving.worker_keeper import WorkerKeeper
+from dns_node.features.serving.worker_keeper import WorkerManager
 from dns_node.service.alarms import HANGING
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
@@ -26,7 +26,7 @@ class HangingWorkers:
         api: NodeApi,
         member: LocalMember,
         workers: Workers,
-        keeper: WorkerKeeper,
+        keeper: WorkerManager,
     ):
         self._seconds, self._api, self._member = seconds, api, member
         self._workers, self._replace = workers, keeper.replace
@@ -67,7 +67,9 @@ class HangingWorkers:
         workers.count_silence()
         text = describe_hanging(workers.hanging(), is_any_answering=workers.is_any_answering())
         self._api.alarms.note(HANGING, text, "no worker hangs any more")
-        self._member.say_mute(is_mute=self._has_worker_alarm() and not workers.is_any_answering())
+        self._member.announce_mute(
+            is_mute=self._has_worker_alarm() and not workers.is_any_answering()
+        )
 
     @task("pinging the workers", interval_s=5.0)
     def ping_workers(self) -> None:

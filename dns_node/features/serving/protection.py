@@ -8,8 +8,8 @@ from twisted.internet.defer import ensureDeferred
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.shared_block import SharedBlock
-from dns_node.features.members.cluster_keys import KeyKeeper
-from dns_node.features.serving.cookie_secrets import NAME, CookieSecretKeeper, replaced
+from dns_node.features.members.cluster_keys import ClusterKeyManager
+from dns_node.features.serving.cookie_secrets import NAME, CookieSecretManager, replaced
 from dns_node.features.serving.rate_notices import NoticeLog
 from dns_node.service.alarms import KEYS_LOST, alarm_check
 from dns_node.service.changes.answer import Answer
@@ -36,7 +36,7 @@ class Protection:
     ):
         self._api, self._scheduler = api, scheduler
         self._reactor, self._member, self._alarms = reactor, member, api.alarms
-        self._keys = KeyKeeper(
+        self._keys = ClusterKeyManager(
             api.node_id,
             api.store,
             member.keys,
@@ -44,7 +44,7 @@ class Protection:
             {NAME: lambda plain: replaced(plain, api.store.now_ms() // 1000)},
         )
         self._is_busy = self._is_settled = False
-        self._keeper = CookieSecretKeeper(
+        self._keeper = CookieSecretManager(
             api.node_id,
             api.store,
             member.keys,

@@ -14,7 +14,7 @@ from dns_node.transports.control_channel import Channel
 from dns_node.transports.worker_control import ApplySettings
 
 
-class WorkerKeeper:
+class WorkerManager:
     """Manages *workers* through *supervisor*, the channel to the process that starts and stops
     them."""
 

@@ -79,7 +79,7 @@ class SettingsAgreement:
         self._configured = {
             key: each for key, each in checksums.items() if is_in_file(settings, key)
         }
-        self._member.say_settings(checksums)
+        self._member.announce_settings(checksums)
 
     @alarm_check(may_begin=lambda self: self.has_news)
     def problems(self) -> dict[str, str]:

@@ -2,9 +2,9 @@
 
 from dns_node.features.settings import actions, topics, validation, verbs
 from dns_node.features.settings.agreement import SettingsAgreement
-from dns_node.features.settings.in_force import SettingsKeeper
+from dns_node.features.settings.in_force import SettingsManager
 from dns_node.service.features import Feature
 
 FEATURE = Feature(
-    "settings", (actions, topics, validation, verbs, SettingsKeeper, SettingsAgreement)
+    "settings", (actions, topics, validation, verbs, SettingsManager, SettingsAgreement)
 )

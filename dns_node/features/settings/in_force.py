@@ -9,9 +9,9 @@ from dns_node.config.reload import plan, reread
 from dns_node.config.shared_settings import (
     FILE_NAME,
     LIVE,
-    compose_copy,
+    compose_cached_settings,
     find_unreadable,
-    read_copy,
+    read_cached_settings,
 )
 from dns_node.diagnostics import logs
 from dns_node.diagnostics.alarm_text import AlarmText
@@ -19,8 +19,8 @@ from dns_node.diagnostics.errors import DnsNodeError, InputError, Problem
 from dns_node.diagnostics.printable import printable
 from dns_node.features.blocking.policy_feeds import PolicyFeeds
 from dns_node.features.resolver.orders import ResolverOrders
-from dns_node.features.serving.worker_keeper import WorkerKeeper
-from dns_node.features.settings.validation import find_misuse, find_warnings
+from dns_node.features.serving.worker_keeper import WorkerManager
+from dns_node.features.settings.validation import find_unusable_settings, find_warnings
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.store.private_files import save_file
@@ -28,16 +28,16 @@ from dns_node.store.private_files import save_file
 _log = logging.getLogger("dns_node")
 
 
-class SettingsKeeper:
+class SettingsManager:
     """Passes the effective settings to the workers and to the process that loads response policy
     zones."""
 
     def __init__(
-        self, api: NodeApi, policy: PolicyFeeds, keeper: WorkerKeeper, orders: ResolverOrders
+        self, api: NodeApi, policy: PolicyFeeds, keeper: WorkerManager, orders: ResolverOrders
     ):
         self._orders = orders
         self._api, self._policy, self._workers = api, policy, keeper
-        self._shared = read_copy(api.launch.node.data_dir)
+        self._shared = read_cached_settings(api.launch.node.data_dir)
         self._members: set[str] = set()
         self._warnings: list[Problem] = []
 
@@ -85,7 +85,7 @@ class SettingsKeeper:
             return
         before, self._shared = self._api.launch, shared
         try:
-            save_file(Path(before.node.data_dir) / FILE_NAME, compose_copy(shared))
+            save_file(Path(before.node.data_dir) / FILE_NAME, compose_cached_settings(shared))
         except DnsNodeError as error:
             _log.warning("after a restart, older settings will apply briefly: %s", error)
         left = self._apply(with_shared(before, shared))
@@ -111,7 +111,7 @@ class SettingsKeeper:
     def _note_misuse(self) -> None:
         """Raise an alarm if the configuration file or an earlier release has set an unusable
         value."""
-        problems = find_misuse(self._api.settings)
+        problems = find_unusable_settings(self._api.settings)
         more = f" (and {len(problems) - 1} more)" if len(problems) > 1 else ""
         text = ""
         if problems:

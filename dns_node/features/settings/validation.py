@@ -28,7 +28,7 @@ from dns_node.service.changes.validation import (
 from dns_node.service.changes.zone_templates import find_bad_templates
 
 
-def find_misuse(settings: Settings) -> list[Problem]:
+def find_unusable_settings(settings: Settings) -> list[Problem]:
     """Return the problems of *settings* that have a valid shape but still can't be used."""
     return [
         *find_bad_templates(settings),
@@ -78,7 +78,7 @@ def check_settings(change: PendingChange) -> None:
         stored = {name: text for name in changed if (text := snapshot.setting(name)) is not None}
         before, after = in_force(shared, stored), in_force(shared, changed)
         known = find_ineffective_rules(before)
-        problems = find_misuse(after)
+        problems = find_unusable_settings(after)
         problems += (each for each in find_ineffective_rules(after) if each not in known)
     if problems:
         raise InputError(problems)

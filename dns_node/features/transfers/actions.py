@@ -15,7 +15,7 @@ from dns_node.service.actions.replies import VerbReply, refused
 from dns_node.service.actions.verb import Invocation, Verb
 from dns_node.service.actions.words import read_words
 from dns_node.transfers.secondary_zone_state import CopyState
-from dns_node.wire.names import BadText, name_text, parse_name
+from dns_node.wire.names import ParseError, name_text, parse_name
 
 
 class CopyReport(Struct):
@@ -69,7 +69,7 @@ def _read_retransfer(text: str, default_ttl_s: int) -> Invocation:
     (word,) = read_words(text, 1, 1, _RETRANSFER.usage)
     try:
         return Invocation(path={"zone": name_text(parse_name(word))})
-    except BadText as error:
+    except ParseError as error:
         raise bad_line(f"{error}.") from None
 
 

@@ -35,7 +35,7 @@ class NotifiedServers:
         settings = self._api.settings
         log = self._member.log
         is_leading = log.is_formed() and log.is_leading() and not self._api.waiting()
-        is_leading = is_leading and not self._api.find_silence()
+        is_leading = is_leading and not self._api.quiet_reason()
         if not is_leading:
             self._states = []
         own = {

@@ -46,7 +46,7 @@ def _listing(handover: Handover) -> Secondary:
     return owner.with_primary_serial(None)
 
 
-class CopyLog:
+class SecondaryZoneWriter:
     """Submits changes to secondary zones on behalf of this node."""
 
     def __init__(self, api: NodeApi):

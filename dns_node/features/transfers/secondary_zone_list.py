@@ -19,15 +19,15 @@ from dns_node.config.secondary_section import SecondarySection
 from dns_node.diagnostics.printable import counted
 from dns_node.dns.zone.owner import RELEASED, SECONDARY, Owner, Secondary, compose_owner, owner_of
 from dns_node.features.transfers.catalog_zone import has_same_zones
-from dns_node.features.transfers.processes.copy_list import ListedCopy
-from dns_node.features.transfers.secondary_zone_changes import CopyLog
-from dns_node.service.changes.mass_removal import Loss, find_mass_removal
+from dns_node.features.transfers.processes.copy_list import ListedSecondaryZone
+from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
+from dns_node.service.changes.mass_removal import Loss, check_mass_removal
 from dns_node.service.node import NodeApi
 from dns_node.service.slices import Slices
 from dns_node.store.layout import parse_zone, parse_zone_key
 from dns_node.store.reader import LmdbReader
-from dns_node.transfers.catalog import BrokenCatalog, Catalogs, Member, choose_lists, read_members
-from dns_node.wire.key_names import spell_key
+from dns_node.transfers.catalog import CatalogError, Catalogs, Member, assign_catalogs, read_members
+from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
 
@@ -45,7 +45,7 @@ _log = logging.getLogger("dns_node.copies")
 
 
 @dataclass
-class CopyPlan:
+class ReconcilePlan:
     """The result of reconciling the secondary zones with the settings and catalogs.
 
     *listed* maps the zones to transfer to their intended owners. *give* and *remove* hold the zones
@@ -69,7 +69,7 @@ def plan(
     *,
     is_quiet: bool = False,
     has_labels: bool = True,
-) -> CopyPlan:
+) -> ReconcilePlan:
     """Reconcile the existing secondary zones (*owned*, with their owners) with the zone *names* in
     the settings and the members of *catalogs*.
 
@@ -77,9 +77,9 @@ def plan(
     which means that the node may not contact servers outside the cluster. *has_labels* says whether
     the store can record each zone's member label (`LABELS_SCHEMA`).
     """
-    found = CopyPlan(dict.fromkeys(names, Secondary()))
+    found = ReconcilePlan(dict.fromkeys(names, Secondary()))
     present = {apex: owner.catalog for apex, owner in owned.items() if owner.catalog}
-    chosen = dict(choose_lists(names, catalogs, present))
+    chosen = dict(assign_catalogs(names, catalogs, present))
     for apex, catalog in chosen.items():
         label = catalogs[catalog][apex].label
         found.listed[apex] = Secondary(catalog, label if has_labels else b"")
@@ -102,7 +102,7 @@ def plan(
             found.give[apex] = owner, new
     for catalog, members in gone.items():
         loss = Loss(len(members), sum(each == catalog for each in present.values()))
-        problem = None if is_quiet else find_mass_removal(loss, percent)
+        problem = None if is_quiet else check_mass_removal(loss, percent)
         if problem is not None:
             found.problems[name_text(catalog)] = problem.what.rstrip(".")
         if is_quiet or problem is not None:
@@ -122,17 +122,17 @@ def _is_same_member(label: bytes, before: Member | None, now: Member | None) -> 
     return before is not None and now is not None and (label or before.label) == now.label
 
 
-class CopyLists:
+class SecondaryZoneReconciler:
     """Keeps the list of secondary zones in sync with settings and catalogs. Call `look` twice a
     second."""
 
-    def __init__(self, api: NodeApi, log: CopyLog):
+    def __init__(self, api: NodeApi, log: SecondaryZoneWriter):
         self._api, self._log = api, log
         self._seen: Any = None
         self._is_busy = False
         self._revision, self._next_s = 0, 0.0
         self._ignored: set[tuple[WireName, WireName]] = set()
-        self.listed: tuple[ListedCopy, ...] | None = None
+        self.listed: tuple[ListedSecondaryZone, ...] | None = None
         """The secondary zones to transfer; None until the list has been computed once."""
         self.problems: dict[str, str] = {}
 
@@ -152,7 +152,7 @@ class CopyLists:
                 if not has_same_zones(snapshot, self._revision, snapshot.revision()):
                     self._seen = None
                 self._revision, self._next_s = snapshot.revision(), now_s + RECHECK_S
-        is_quiet = bool(self._api.find_silence())
+        is_quiet = bool(self._api.quiet_reason())
         seen = secondaries, percent, catalogs, is_leading, is_quiet, schema
         if seen != self._seen and not self._is_busy:
             self._seen, self._is_busy = seen, True
@@ -202,7 +202,7 @@ class CopyLists:
             # Publish the list last; an earlier refresh check would see the zones' former owners.
             self.listed = tuple(_listed(*each, entries) for each in found.listed.items())
 
-    async def _apply_plan(self, found: CopyPlan) -> None:
+    async def _apply_plan(self, found: ReconcilePlan) -> None:
         """Reassign and remove zones as planned; raises StoreError on failure."""
         ignored, self._ignored = found.ignored - self._ignored, found.ignored
         for catalog in {catalog for _, catalog in ignored}:
@@ -241,7 +241,7 @@ async def _read_catalogs(
             nodes.append(item)
         try:
             catalogs[apex] = read_members(apex, nodes)
-        except BrokenCatalog as error:
+        except CatalogError as error:
             catalogs[apex] = {
                 zone: Member(owner.label) for zone, owner in owned.items() if owner.catalog == apex
             }
@@ -252,8 +252,10 @@ async def _read_catalogs(
 
 def _listed(
     apex: WireName, owner: Secondary, entries: Mapping[WireName, SecondarySection]
-) -> ListedCopy:
+) -> ListedSecondaryZone:
     entry = entries[owner.catalog or apex]
     port = DNS_PORT if entry.tls is None else TLS_PORT
     primaries = tuple((each.host, each.port or port, entry.tls) for each in entry.primaries)
-    return ListedCopy(name_text(apex), compose_owner(owner), primaries, spell_key(entry.key or ""))
+    return ListedSecondaryZone(
+        name_text(apex), compose_owner(owner), primaries, canonical_key_name(entry.key or "")
+    )

@@ -17,12 +17,12 @@ from dns_node.features.statistics.readings import Readings
 from dns_node.features.transfers.processes.copy_list import (
     CheckEnded,
     CheckZone,
-    CopyCommand,
-    CopyList,
     CopyReport,
     Follow,
-    ListedCopy,
+    ListedSecondaryZone,
+    RefreshCommand,
     RefreshStatus,
+    SecondaryZoneList,
     StaleZones,
     Taken,
     Transferred,
@@ -31,8 +31,8 @@ from dns_node.features.transfers.processes.copy_list import (
 )
 from dns_node.features.transfers.processes.expired_zones import forget_expired
 from dns_node.features.transfers.processes.handover import DIRECTORY
-from dns_node.features.transfers.secondary_zone_changes import CopyLog
-from dns_node.features.transfers.secondary_zone_list import CopyLists
+from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
+from dns_node.features.transfers.secondary_zone_list import SecondaryZoneReconciler
 from dns_node.service.alarms import alarm_check
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
@@ -41,7 +41,7 @@ from dns_node.service.status import NodeStatus, reports
 from dns_node.system.typed_messages import parse_message
 from dns_node.transfers.secondary_zone_state import CopyState, read_states, stamp_of
 from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
-from dns_node.wire.key_names import key_text, spell_key
+from dns_node.wire.key_names import canonical_key_name, key_text
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.tsig import TsigKey
@@ -68,8 +68,8 @@ class SecondaryZones:
         self._alarms: Mapping[str, str] = {}
         self._polled_s = float("-inf")
         self._is_leading = False
-        self._log = CopyLog(api)
-        self._lists = CopyLists(api, self._log)
+        self._log = SecondaryZoneWriter(api)
+        self._lists = SecondaryZoneReconciler(api, self._log)
         self._numbers = count(1)
         self._asked: dict[int, Deferred[str]] = {}
         self._states: tuple[object, list[CopyState]] = (None, [])
@@ -114,17 +114,25 @@ class SecondaryZones:
         if not is_leading:
             self._poll_leader()
 
-    def _send_zone_list(self, pid: int, listed: tuple[ListedCopy, ...], is_leading: bool) -> None:
+    def _send_zone_list(
+        self, pid: int, listed: tuple[ListedSecondaryZone, ...], is_leading: bool
+    ) -> None:
         keys, limits = self._find_keys(), self._api.settings.limits
         sources = self._api.sources.addresses
-        copies = CopyList(listed, limits.zone_file_records, limits.zone_file_mib << 20, sources)
+        copies = SecondaryZoneList(
+            listed, limits.zone_file_records, limits.zone_file_mib << 20, sources
+        )
         if (state := (pid, copies, keys, is_leading)) != self._sent_state:
             self._sent_state = state
             write_list(Path(self._api.launch.node.data_dir) / DIRECTORY, copies)
             self._send(Follow(plain_keys(keys), is_leading))
 
     def _find_keys(self) -> list[TsigKey]:
-        names = {spell_key(one.key) for one in self._api.settings.transfers.secondaries if one.key}
+        names = {
+            canonical_key_name(one.key)
+            for one in self._api.settings.transfers.secondaries
+            if one.key
+        }
         if not names:
             return []
         with self._api.store.snapshot() as snapshot:
@@ -152,7 +160,7 @@ class SecondaryZones:
     def _answer(self, number: int, why: str) -> None:
         self._send(Taken(number, why[:1000]))
 
-    def _send(self, command: CopyCommand) -> None:
+    def _send(self, command: RefreshCommand) -> None:
         self._processes.tell(SUBJECT, msgspec.to_builtins(command))
 
     def check(self, zone: str, address: str, number: int = 0) -> None:
@@ -235,7 +243,7 @@ class SecondaryZones:
                 page="Check that an account has this key; only voters can read keys.",
             )
             for one in self._api.settings.transfers.secondaries
-            if one.key and spell_key(one.key) not in names
+            if one.key and canonical_key_name(one.key) not in names
         }
 
     @on(NodeEvent.STOP)

@@ -15,7 +15,7 @@ from dns_node.service.node import NodeApi
 from dns_node.store.generation import GEO_COPY
 from dns_node.store.geo_copy import GeoContents, Stamp, stamp_of, take_copy
 
-AGAIN_LOOKS: Final = 60
+RETRY_POLLS: Final = 60
 """Number of polls after which a failed copy is retried, even if the file is unchanged."""
 
 _log = logging.getLogger("dns_node")
@@ -68,7 +68,7 @@ class GeoWatch:
         # A file that has changed since the last poll may still be being written.
         is_settled, self._seen = self._seen in (None, stamp), stamp
         self._failed_looks += bool(self._failure)
-        if is_settled and (stamp != self._tried or self._failed_looks >= AGAIN_LOOKS):
+        if is_settled and (stamp != self._tried or self._failed_looks >= RETRY_POLLS):
             self._tried, self._is_copying, self._failed_looks = stamp, True, 0
             copying = self._run(take_copy, path, self._directory)
             copying.addCallbacks(self._on_copied, self._on_failure, (path,))

@@ -7,13 +7,13 @@ from dns_node.dns.zone.chunks import clear_in_steps
 from dns_node.dns.zone.owner import Owner
 from dns_node.features.zone_files.listing import Listing
 from dns_node.features.zone_files.report import Findings
-from dns_node.service.jobs import NoteProgress, note_nothing
+from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.wire.rrset import WireName
 from dns_node.wire.soa import is_later
 
 
 @dataclass(frozen=True, slots=True)
-class Sending:
+class ZonePush:
     """Describes a zone that is pushed by a server or client rather than read from a local file.
 
     *owner* becomes the zone's owner. *before* is the zone's (zone id, serial) when the data
@@ -48,8 +48,8 @@ class LoadRun:
     listing: Listing
     managed: Listing
     is_asked: bool
-    note_progress: NoteProgress = note_nothing
-    sending: Sending | None = None
+    note_progress: ProgressCallback = ignore_progress
+    sending: ZonePush | None = None
     is_forced: bool = False
     read: dict[str, tuple[WireName, ...]] = field(default_factory=dict)
     unchanged: dict[str, tuple[Problem, ...] | None] = field(default_factory=dict)

@@ -30,14 +30,14 @@ from dns_node.features.zone_files.found_files import WaitingFile, find_files
 from dns_node.features.zone_files.grouping import group_zones
 from dns_node.features.zone_files.import_plan import STAGED_NAMES_MIN
 from dns_node.features.zone_files.listing import Listing
-from dns_node.features.zone_files.load_run import LoadRun, Sending
+from dns_node.features.zone_files.load_run import LoadRun, ZonePush
 from dns_node.features.zone_files.reader import MakeTemplate, ReadZone, ZoneFileReader
 from dns_node.features.zone_files.readings import FileReadings
 from dns_node.features.zone_files.report import LoadReport
 from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.mass_removal import NO_LOSS
 from dns_node.service.changes.request import Edits
-from dns_node.service.jobs import NoteProgress, note_nothing
+from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
 from dns_node.system.process import return_large_blocks
@@ -114,8 +114,8 @@ class Loader:
         listed: Sequence[ZoneFile] = (),
         is_asked: bool = True,
         may_stage: bool = True,
-        note_progress: NoteProgress = note_nothing,
-        sending: Sending | None = None,
+        note_progress: ProgressCallback = ignore_progress,
+        sending: ZonePush | None = None,
         is_forced: bool = False,
     ) -> LoadReport:
         """Load *files* (globs are expanded), *propose* the differences, and return a report.
@@ -138,7 +138,7 @@ class Loader:
         )
         waiting = await self._find(files, load)
         if (files_found := len(waiting)) > 1:
-            load.note_progress = note_nothing
+            load.note_progress = ignore_progress
         single, slices = DeferredSemaphore(PROPOSALS_MAX), Slices(PROPOSING_S)
         large = DeferredSemaphore(LARGE_PROPOSALS_MAX)
         under_way: list[Deferred[None]] = []
@@ -179,7 +179,7 @@ class Loader:
         )
         start = b""
         while found.unchanged and not self.reader.is_stopping:
-            start = await self._in_thread(self.reader.leave_loaded, found, load, start)
+            start = await self._in_thread(self.reader.skip_loaded, found, load, start)
             if not start:
                 break
         return found.waiting
@@ -325,7 +325,7 @@ class Loader:
                 await deferToThread(nodes.clear)
 
     async def _propose_import(
-        self, read: ReadZone, operation: Import, propose: Propose, note_progress: NoteProgress
+        self, read: ReadZone, operation: Import, propose: Propose, note_progress: ProgressCallback
     ) -> Answer:
         comments, reason = _comments_of(read), f"zone file {read.key.path}"
         edits = Edits((operation, *comments), read.conditions, reason, read.loss)
@@ -376,7 +376,7 @@ def _with_force_hint(read: ReadZone, operation: Import, problem: Problem) -> Pro
 
 
 async def _stage_rows(
-    stage: bytes, read: ReadZone, edits: Edits, propose: Propose, note: NoteProgress
+    stage: bytes, read: ReadZone, edits: Edits, propose: Propose, note: ProgressCallback
 ) -> Answer | None:
     """Replicate a large zone in chunks to the staging area *stage*, with the preconditions and
     reason of *edits*. Return the first answer that is not Done, or None on success."""

@@ -26,7 +26,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import Panel, upload_path
 from dns_node.dns.zone.reading_limits import FileLimits
 from dns_node.dns.zone.record_template import ZoneTemplate
-from dns_node.features.zone_files.load_run import Sending
+from dns_node.features.zone_files.load_run import ZonePush
 from dns_node.features.zone_files.loader import Loader
 from dns_node.features.zone_files.readings import FILE_NAME, FileReadings
 from dns_node.features.zone_files.report import LoadReport
@@ -38,7 +38,7 @@ from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.service.changes.rights import find_forbidden_import
 from dns_node.service.changes.zone_templates import file_template
-from dns_node.service.jobs import NoteProgress, note_nothing
+from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
@@ -79,7 +79,7 @@ class ManagedFiles:
         mode: str | None,
         options: Options = NO_OPTIONS,
         actor: Actor | None = None,
-        note_progress: NoteProgress = note_nothing,
+        note_progress: ProgressCallback = ignore_progress,
     ) -> LoadReport:
         """Load one zone file, once, for *actor* (None: the node itself).  *mode* is ``merge``,
         ``replace`` or None; *note_progress* is as for `Loader.load`.  Raises StoreError while the
@@ -111,8 +111,8 @@ class ManagedFiles:
         text: str | BinaryIO,
         options: Options,
         actor: Actor,
-        note_progress: NoteProgress = note_nothing,
-        sending: Sending | None = None,
+        note_progress: ProgressCallback = ignore_progress,
+        sending: ZonePush | None = None,
         beside: Edits = _NOTHING,
         view_name: str = "",
     ) -> LoadReport:
@@ -168,7 +168,7 @@ class ManagedFiles:
         path: str | None,
         options: Options = NO_OPTIONS,
         actor: Actor | None = None,
-        note_progress: NoteProgress = note_nothing,
+        note_progress: ProgressCallback = ignore_progress,
     ) -> LoadReport:
         """Reread the file at *path* and propose its changes. If *path* is None, reread the
         reloadable configuration keys and all *files*. Raises StoreError while the store is
@@ -182,7 +182,7 @@ class ManagedFiles:
         self,
         options: Options = NO_OPTIONS,
         actor: Actor | None = None,
-        note_progress: NoteProgress = note_nothing,
+        note_progress: ProgressCallback = ignore_progress,
     ) -> LoadReport:
         """Read all *files* again, and propose what has changed.  Raises StoreError while the store
         is closed."""
@@ -222,8 +222,8 @@ class ManagedFiles:
         *,
         is_asked: bool,
         zone_dir: str | None = None,
-        note_progress: NoteProgress = note_nothing,
-        sending: Sending | None = None,
+        note_progress: ProgressCallback = ignore_progress,
+        sending: ZonePush | None = None,
         beside: Edits = _NOTHING,
     ) -> LoadReport:
         # A file that equals the zone leads to no change, so the zone must be current.

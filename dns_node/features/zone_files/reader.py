@@ -17,7 +17,7 @@ from dns_node.cluster.operations.settings import zone_limits
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.diagnostics.errors import InputError, NeedsForce, Problem
 from dns_node.diagnostics.printable import printable
-from dns_node.diagnostics.utf8 import describe_octet
+from dns_node.diagnostics.utf8 import describe_invalid_utf8
 from dns_node.dns.zone.chunks import encode
 from dns_node.dns.zone.comment_lines import read_comments
 from dns_node.dns.zone.contents import ZoneContents, read_text
@@ -30,7 +30,7 @@ from dns_node.dns.zone.owner import (
     is_secondary,
     owner_of,
 )
-from dns_node.dns.zone.reading_limits import Allowance, FileLimits, PostponedError
+from dns_node.dns.zone.reading_limits import FileLimits, PostponedError, ReadBudget
 from dns_node.dns.zone.record_template import ZoneTemplate
 from dns_node.dns.zone.snapshot import SourceHeader, SourceKey
 from dns_node.features.zone_files.found_files import FoundFiles, WaitingFile, note_loaded
@@ -40,7 +40,7 @@ from dns_node.features.zone_files.import_plan import (
     is_same,
     plan_import,
 )
-from dns_node.features.zone_files.load_run import LoadRun, Sending
+from dns_node.features.zone_files.load_run import LoadRun, ZonePush
 from dns_node.features.zone_files.readings import FileReading, FileReadings
 from dns_node.features.zone_files.small_files import (
     OCTETS_MAX,
@@ -54,7 +54,7 @@ from dns_node.resolver.validator.whole_zone import verify_zone
 from dns_node.service.changes.mass_removal import NO_LOSS, Loss
 from dns_node.store.reader import LmdbReader
 from dns_node.system import gc_pauses
-from dns_node.wire.names import BadText, name_text, parse_name
+from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import NSEC, NSEC3, SOA
 from dns_node.wire.soa import soa_serial
@@ -125,7 +125,7 @@ class ZoneFileReader:
         self._readings = readings
         self._small: dict[str, SmallFile | None] = {}
 
-    def leave_loaded(self, files: FoundFiles, load: LoadRun, start: bytes) -> bytes:
+    def skip_loaded(self, files: FoundFiles, load: LoadRun, start: bytes) -> bytes:
         """Skip the unchanged *files* that are already loaded, and queue the other unchanged ones.
 
         Works in steps: call it with *start* b'', then with each return value until that is b''.
@@ -224,7 +224,7 @@ class ZoneFileReader:
             may_take_s = file.timeout * (TIMEOUT_S + octets / OCTETS_PER_S_MIN)
             return self.is_stopping or (used_s > may_take_s and is_awaited())
 
-        if why := describe_octet(path):
+        if why := describe_invalid_utf8(path):
             what = f"the file's name can't be stored: {why}."
             report.add_problems(path, Problem(printable(path), what, "Rename it."))
             return []
@@ -232,7 +232,7 @@ class ZoneFileReader:
             small = self._small.pop(path, None)
             text = ""
             if small is None:
-                allowance = Allowance(self.limits, time.thread_time, is_postponed)
+                allowance = ReadBudget(self.limits, time.thread_time, is_postponed)
                 text = read_text(path, allowance)
             cause = _input_hash(file, text) if small is None else small.cause
             if before and cause == before.cause and self._is_loaded(path, before, load):
@@ -246,7 +246,7 @@ class ZoneFileReader:
                 zones = [small.contents]  # No signatures or ZONEMD, so nothing to verify.
             if load.is_asked and len(zones) == 1:
                 zones[0].comments = read_comments(text or read_text(path), zones[0].origin)
-        except BadText as error:
+        except ParseError as error:
             report.add_problems(path, Problem(path, f"origin {file.origin}: {error}"))
             return []
         except InputError as error:
@@ -267,7 +267,7 @@ class ZoneFileReader:
         return found
 
     def _read_zones(
-        self, file: WaitingFile, text: str, load: LoadRun, allowance: Allowance
+        self, file: WaitingFile, text: str, load: LoadRun, allowance: ReadBudget
     ) -> list[ZoneContents]:
         native = find_module()
         return read_zone_file(
@@ -373,7 +373,7 @@ class ZoneFileReader:
         zone = self._reader.zone(apex)
         return ZoneIs(apex, None) if zone is None else ZoneIs(apex, zone.zone_id, zone.serial)
 
-    def _is_outdated(self, sending: Sending, contents: ZoneContents, digest: bytes) -> bool:
+    def _is_outdated(self, sending: ZonePush, contents: ZoneContents, digest: bytes) -> bool:
         """Return whether a later version of the zone arrived meanwhile. Identical contents loaded
         by another node don't count."""
         apex = contents.origin

@@ -15,7 +15,7 @@ from dns_node.dns.zone.reading_limits import FileLimits
 from dns_node.dns.zone.zone_name import is_certain
 from dns_node.features.zone_files.found_files import WaitingFile
 from dns_node.native_module import find_module
-from dns_node.wire.names import BadText, parse_name
+from dns_node.wire.names import ParseError, parse_name
 
 OCTETS_MAX: Final = 64 * 1024
 RECORDS_MAX: Final = 10_000
@@ -66,6 +66,6 @@ def _describe(file: WaitingFile) -> tuple[bytes, bytes | None, bytes | None, byt
         else:
             names = zones_by_file_name(file.path, has_ptr=False)
             by_name = parse_name(names[0]) if is_certain(names) else None
-    except BadText:
+    except ParseError:
         return b"", None, None, b""  # The Python reader reports the error.
     return os.fsencode(file.path), origin, by_name, salt_of(file.origin)

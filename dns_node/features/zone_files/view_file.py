@@ -9,7 +9,7 @@ from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.file_formats import read_zone_file
-from dns_node.dns.zone.reading_limits import Allowance, FileLimits
+from dns_node.dns.zone.reading_limits import FileLimits, ReadBudget
 from dns_node.features.views.changes import load_view
 from dns_node.features.zone_files.report import Findings, LoadReport
 from dns_node.native_module import find_module
@@ -46,7 +46,7 @@ def _read(
         parse_name(file.origin) if file.origin else None,
         zone_dir,
         limits=zone_limits(snapshot),
-        allowance=Allowance(allowed, time.thread_time),
+        allowance=ReadBudget(allowed, time.thread_time),
         may_be_legacy=False,
         records=None if native is None else native.ZoneRecords(),
     )

@@ -104,7 +104,7 @@ class BackendFeeds:
         while the store is closed."""
         if self._api.waiting():
             return  # The store of this node may be old, or still empty.
-        if self._api.find_silence():
+        if self._api.quiet_reason():
             self._unowned, self._locked = {}, set()
             self._processes.look({})
             return

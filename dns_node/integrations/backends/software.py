@@ -92,7 +92,7 @@ SOFTWARE: Final = {
 }
 
 
-def find_coredns_gap(copy: ZoneCopy) -> str:
+def check_coredns_support(copy: ZoneCopy) -> str:
     """Return why CoreDNS can't serve a zone, '' if it can."""
     if any(record.type == "NSEC3PARAM" for record in copy.records):
         plain = copy.name.removesuffix(".")

@@ -15,7 +15,7 @@ from dns_node.integrations.backends.served_serials import ask_serials
 from dns_node.integrations.backends.software import (
     SOFTWARE,
     Version,
-    find_coredns_gap,
+    check_coredns_support,
     read_bind_version,
 )
 from dns_node.integrations.backends.target import Inspection, Target, TargetError
@@ -84,7 +84,7 @@ class ZoneFileServer(Target):
         """
         known = set(self._files.written)
         if self._software.looks:
-            left_out = {copy.name: why for copy in fresh if (why := find_coredns_gap(copy))}
+            left_out = {copy.name: why for copy in fresh if (why := check_coredns_support(copy))}
         else:
             left_out = self._find_taken(copy.name for copy in fresh if copy.name not in known)
         fresh = [copy for copy in fresh if copy.name not in left_out]

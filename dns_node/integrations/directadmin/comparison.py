@@ -70,7 +70,7 @@ class PanelComparison:
     def look(self) -> None:
         """Start a check of every server that is due."""
         settings = self._api.settings.directadmin
-        is_asking = self._is_leading() and not self._api.find_silence()
+        is_asking = self._is_leading() and not self._api.quiet_reason()
         servers = settings.servers if is_asking else ()
         for gone in self._watched.keys() - set(servers):
             ended = f"this node no longer polls {gone.hostname} with the previous settings"

@@ -12,7 +12,7 @@ from urllib.parse import parse_qsl
 import msgspec
 
 from dns_node.diagnostics.errors import DnsNodeError
-from dns_node.wire.names import BadText, parse_name
+from dns_node.wire.names import ParseError, parse_name
 from dns_node.wire.rrset import WireName
 
 PAGES_MAX: Final = 1000
@@ -99,5 +99,5 @@ def _read_form(text: str) -> list[str]:
 def _names(domains: Iterable[str]) -> frozenset[WireName]:
     try:
         return frozenset(parse_name(domain.strip()) for domain in domains)
-    except BadText as error:
+    except ParseError as error:
         raise ListError(f"its list has an invalid domain name: {error}") from None

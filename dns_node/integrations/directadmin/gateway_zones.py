@@ -10,7 +10,7 @@ from typing import Any, Final
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.master_file import read_master_file
 from dns_node.integrations.directadmin.gateway import Database
-from dns_node.wire.names import BadText, parse_name
+from dns_node.wire.names import ParseError, parse_name
 from dns_node.wire.rrtypes import SOA
 from dns_node.wire.soa import is_later, soa_serial
 
@@ -104,6 +104,6 @@ def _serial(domain: str, text: str) -> int | None:
     try:
         apex = parse_name(domain)
         node = read_master_file(domain, text, origin=apex, is_evaluated=False).nodes.get(apex, {})
-    except (BadText, InputError):
+    except (ParseError, InputError):
         return None
     return soa_serial(node[SOA].rdatas[0]) if SOA in node else None

@@ -12,7 +12,7 @@ from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import NS
 
 
-def find_objection(snapshot: ZoneSnapshot, apex: WireName, account: str) -> str:
+def rejection_reason(snapshot: ZoneSnapshot, apex: WireName, account: str) -> str:
     """Return the reason why a DirectAdmin server logged in as *account* may not create a zone at
     *apex*, or '' if it may."""
     name = name_text(apex)

@@ -7,7 +7,7 @@ reports.
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from dns_node.service.changes.mass_removal import Loss, find_mass_removal
+from dns_node.service.changes.mass_removal import Loss, check_mass_removal
 from dns_node.wire.rrset import WireName
 
 Version = tuple[int, int]
@@ -52,6 +52,6 @@ def compare(memory: Memory, owned: Owned, listed: frozenset[WireName], percent: 
     new = tuple(apex for apex in missing if apex not in agreed)
     now = Memory(is_reviewed=True, missing=missing)
     # Guard even a single zone: the list may have come from the wrong server.
-    if guarded := find_mass_removal(Loss(len(missing), len(owned)), percent, zones_min=1):
+    if guarded := check_mass_removal(Loss(len(missing), len(owned)), percent, zones_min=1):
         return Finding(now, missing=new, problem=guarded.what.rstrip("."))
     return Finding(now, agreed, new)

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Final
 from urllib.parse import parse_qsl, unquote
 
-from dns_node.wire.names import ROOT, BadText, name_text, parse_name
+from dns_node.wire.names import ROOT, ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
 LOGIN_TEST: Final = "CMD_API_LOGIN_TEST"
@@ -151,7 +151,7 @@ def _domain(text: str) -> WireName:
         raise PanelError(400, "Missing 'domain' parameter")
     try:
         name = parse_name(text.strip().encode("latin-1").decode())
-    except (BadText, UnicodeError) as error:
+    except (ParseError, UnicodeError) as error:
         raise PanelError(400, f"{error}") from None
     if name == ROOT or _DOMAIN.fullmatch(name_text(name)) is None:
         raise PanelError(400, f"{text[:80]!r} is not a domain")

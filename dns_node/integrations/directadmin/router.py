@@ -24,12 +24,12 @@ from dns_node.diagnostics.printable import printable
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import DIRECTADMIN, Panel
 from dns_node.features.accounts.accounts import find_actor
-from dns_node.features.accounts.logins import Logins, NoLogin
+from dns_node.features.accounts.logins import LoginRefusal, Logins
 from dns_node.features.accounts.session_cookies import refuse_other_sites
-from dns_node.features.zone_files.load_run import Sending
+from dns_node.features.zone_files.load_run import ZonePush
 from dns_node.features.zone_files.managed_files import ManagedFiles, guard_owner
 from dns_node.integrations.directadmin import replies
-from dns_node.integrations.directadmin.new_zones import find_objection
+from dns_node.integrations.directadmin.new_zones import rejection_reason
 from dns_node.integrations.directadmin.requests import (
     CheckLogin,
     DeleteZones,
@@ -170,12 +170,14 @@ class PanelRouter:
         if not secret:
             raise PanelError(401, "an account and its token are needed")
         with self._api.store.snapshot() as snapshot:
-            found: Actor | NoLogin | None = find_actor(
+            found: Actor | LoginRefusal | None = find_actor(
                 snapshot, secret, DIRECTADMIN, request.address
             )
         if not isinstance(found, Actor) or found.name != name:
-            found = await self._logins.find_program(name, secret, DIRECTADMIN, request.address)
-        if isinstance(found, NoLogin):
+            found = await self._logins.authenticate_program(
+                name, secret, DIRECTADMIN, request.address
+            )
+        if isinstance(found, LoginRefusal):
             raise PanelError(429 if found.wait_s else 401, found.why)
         is_private = request.is_secure or LOOPBACK.lists(request.address)
         if not is_private and not found.may(Need(PLAIN_HTTP), self._api.store.now_ms()):
@@ -203,7 +205,7 @@ class PanelRouter:
             before = versions[wanted.apex]
             if before is None:
                 with self._api.store.snapshot() as snapshot:
-                    objection = find_objection(snapshot, wanted.apex, actor.name)
+                    objection = rejection_reason(snapshot, wanted.apex, actor.name)
                 if objection:
                     return Refused.because(Code.CONFLICT, objection)
             report = await self._files.load_text(
@@ -211,7 +213,7 @@ class PanelRouter:
                 BytesIO(wanted.text),
                 options,
                 actor,
-                sending=Sending(panel, before),
+                sending=ZonePush(panel, before),
             )
             if report.problems:
                 return report.refusal or Refused(Code.CONFLICT, report.problems)

@@ -11,7 +11,7 @@ import msgspec
 
 from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.dns.zone.record_line import TTL_S_MAX
-from dns_node.wire.names import BadText, name_text, spell_name
+from dns_node.wire.names import ParseError, name_text, spell_name
 from dns_node.wire.rdata import parse_type, rdata_text, spell_rdata, type_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import CNAME, DNAME, MX, NS, PTR
@@ -78,8 +78,8 @@ def compose_target(rrtype: int, rdata: bytes) -> str:
 
 
 def parse_endpoint(endpoint: EndpointJson) -> tuple[bytes, int, tuple[bytes, ...]]:
-    """Return the owner, type and rdatas of an endpoint, preserving letter case. Raises BadText if
-    it is malformed."""
+    """Return the owner, type and rdatas of an endpoint, preserving letter case. Raises ParseError
+    if it is malformed."""
     owner, rrtype = spell_name(endpoint.dns_name), parse_type(endpoint.record_type)
     return owner, rrtype, tuple(spell_rdata(rrtype, text) for text in endpoint.targets or ())
 
@@ -89,7 +89,7 @@ def adjust(endpoint: EndpointJson) -> EndpointJson:
     keep updating it. A malformed endpoint is returned unchanged, and refused when it is written."""
     try:
         _, rrtype, rdatas = parse_endpoint(endpoint)
-    except BadText:
+    except ParseError:
         return endpoint
     distinct = {fold_rdata(rrtype, rdata): rdata for rdata in rdatas}
     targets = [compose_target(rrtype, rdata) for rdata in distinct.values()]
@@ -108,13 +108,13 @@ def read_changes(changes: ChangesJson) -> tuple[list[tuple[Replace | Remove, ...
     for lists in names.values():
         try:
             found.append(tuple(operations_for(ChangesJson(**lists))))
-        except BadText as error:
+        except ParseError as error:
             faults.append(str(error))
     return found, faults
 
 
 def operations_for(changes: ChangesJson) -> Iterator[Replace | Remove]:
-    """Yield the store operations for *changes*. Raises BadText for a malformed endpoint.
+    """Yield the store operations for *changes*. Raises ParseError for a malformed endpoint.
 
     A deletion removes only the records that ExternalDNS lists, not the whole RRset.
     """
@@ -126,7 +126,7 @@ def operations_for(changes: ChangesJson) -> Iterator[Replace | Remove]:
     for (owner, rrtype, rdatas), endpoint in written:
         ttl_s = endpoint.record_ttl
         if not 0 <= ttl_s <= TTL_S_MAX:
-            raise BadText(f"{endpoint.dns_name}: the TTL {ttl_s} is not from 0 to {TTL_S_MAX}")
+            raise ParseError(f"{endpoint.dns_name}: the TTL {ttl_s} is not from 0 to {TTL_S_MAX}")
         yield Replace.of(owner, rrtype, ttl_s or None, rdatas)
 
 
@@ -136,6 +136,6 @@ def _parsed(
     for endpoint in endpoints or ():
         try:
             yield parse_endpoint(endpoint), endpoint
-        except BadText as error:
+        except ParseError as error:
             where = f"{endpoint.dns_name[:300]} {endpoint.record_type[:40]}"
-            raise BadText(f"{where}: {error}") from None
+            raise ParseError(f"{where}: {error}") from None

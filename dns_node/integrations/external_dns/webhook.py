@@ -41,7 +41,7 @@ from dns_node.service.changes.request import Edits, Options
 from dns_node.service.changes.zone_signing import is_ours
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
-from dns_node.wire.names import BadText, parse_name
+from dns_node.wire.names import ParseError, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import NS
 
@@ -115,7 +115,7 @@ async def adjust_endpoints(call: Call) -> HttpReply:
 def _has_zone(snapshot: LmdbReader, name: str) -> bool:
     try:
         return snapshot.enclosing_zone(parse_name(name)) is not None
-    except BadText:
+    except ParseError:
         return False
 
 

@@ -9,9 +9,9 @@ from typing import Any, Final, Protocol
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.integrations.importing.clients import Addresses, Clients
-from dns_node.integrations.importing.geo_records import Tailoring
+from dns_node.integrations.importing.geo_records import DynamicAnswers
 from dns_node.transfers.tsig_key import TsigKeyText
-from dns_node.wire.names import BadText, name_text, parse_name
+from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
 FILES_MAX: Final = 10_000
@@ -76,7 +76,7 @@ class ConfiguredZone:
     text: str = ""
     versions: tuple["Version", ...] = ()
     is_private: bool = False
-    tailoring: Tailoring = Tailoring()
+    tailoring: DynamicAnswers = DynamicAnswers()
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,7 +123,7 @@ def read_apex(text: str, where: str) -> WireName:
     invalid."""
     try:
         return parse_name(text)
-    except BadText as error:
+    except ParseError as error:
         raise InputError([Problem(where, f"{error}.")]) from None
 
 
@@ -157,7 +157,7 @@ class ZoneProblem(Problem, frozen=True, kw_only=True):
     text: str
 
 
-class Leave(Protocol):
+class ProblemReporter(Protocol):
     """Callback that records *what* could not be imported and *where* it is configured, with the
     zone's *apex* if only one zone is affected."""
 
@@ -170,7 +170,7 @@ def zone_problem(where: str, apex: WireName, text: str, hint: str = "") -> ZoneP
     return ZoneProblem(where, f"zone {name_text(apex)}: {text}", hint, apex=apex, text=text)
 
 
-def leave_in(left: list[Problem]) -> Leave:
+def report_into(left: list[Problem]) -> ProblemReporter:
     """Return a callback that records what can't be imported by appending to *left*."""
 
     def leave(where: str, what: str, apex: WireName | None = None) -> None:

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from dns_node.integrations.importing.configuration import OtherConfiguration
-from dns_node.integrations.importing.keyed_values import Rows, place, seconds, take_settings
+from dns_node.integrations.importing.keyed_values import Rows, convert_settings, place, seconds
 
 _SHARDS: Final = "each worker has caches of its own."
 _LOGIN: Final = "the first start prints a link for logging in; make accounts with ctl ACCOUNT."
@@ -59,7 +59,7 @@ _ROWS: Final[Rows] = {
 
 def read_dns_go(document: Mapping[str, Any], where: str) -> OtherConfiguration:
     """Convert the parsed dns-go configuration *document*, which was read from the file *where*."""
-    settings, left = take_settings(document, _ROWS, where)
+    settings, left = convert_settings(document, _ROWS, where)
     recursion = settings.get("recursion", {})
     if recursion.get("upstreams"):
         recursion.setdefault("mode", "forwarding")

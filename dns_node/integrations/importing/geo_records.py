@@ -29,7 +29,7 @@ class GeoRecords:
 
 
 @dataclass(frozen=True, slots=True)
-class Tailoring:
+class DynamicAnswers:
     """The dynamic answers of an imported zone: client-dependent *records*, and address *pools*."""
 
     records: tuple[GeoRecords, ...] = ()
@@ -38,13 +38,15 @@ class Tailoring:
     def __bool__(self) -> bool:
         return bool(self.records or self.pools)
 
-    def __add__(self, other: "Tailoring") -> "Tailoring":
-        return Tailoring(self.records + other.records, self.pools + other.pools)
+    def __add__(self, other: "DynamicAnswers") -> "DynamicAnswers":
+        return DynamicAnswers(self.records + other.records, self.pools + other.pools)
 
-    def within(self, apex: WireName) -> "Tailoring":
+    def within(self, apex: WireName) -> "DynamicAnswers":
         """Return only the records and pools at or below *apex*."""
         records = tuple(each for each in self.records if is_subdomain(each.owner, apex))
-        return Tailoring(records, tuple(each for each in self.pools if is_subdomain(each[0], apex)))
+        return DynamicAnswers(
+            records, tuple(each for each in self.pools if is_subdomain(each[0], apex))
+        )
 
 
 def scale_weights(weights: Mapping[str, float]) -> dict[str, int]:

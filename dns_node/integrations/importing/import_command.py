@@ -11,7 +11,7 @@ from typing import Final
 
 from dns_node.config.address import Address, parse_address
 from dns_node.config.launch import prepare
-from dns_node.config.node_options import add_node_options, arguments_of_any
+from dns_node.config.node_options import add_node_options, member_arguments
 from dns_node.config.option_parser import new_parser
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted, say
@@ -29,7 +29,7 @@ from dns_node.integrations.importing.loading import RunningNode
 from dns_node.integrations.importing.other_server import open_server
 from dns_node.integrations.importing.powerdns import open_powerdns
 from dns_node.integrations.importing.printed import in_groups, node_words, with_node
-from dns_node.integrations.importing.rights import notify_entries, take_rights
+from dns_node.integrations.importing.rights import import_rights, notify_entries
 from dns_node.integrations.importing.secondaries import list_secondaries, with_others
 from dns_node.integrations.importing.settings import in_file, with_valid_settings
 from dns_node.integrations.importing.source import Source, open_configuration
@@ -49,7 +49,7 @@ SECONDARIES: Final = "transfers.secondaries"
 def import_command(words: list[str]) -> int:
     """Run ``dns-node import``; returns the exit status."""
     options = _new_parser().parse_intermixed_args(words)
-    launch = prepare(arguments_of_any(options))
+    launch = prepare(member_arguments(options))
     node = launch.node
     if options.directdnsonly is not None:
         told = "\n".join(directadmin.import_gateway(node, options.directdnsonly or None))
@@ -79,7 +79,7 @@ def import_command(words: list[str]) -> int:
     for line in _take_secondaries(running, zones):
         say(with_node(line, own_words))
     say("\n".join(result.lines()))
-    for line in take_rights(running, found, zones, lacks_views=result.lacks_views):
+    for line in import_rights(running, found, zones, lacks_views=result.lacks_views):
         say(with_node(line, own_words))
     status = EXIT_NOT_ALL if result.problems else 0
     return status if there is None else max(status, _verify(there, here, result.questions))

@@ -17,7 +17,7 @@ from dns_node.integrations.importing.loading import RunningNode
 from dns_node.integrations.importing.remembered import (
     Remembered,
     RememberedZone,
-    Told,
+    StoredClients,
     read_remembered,
     save_remembered,
 )
@@ -128,7 +128,9 @@ class ImportRun:
                 last.views, last.pools = {}, {}
         for read in reads:
             if (name := name_text(read.zone.apex)) in self.taken:
-                remembered.zones[name].splits = tuple(Told.of(each) for _, each in read.splits())
+                remembered.zones[name].splits = tuple(
+                    StoredClients.of(each) for _, each in read.splits()
+                )
         self._take_overlays(
             {n: p for n, p in plans.items() if n in self.taken}, remembered, has_views
         )
@@ -202,9 +204,9 @@ class ImportRun:
                 for zone in zones:
                     differing.setdefault(zone, []).append(view)
         for name, plan in plans.items():
-            overlays.take_pools(plan, remembered.zones[name])
+            overlays.import_pools(plan, remembered.zones[name])
             if has_views:
-                overlays.take_views(plan, remembered.zones[name], differing.get(name, ()))
+                overlays.import_views(plan, remembered.zones[name], differing.get(name, ()))
         self.changed |= overlays.changed
         self.problems += overlays.problems
         self.notes += overlays.notes

@@ -15,7 +15,7 @@ the path of our setting and a conversion function, or a message that explains wh
 imported ('' to ignore it silently)."""
 
 
-def take_settings(
+def convert_settings(
     document: Mapping[str, Any], rows: Rows, where: str
 ) -> tuple[dict[str, Any], list[Problem]]:
     """Convert *document* using the table *rows*. Return our equivalent settings, and a problem for

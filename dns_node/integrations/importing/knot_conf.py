@@ -20,7 +20,7 @@ from dns_node.integrations.importing.configuration import (
     signing_problem,
     zone_problem,
 )
-from dns_node.integrations.importing.geo_records import Tailoring
+from dns_node.integrations.importing.geo_records import DynamicAnswers
 from dns_node.integrations.importing.keyed_lines import Block, read_blocks
 from dns_node.integrations.importing.knot_geoip import GEOIP, read_modules
 from dns_node.transfers.tsig_key import TsigKeyText
@@ -64,7 +64,7 @@ def read_knot_conf(path: str, read: ReadFiles) -> OtherConfiguration:
 class _Reader:
     known: Mapping[str, Mapping[str, Block]]
     """The parsed blocks of ``knot.conf``, by section and then by id."""
-    modules: Mapping[str, Tailoring]
+    modules: Mapping[str, DynamicAnswers]
     """The geo records and pools of each geoip module, by names like ``mod-geoip/ID``."""
     left: list[Problem]
 
@@ -77,7 +77,7 @@ class _Reader:
         if parts.value("dnssec-signing").lower() in _YES:
             self.left.append(signing_problem(zone.where, apex, "Knot DNS"))
         primaries = tuple(self._servers(parts.values("master")))
-        tailoring = Tailoring()
+        tailoring = DynamicAnswers()
         for option in ("module", "catalog-role"):
             for value in parts.values(option):
                 if value in self.modules and not primaries:

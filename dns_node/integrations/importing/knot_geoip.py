@@ -12,7 +12,7 @@ from dns_node.dns.zone.pool import Pool, PoolMember, validate_pool
 from dns_node.dns.zone.record_line import parse_ttl
 from dns_node.integrations.importing.clients import NOBODY, Addresses, Clients, first_matches
 from dns_node.integrations.importing.configuration import ReadFiles
-from dns_node.integrations.importing.geo_records import GeoRecords, Tailoring, scale_weights
+from dns_node.integrations.importing.geo_records import DynamicAnswers, GeoRecords, scale_weights
 from dns_node.integrations.importing.keyed_lines import Block
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import parse_type, rdata_text, spell_master_rdata, type_text
@@ -40,7 +40,7 @@ class _Entry:
 
 def read_modules(
     blocks: Mapping[str, Block], read: ReadFiles, folder: str, left: list[Problem]
-) -> dict[str, Tailoring]:
+) -> dict[str, DynamicAnswers]:
     """Return the geo records and pools of each module in *blocks*, keyed by names like
     ``mod-geoip/ID``. Relative paths are resolved against *folder*. Problems are appended to *left*,
     and unreadable modules are omitted."""
@@ -121,12 +121,12 @@ class _Module:
         pairs = zip(self.block.values("geodb-key"), selector.split(";"), strict=False)
         return {key: value.upper() for key, value in pairs if value != "*"}
 
-    def tailoring(self) -> Tailoring:
+    def tailoring(self) -> DynamicAnswers:
         """Return the module's answers as geo records and pools."""
         if self._mode == "weighted":
-            return sum((self._weighted(*each) for each in self.names.items()), Tailoring())
+            return sum((self._weighted(*each) for each in self.names.items()), DynamicAnswers())
         tailor = self._by_subnet if self._mode == "subnet" else self._by_place
-        return Tailoring(tuple(tailor(*each) for each in self.names.items()))
+        return DynamicAnswers(tuple(tailor(*each) for each in self.names.items()))
 
     def _node(self, owner: WireName, entry: _Entry) -> Node:
         return {t: spelled_rrset(owner, t, self.ttl_s, rdatas) for t, rdatas in entry.node.items()}
@@ -181,9 +181,9 @@ class _Module:
         ]
         return GeoRecords(owner, tuple(cases), others)
 
-    def _weighted(self, owner: WireName, entries: Sequence[_Entry]) -> Tailoring:
+    def _weighted(self, owner: WireName, entries: Sequence[_Entry]) -> DynamicAnswers:
         if not entries:
-            return Tailoring()
+            return DynamicAnswers()
         weights: dict[str, float] = {}
         for entry in entries:
             for rrtype in entry.node.keys() & {A, AAAA}:
@@ -209,7 +209,7 @@ class _Module:
                     f"{type_text(rrtype)} can't be weighted here; the heaviest entry is always used"
                 )
                 self._report(owner, heaviest, what)
-        return Tailoring((GeoRecords(owner, others=node),) if node else (), tuple(pools))
+        return DynamicAnswers((GeoRecords(owner, others=node),) if node else (), tuple(pools))
 
     def _report(self, owner: WireName, entry: _Entry, what: str) -> None:
         self.left.append(Problem(entry.where, f"{name_text(owner)}: {what}."))

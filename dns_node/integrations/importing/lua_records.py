@@ -14,9 +14,14 @@ from dns_node.dns.zone.pool import Pool, PoolMember, validate_pool
 from dns_node.dns.zone.pool_checks import PoolCheck
 from dns_node.dns.zone.signed import is_signed
 from dns_node.integrations.importing.clients import Addresses, Clients, first_matches
-from dns_node.integrations.importing.geo_records import GeoRecords, Tailoring, scale_weights
-from dns_node.integrations.importing.lua_syntax import Call, OtherLuaError, Value, parse_script
-from dns_node.wire.names import BadText, name_text, parse_name
+from dns_node.integrations.importing.geo_records import DynamicAnswers, GeoRecords, scale_weights
+from dns_node.integrations.importing.lua_syntax import (
+    Call,
+    UnsupportedLuaError,
+    Value,
+    parse_script,
+)
+from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rdata import parse_type, rdata_text, spell_master_rdata, type_text
 from dns_node.wire.rrset import Node, WireName
 from dns_node.wire.rrtypes import AAAA, CNAME, TXT, A
@@ -67,7 +72,7 @@ def without_lua(contents: ZoneContents) -> ZoneContents:
     return replace(contents, nodes=rest, lua_records=tuple(records))
 
 
-def read_lua_records(contents: ZoneContents, warn: Callable[[str], None]) -> Tailoring:
+def read_lua_records(contents: ZoneContents, warn: Callable[[str], None]) -> DynamicAnswers:
     """Convert a zone's Lua records into geo records and pools. *warn* is called for each difference
     from PowerDNS's behaviour."""
     scripts = [(record, *_split(record.text)) for record in contents.lua_records]
@@ -76,8 +81,8 @@ def read_lua_records(contents: ZoneContents, warn: Callable[[str], None]) -> Tai
     def include(name: str) -> str:
         try:
             return shared[parse_name(f"{name}.{name_text(contents.origin)}")]
-        except (KeyError, BadText):
-            raise OtherLuaError(f"there is no LUA record {name[:63]} to include") from None
+        except (KeyError, ParseError):
+            raise UnsupportedLuaError(f"there is no LUA record {name[:63]} to include") from None
 
     records: list[GeoRecords] = []
     pools: dict[WireName, Pool] = {}
@@ -90,12 +95,12 @@ def read_lua_records(contents: ZoneContents, warn: Callable[[str], None]) -> Tai
             read = reader.read(parse_script(script, include))
             node = contents.nodes.get(record.owner, {})
             found = reader.join(read, pools, node) if isinstance(read, Pool) else read
-        except (OtherLuaError, BadText) as error:
+        except (UnsupportedLuaError, ParseError) as error:
             found, notes = None, [f"it is left out, and gives no answer: {error}".rstrip(".")]
         records += [replace(found, is_added=True)] if found else []
         for note in dict.fromkeys(notes):
             warn(f"{record.where}: {name_text(record.owner)} LUA {kind}: {note}.")
-    return Tailoring(tuple(records), tuple(pools.items()))
+    return DynamicAnswers(tuple(records), tuple(pools.items()))
 
 
 def _split(text: str) -> tuple[str, str]:
@@ -117,7 +122,8 @@ class _Reader:
 
     def read(self, value: Value) -> GeoRecords | Pool:
         """Convert *value*, the expression that the script returns, into geo records or a pool.
-        Raises OtherLuaError if it can't be converted, and BadText if its record data is invalid."""
+        Raises UnsupportedLuaError if it can't be converted, and ParseError if its record data is
+        invalid."""
         match value:
             case Call("view", (list(pairs),)):
                 return self._view(pairs)
@@ -135,7 +141,7 @@ class _Reader:
                     return GeoRecords(self.record.owner, others=self._one_of(_strings(values)))
                 return self._pool([_strings(values)], _SELECTORS[function], None)
             case Call(function, _):
-                raise OtherLuaError(f"this call of {function} has no counterpart")
+                raise UnsupportedLuaError(f"this call of {function} has no counterpart")
         return self._plain(_strings(value))
 
     def join(self, pool: Pool, pools: dict[WireName, Pool], node: Node) -> GeoRecords | None:
@@ -145,9 +151,9 @@ class _Reader:
         other = pools.get(self.record.owner)
         try:
             if self.rrtype in node:
-                raise OtherLuaError("the name also has static records of this type")
+                raise UnsupportedLuaError("the name also has static records of this type")
             if other is not None and _kind_of(other) != _kind_of(pool):
-                raise OtherLuaError(
+                raise UnsupportedLuaError(
                     "the name already has a pool with a different check or selector"
                 )
             if other is not None:
@@ -155,7 +161,7 @@ class _Reader:
                 pools[self.record.owner] = validate_pool(Pool(members, pool.check, ttl_s))
             else:
                 pools[self.record.owner] = validate_pool(pool)
-        except (OtherLuaError, InputError) as error:
+        except (UnsupportedLuaError, InputError) as error:
             why = str(error).rstrip(".")
             self.notes[:] = [
                 f"its addresses are answered unchecked, since it can't be a pool: {why}"
@@ -188,7 +194,7 @@ class _Reader:
         sets, nodes = [], []
         for pair in pairs:
             if not isinstance(pair, list) or len(pair) != 2:
-                raise OtherLuaError("view takes pairs of networks and values")
+                raise UnsupportedLuaError("view takes pairs of networks and values")
             sets.append(_addresses(_strings(pair[0])))
             nodes.append(self._one_of(_strings(pair[1])))
         cases = list(zip(first_matches(sets), nodes, strict=True))
@@ -203,7 +209,7 @@ class _Reader:
                 case [float(weight), str(value)]:
                     weights[value] = weights.get(value, 0) + weight
                 case _:
-                    raise OtherLuaError("it takes pairs of a weight and a value")
+                    raise UnsupportedLuaError("it takes pairs of a weight and a value")
         if self.rrtype not in (A, AAAA):
             values = sorted(weights, key=weights.__getitem__, reverse=True)
             return GeoRecords(self.record.owner, others=self._one_of(values))
@@ -215,7 +221,7 @@ class _Reader:
         self, check: PoolCheck, members: list[Value], options: Mapping[str, Value]
     ) -> Pool:
         if self.rrtype not in (A, AAAA):
-            raise OtherLuaError("only addresses can be checked")
+            raise UnsupportedLuaError("only addresses can be checked")
         selector = "random"
         for name, value in options.items():
             match name, value:
@@ -264,25 +270,25 @@ def _options(given: Sequence[Value]) -> Mapping[str, Value]:
             return {}
         case [dict(options)]:
             return options
-    raise OtherLuaError("its options are not a table")
+    raise UnsupportedLuaError("its options are not a table")
 
 
 def _strings(value: Value) -> list[str]:
     values = value if isinstance(value, list) else [value]
     found = [each for each in values if isinstance(each, str)]
     if len(found) < len(values):
-        raise OtherLuaError("it computes values, and only literal strings can be imported")
+        raise UnsupportedLuaError("it computes values, and only literal strings can be imported")
     return found
 
 
 def _number(value: Value) -> int:
     if isinstance(value, float) or (isinstance(value, str) and re.fullmatch("[0-9]{1,9}", value)):
         return int(value)
-    raise OtherLuaError("an option is not a number")
+    raise UnsupportedLuaError("an option is not a number")
 
 
 def _addresses(networks: Sequence[str]) -> Addresses:
     try:
         return Addresses.of(*networks)
     except ValueError as error:
-        raise OtherLuaError(str(error)) from None
+        raise UnsupportedLuaError(str(error)) from None

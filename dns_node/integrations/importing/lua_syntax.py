@@ -20,7 +20,7 @@ _DEPTH_MAX: Final = 16
 _INCLUDES_MAX: Final = 16
 
 
-class OtherLuaError(ValueError):
+class UnsupportedLuaError(ValueError):
     """The script can't be converted; the message says why."""
 
 
@@ -38,11 +38,11 @@ Value = str | float | bool | Call | list["Value"] | dict[str, "Value"]
 def parse_script(script: str, include: Callable[[str], str]) -> Value:
     """Return the value or unevaluated call that *script* returns. A script that does not begin with
     a semicolon is a single expression. *include* returns the script with a given name. Raises
-    OtherLuaError."""
+    UnsupportedLuaError."""
     script = script.strip()
     found = _Parser(include).statements(script if script.startswith(";") else f"return {script}")
     if found is None:
-        raise OtherLuaError("it returns nothing")
+        raise UnsupportedLuaError("it returns nothing")
     return found
 
 
@@ -75,7 +75,7 @@ class _Parser:
                     self._includes_left -= 1
                     self._push(self._include(name))
                 case _:
-                    raise OtherLuaError("its include can't be followed")
+                    raise UnsupportedLuaError("its include can't be followed")
         return None
 
     def _push(self, script: str) -> None:
@@ -91,10 +91,10 @@ class _Parser:
         tokens = self._tokens
         return len(tokens) > 1 and tokens[1] == "=" and _NAME.fullmatch(tokens[0]) is not None
 
-    def _unexpected(self) -> OtherLuaError:
+    def _unexpected(self) -> UnsupportedLuaError:
         if not self._tokens:
-            return OtherLuaError("it ends too early")
-        return OtherLuaError(f"{self._tokens[0][:40]} has no counterpart")
+            return UnsupportedLuaError("it ends too early")
+        return UnsupportedLuaError(f"{self._tokens[0][:40]} has no counterpart")
 
     def _value(self, depth: int) -> Value:
         if not self._tokens or depth > _DEPTH_MAX:
@@ -124,7 +124,7 @@ class _Parser:
             if not (self._skip(",") or self._skip(";") or self._tokens and self._tokens[0] == end):
                 raise self._unexpected()
         if items and named:
-            raise OtherLuaError("a table has items with and without names")
+            raise UnsupportedLuaError("a table has items with and without names")
         return named or items
 
     def _key(self, depth: int) -> str | None:

@@ -18,12 +18,12 @@ from dns_node.integrations.importing.clients import (
     first_matches,
 )
 from dns_node.integrations.importing.configuration import (
-    Leave,
+    ProblemReporter,
     read_network,
 )
 from dns_node.integrations.importing.named_access import LOCAL
 from dns_node.integrations.importing.named_syntax import Statement
-from dns_node.wire.key_names import spell_key
+from dns_node.wire.key_names import canonical_key_name
 
 Elements = tuple[Statement, ...]
 Mark = tuple[str, str]
@@ -49,7 +49,7 @@ class MatchLists:
 
     acls: Mapping[str, Elements]
     interfaces: Sequence[str] | None
-    leave: Leave
+    leave: ProblemReporter
     marks: dict[Mark, None] = field(default_factory=dict)
     """The keys, countries and continents seen in the lists so far."""
     _known: dict[tuple[str, Mark], Addresses] = field(default_factory=dict)
@@ -120,7 +120,7 @@ def _without_sign(element: Statement) -> tuple[bool, Statement]:
 
 def _mark_of(element: Statement) -> Mark | None:
     if element.name == "key":
-        return "key", spell_key(element.value)
+        return "key", canonical_key_name(element.value)
     place = _GEOIP.fullmatch(" ".join(element.words))
     return (place[1].lower(), place[2].upper()) if place else None
 

@@ -12,13 +12,13 @@ from dns_node.diagnostics.printable import counted
 from dns_node.integrations.importing.clients import EVERYBODY, NOBODY, Clients
 from dns_node.integrations.importing.configuration import (
     ConfiguredZone,
-    Leave,
     OtherConfiguration,
     OtherServer,
+    ProblemReporter,
     ReadFiles,
-    leave_in,
     read_apex,
     read_server,
+    report_into,
     signing_problem,
     view_name,
     zone_problem,
@@ -106,9 +106,9 @@ class _NamedConf:
     left: list[Problem]
 
     @property
-    def leave(self) -> Leave:
+    def leave(self) -> ProblemReporter:
         """The callback that records what can't be imported."""
-        return leave_in(self.left)
+        return report_into(self.left)
 
     def choose(self, wanted: str | None, lists: MatchLists) -> Statement | None:
         """Return the view called *wanted*; raises InputError if there is none."""

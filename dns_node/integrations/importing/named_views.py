@@ -9,16 +9,16 @@ from dns_node.diagnostics.printable import counted
 from dns_node.integrations.importing.clients import EVERYBODY, NOBODY, Addresses, Clients
 from dns_node.integrations.importing.configuration import (
     ConfiguredZone,
-    Leave,
     OtherConfiguration,
     OtherView,
+    ProblemReporter,
     Version,
 )
 from dns_node.integrations.importing.named_clients import MatchLists
 from dns_node.integrations.importing.named_syntax import Statement
 from dns_node.integrations.importing.versions import join_versions, within
 from dns_node.integrations.importing.view_keys import place_keys
-from dns_node.wire.key_names import spell_key
+from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
@@ -66,12 +66,12 @@ def join_views(
     for view in views:
         _note_missing(view, zones, lists.leave)
     others = _resolving(base, views, settings, lists) if views else ()
-    keys = {spell_key(key.name): key for view in everything for key in view.found.keys}
+    keys = {canonical_key_name(key.name): key for view in everything for key in view.found.keys}
     return OtherConfiguration(zones, tuple(keys.values()), settings, views=tuple(others))
 
 
 def _with_keys(
-    views: Sequence[NamedView], versions: dict[WireName, list[Version]], leave: Leave
+    views: Sequence[NamedView], versions: dict[WireName, list[Version]], leave: ProblemReporter
 ) -> tuple[list[NamedView], dict[WireName, list[Version]]]:
     """Assign each TSIG key to at most one view. Return *views* with their keys, and *versions* with
     the grants that remain valid. Views left without clients are dropped."""
@@ -138,7 +138,7 @@ def _find_among(
     return allowed
 
 
-def _note_missing(view: NamedView, zones: Sequence[ConfiguredZone], leave: Leave) -> None:
+def _note_missing(view: NamedView, zones: Sequence[ConfiguredZone], leave: ProblemReporter) -> None:
     own = {zone.apex for zone in view.found.zones}
     if missing := [zone for zone in zones if not zone.is_private and zone.apex not in own]:
         some = f"{counted(len(missing), 'public zone')}, such as {name_text(missing[0].apex)}"
@@ -183,7 +183,7 @@ def _resolved_for(view: NamedView, lists: MatchLists) -> Addresses:
 
 
 def _own_resolving(
-    view: NamedView, own: Mapping[str, Any], general: Mapping[str, Any], leave: Leave
+    view: NamedView, own: Mapping[str, Any], general: Mapping[str, Any], leave: ProblemReporter
 ) -> dict[str, Any]:
     for key in ("fallback", "validation", "negative_trust_anchors"):
         if own.get(key) != general.get(key) and (key != "fallback" or "upstreams" in own):
@@ -194,7 +194,7 @@ def _own_resolving(
     return {key: own.get(key, []) for key in keys if own.get(key) != general.get(key)}
 
 
-def _block_lists(view: NamedView, base: NamedView, leave: Leave) -> dict[str, Any]:
+def _block_lists(view: NamedView, base: NamedView, leave: ProblemReporter) -> dict[str, Any]:
     """Return the `block_lists` setting for the response policy zones of *view*, or {} if it needs
     none."""
     stated = view.options.get("response-policy")

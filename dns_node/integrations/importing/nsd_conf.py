@@ -15,11 +15,11 @@ from dns_node.integrations.importing.configuration import (
     OtherServer,
     ReadFiles,
     Version,
-    leave_in,
     listen_addresses,
     read_apex,
     read_network,
     read_place,
+    report_into,
     zone_problem,
 )
 from dns_node.integrations.importing.keyed_lines import Block, read_blocks
@@ -96,7 +96,7 @@ def _read_zone(
         tuple(_servers(parts.lines.get("notify", ()))),
     )  # fmt: skip
     among = _find_clients(parts, apex, left)
-    return join_versions([Version("", found, among)], leave_in(left))
+    return join_versions([Version("", found, among)], report_into(left))
 
 
 def _find_clients(zone: Block, apex: WireName, left: list[Problem]) -> Addresses | None:

@@ -13,7 +13,7 @@ from dns_node.integrations.importing.configuration import (
 )
 from dns_node.integrations.importing.lua_records import without_lua
 from dns_node.integrations.importing.source import Source
-from dns_node.transfers.catalog import BrokenCatalog, read_members
+from dns_node.transfers.catalog import CatalogError, read_members
 from dns_node.transfers.client import Primary, TransferError, transfer
 from dns_node.transfers.parts import BadTransfer
 from dns_node.transfers.zone_copy import build_zone
@@ -46,7 +46,7 @@ def find_members(catalog: WireName, nodes: Mapping[WireName, Node]) -> list[Wire
     not a valid catalog."""
     try:
         return sorted(read_members(catalog, nodes.items()))
-    except BrokenCatalog as error:
+    except CatalogError as error:
         what = f"it is not a catalog zone: {error}."
         raise InputError([Problem(name_text(catalog), what)]) from None
 

@@ -15,7 +15,7 @@ from dns_node.integrations.importing.configuration import (
     ConfiguredZone,
     OtherView,
     Version,
-    leave_in,
+    report_into,
     view_name,
 )
 from dns_node.integrations.importing.versions import join_versions, within
@@ -59,14 +59,14 @@ def join_variants(
             others = versions.setdefault(apex, [])
             if not others or others[0] != Version("", zone):
                 others.append(Version(name, within(zone, views[-1].clients)))
-    homes, versions = place_keys(versions, {}, "", leave_in(left))
+    homes, versions = place_keys(versions, {}, "", report_into(left))
     for at, each in enumerate(views):
         keys = tuple(key for key, home in homes.items() if home == each.name)
         views[at] = replace(each, clients=replace(each.clients, keys=keys))
     used = {version.zone.where for each in versions.values() for version in each}
     unused = sorted(variants.keys() - used)
     left += (Problem(name, "no network leads to this variant; it is left out.") for name in unused)
-    zones = tuple(join_versions(each, leave_in(left)) for each in versions.values())
+    zones = tuple(join_versions(each, report_into(left)) for each in versions.values())
     return zones, tuple(views)
 
 

@@ -17,7 +17,7 @@ from dns_node.store.private_files import new_file
 FILE: Final = "imported-views.json"
 
 
-class Told(msgspec.Struct, frozen=True):
+class StoredClients(msgspec.Struct, frozen=True):
     """The serializable form of the set of clients that some geo records apply to."""
 
     networks: tuple[str, ...]
@@ -25,7 +25,7 @@ class Told(msgspec.Struct, frozen=True):
     continents: tuple[str, ...]
 
     @classmethod
-    def of(cls, clients: Clients) -> "Told":
+    def of(cls, clients: Clients) -> "StoredClients":
         """Return the serializable form of *clients*."""
         return cls(tuple(clients.addresses.networks()), clients.countries, clients.continents)
 
@@ -41,7 +41,7 @@ class RememberedZone(msgspec.Struct, omit_defaults=True):
     private zone, and is None for a public one."""
 
     source: str
-    splits: tuple[Told, ...] = ()
+    splits: tuple[StoredClients, ...] = ()
     views: dict[str, dict[str, str]] = {}
     pools: dict[str, str] = {}
     listed: tuple[str, ...] | None = None

@@ -18,7 +18,7 @@ from dns_node.integrations.importing.configuration import (
 )
 from dns_node.integrations.importing.loading import RunningNode
 from dns_node.transfers.tsig_key import TsigKeyText
-from dns_node.wire.key_names import is_key_text, spell_key
+from dns_node.wire.key_names import canonical_key_name, is_key_text
 from dns_node.wire.names import name_text
 
 SETTING: Final = "transfers.rules"
@@ -46,7 +46,7 @@ def rules_by_key(
     found: dict[str, list[str]] = {}
     for grant, apexes in names.items():
         is_general = are_all and len(apexes) == len(zones) > 1
-        found.setdefault(spell_key(grant.key), []).extend(
+        found.setdefault(canonical_key_name(grant.key), []).extend(
             _rule(grant, part) for part in ([[]] if is_general else _parts(apexes))
         )
     return {key: tuple(rules) for key, rules in found.items()}
@@ -80,13 +80,13 @@ def notify_entries(zones: Iterable[ConfiguredZone]) -> list[str]:
             found.setdefault(server, []).append(name_text(zone.apex)[:-1] or ".")
     entries = []
     for server, names in found.items():
-        text = server.with_port + (f" key {spell_key(server.key)}" if server.key else "")
+        text = server.with_port + (f" key {canonical_key_name(server.key)}" if server.key else "")
         is_general = len(names) == len(zones)
         entries += [text] if is_general else [f"{text} on {name}" for name in names]
     return entries
 
 
-def take_rights(
+def import_rights(
     node: RunningNode,
     found: OtherConfiguration,
     zones: Sequence[ConfiguredZone],
@@ -118,7 +118,7 @@ def take_rights(
     for name in of_views if lacks_views else ():
         if rules.pop(name, None):
             yield f"Key {name} not taken over: without its view, it would reach the public zones."
-    keys = {spell_key(key.name): key for key in found.keys}
+    keys = {canonical_key_name(key.name): key for key in found.keys}
     for name, wanted in rules.items():
         before = known.get(name, ())
         if new := _new_rules(wanted, before):
@@ -130,7 +130,7 @@ def _is_plain(zone: ConfiguredZone, grant: Grant) -> bool:
     """Return whether *grant* and the name of *zone* are safe to put into a rule: they contain no
     separators or shell characters."""
     words = name_text(zone.apex), *grant.names, *grant.types, *grant.networks
-    is_key_plain = not grant.key or is_key_text(spell_key(grant.key))
+    is_key_plain = not grant.key or is_key_text(canonical_key_name(grant.key))
     return is_key_plain and not any(map(_UNSAFE.search, words))
 
 

@@ -15,7 +15,7 @@ from dns_node.integrations.importing.configuration import (
     read_server,
     zone_problem,
 )
-from dns_node.integrations.importing.keyed_values import Rows, place, put, take_settings
+from dns_node.integrations.importing.keyed_values import Rows, convert_settings, place, put
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import name_text
 
@@ -61,7 +61,7 @@ def read_scloud_dns(document: Mapping[str, Any], where: str) -> OtherConfigurati
     """Convert the parsed scloud-dns configuration *document*, which was read from the file *where*.
     Raises InputError."""
     plain = {name: part for name, part in document.items() if name not in _LISTS}
-    settings, left = take_settings(plain, _ROWS, where)
+    settings, left = convert_settings(plain, _ROWS, where)
     try:
         return _Reader(document, where, settings, left).read()
     except (AttributeError, KeyError, TypeError) as error:

@@ -12,7 +12,7 @@ from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.master_file import read_master_file
 from dns_node.integrations.importing.configuration import ConfiguredZone, OtherServer
 from dns_node.transfers.catalog import member_owner
-from dns_node.wire.key_names import spell_key
+from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import name_text, parse_name
 
 ENTRIES_MAX: Final = 50
@@ -51,7 +51,7 @@ def _entry(name: str, primaries: Sequence[OtherServer]) -> dict[str, Any]:
     return {
         "zone": name,
         "primaries": [server.with_port for server in primaries],
-        "key": spell_key(primaries[0].key) or None,
+        "key": canonical_key_name(primaries[0].key) or None,
     }
 
 

@@ -15,7 +15,7 @@ from dns_node.config.option_parser import new_parser
 from dns_node.config.secret_input import STANDARD_INPUT
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import say
-from dns_node.diagnostics.utf8 import decode_saved
+from dns_node.diagnostics.utf8 import decode_text_file
 from dns_node.dns.dnssec.signing import ALGORITHMS
 from dns_node.integrations.importing.key_files import FoundKey, parse_key_files
 from dns_node.interfaces.console.ctl import run_ctl
@@ -81,7 +81,7 @@ def _read(path: str) -> list[FoundKey]:
         if path == STANDARD_INPUT:
             return parse_key_files(sys.stdin.read())
         with open(path, "rb") as file:
-            return parse_key_files(decode_saved(file.read()))
+            return parse_key_files(decode_text_file(file.read()))
     except OSError as error:
         what = f"cannot be read: {(error.strerror or str(error)).lower()}."
         raise InputError([Problem(path, what)]) from None

@@ -42,7 +42,9 @@ class Overlays:
         if self.pools:
             yield f"{counted(self.pools, 'pool')} made, changed or removed."
 
-    def take_views(self, plan: ZonePlan, last: RememberedZone, differing: Collection[str]) -> None:
+    def import_views(
+        self, plan: ZonePlan, last: RememberedZone, differing: Collection[str]
+    ) -> None:
         """Store the changes to a zone's view overlays since the *last* import. For the views in
         *differing*, overlay records that are not in *plan* are removed too, even if they were added
         in the cluster."""
@@ -85,7 +87,7 @@ class Overlays:
                 digests.pop(name, None)
             digests |= {name: fresh[name] for name in some if name in fresh}
 
-    def take_pools(self, plan: ZonePlan, last: RememberedZone) -> None:
+    def import_pools(self, plan: ZonePlan, last: RememberedZone) -> None:
         """Store the pools of a zone that have changed since the *last* import."""
         zone = name_text(plan.base.origin)
         wanted = {name_text(owner): pool for owner, pool in plan.pools.items()}

@@ -4,11 +4,16 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from dns_node.integrations.importing.clients import EVERYBODY, Addresses, Clients
-from dns_node.integrations.importing.configuration import ConfiguredZone, Grant, Leave, Version
-from dns_node.wire.key_names import spell_key
+from dns_node.integrations.importing.configuration import (
+    ConfiguredZone,
+    Grant,
+    ProblemReporter,
+    Version,
+)
+from dns_node.wire.key_names import canonical_key_name
 
 
-def join_versions(versions: Sequence[Version], leave: Leave) -> ConfiguredZone:
+def join_versions(versions: Sequence[Version], leave: ProblemReporter) -> ConfiguredZone:
     """Return one zone with all *versions* and the union of their grants. The zone is private unless
     the first version applies to all clients in no view. *leave* records problems."""
     first = versions[0]
@@ -36,7 +41,7 @@ def within(zone: ConfiguredZone, clients: Clients) -> ConfiguredZone:
 
 def _narrowed(grant: Grant, clients: Clients) -> Iterator[Grant]:
     stated = Addresses.of(*grant.networks) if grant.networks else EVERYBODY
-    if stated <= clients.addresses or spell_key(grant.key) in clients.keys:
+    if stated <= clients.addresses or canonical_key_name(grant.key) in clients.keys:
         yield grant
         return
     if inside := stated & clients.addresses:

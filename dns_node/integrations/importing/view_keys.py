@@ -8,8 +8,8 @@ base zone.
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from dns_node.integrations.importing.configuration import Grant, Leave, Version
-from dns_node.wire.key_names import spell_key
+from dns_node.integrations.importing.configuration import Grant, ProblemReporter, Version
+from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.rrset import WireName
 
 Versions = Mapping[WireName, Sequence[Version]]
@@ -28,7 +28,7 @@ class _Right:
 
 
 def place_keys(
-    versions: Versions, listed: Mapping[str, str], public: str, leave: Leave
+    versions: Versions, listed: Mapping[str, str], public: str, leave: ProblemReporter
 ) -> tuple[dict[str, str], dict[WireName, list[Version]]]:
     """Assign TSIG keys to views. Return the view of each key that needs one, and the zone variants
     *versions* without the grants that would apply to a different view than in BIND.
@@ -52,7 +52,7 @@ def place_keys(
 
     def without_lost(apex: WireName, version: Version) -> Version:
         def is_kept(grant: Grant) -> bool:
-            return (spell_key(grant.key), apex, version.view, grant.verb) not in lost
+            return (canonical_key_name(grant.key), apex, version.view, grant.verb) not in lost
 
         grants = tuple(filter(is_kept, version.zone.grants))
         return replace(version, zone=replace(version.zone, grants=grants))
@@ -70,7 +70,7 @@ def _find_rights(versions: Versions) -> dict[str, list[_Right]]:
             for grant in version.zone.grants:
                 if grant.key and grant.verb in ("update", "transfer"):
                     right = _Right(apex, version.view, grant.verb, is_apart, version.zone.where)
-                    found.setdefault(spell_key(grant.key), []).append(right)
+                    found.setdefault(canonical_key_name(grant.key), []).append(right)
     return found
 
 
@@ -123,7 +123,7 @@ def _note_losses(
     rights: Sequence[_Right],
     kept: Sequence[_Right],
     home: str,
-    leave: Leave,
+    leave: ProblemReporter,
     *,
     is_listed: bool,
 ) -> None:

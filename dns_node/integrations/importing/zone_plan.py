@@ -13,7 +13,7 @@ from dns_node.dns.zone.signed import is_signed
 from dns_node.features.views.contents import compare_view
 from dns_node.integrations.importing.clients import Clients
 from dns_node.integrations.importing.configuration import ConfiguredZone
-from dns_node.integrations.importing.geo_records import Tailoring
+from dns_node.integrations.importing.geo_records import DynamicAnswers
 from dns_node.integrations.importing.groups import Group, Split
 from dns_node.integrations.importing.lua_records import read_lua_records
 from dns_node.wire.names import name_text
@@ -34,7 +34,7 @@ class ReadZone:
     and its geo records and pools."""
 
     zone: ConfiguredZone
-    files: Mapping[str, tuple[ZoneContents, Tailoring]]
+    files: Mapping[str, tuple[ZoneContents, DynamicAnswers]]
 
     @property
     def is_plain(self) -> bool:
@@ -119,7 +119,9 @@ def plan_zone(read: ReadZone, groups: Sequence[Group]) -> ZonePlan:
     return ZonePlan(contents, differences, pools, notes)
 
 
-def _apply_geo_records(contents: ZoneContents, tailoring: Tailoring, group: Group | None) -> Nodes:
+def _apply_geo_records(
+    contents: ZoneContents, tailoring: DynamicAnswers, group: Group | None
+) -> Nodes:
     """Return the zone's records with the geo records for the view *group* applied (None: clients in
     no view), and with the addresses that pools serve while all members are up."""
     if not tailoring:

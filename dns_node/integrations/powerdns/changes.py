@@ -23,7 +23,7 @@ from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
 from dns_node.service.changes.request import Edits, Options
 from dns_node.service.changes.resources import Resource
 from dns_node.store.reader import LmdbReader
-from dns_node.wire.names import BadText, name_text
+from dns_node.wire.names import ParseError, name_text
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import AAAA, ALIAS, CNAME, DNAME, DS, SOA, A
@@ -99,7 +99,7 @@ def write_note(
     type) for the message."""
     try:
         yield from write(snapshot, key, note)
-    except BadText as error:
+    except ParseError as error:
         what = f"RRset {name_text(subject[0])} IN {type_text(subject[1])}: {error}"
         raise ActionError.of(Code.INVALID, what) from None
 

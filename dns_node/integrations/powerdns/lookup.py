@@ -22,7 +22,7 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.changes.zone_signing import is_ours
 from dns_node.store.reader import LmdbReader
-from dns_node.wire.names import BadText, name_text, parse_name
+from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import AAAA, ALIAS, A
 
@@ -56,7 +56,7 @@ def parse_variant(text: str) -> tuple[WireName, str]:
     name, view_name = split_variant(text)
     try:
         return parse_name(name), view_name
-    except BadText as error:
+    except ParseError as error:
         raise ActionError.of(
             Code.INVALID, f"Unable to parse DNS Name '{text[:300]}': {error}"
         ) from None
@@ -137,7 +137,7 @@ def _parse_exactly(text: str) -> WireName | None:
     """Return the name whose canonical text is exactly *text*, or None."""
     try:
         name = parse_name(text)
-    except BadText:
+    except ParseError:
         return None
     return name if name_text(name) == text else None
 

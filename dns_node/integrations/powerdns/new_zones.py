@@ -15,7 +15,7 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import ProblemItem
 from dns_node.service.changes.rights import PROBLEMS_MAX
 from dns_node.service.slices import Slices
-from dns_node.wire.names import BadText, name_text
+from dns_node.wire.names import ParseError, name_text
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import NS, SOA
@@ -43,7 +43,7 @@ class ZoneBody:
             self.apex = parse_canonical(name)
             text_in(body, "kind")
             self._servers = tuple(map(_server, self._list("nameservers")))
-        except BadText as error:
+        except ParseError as error:
             raise ActionError.of(Code.INVALID, str(error)) from None
         self.rrsets = self._list("rrsets")
         if self.members.get("zone"):
@@ -78,7 +78,7 @@ class ZoneBody:
 
 def _server(given: Any) -> str:
     if not isinstance(given, str) or not given.endswith("."):
-        raise BadText(f"Nameserver is not canonical: '{str(given)[:300]}'")
+        raise ParseError(f"Nameserver is not canonical: '{str(given)[:300]}'")
     parse_canonical(given)
     return given
 

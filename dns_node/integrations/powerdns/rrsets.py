@@ -16,7 +16,7 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import RECORDS_MAX, ProblemItem
 from dns_node.service.changes.rights import PROBLEMS_MAX
 from dns_node.service.slices import Slices
-from dns_node.wire.names import BadText, is_subdomain, parse_name, spell_name
+from dns_node.wire.names import ParseError, is_subdomain, parse_name, spell_name
 from dns_node.wire.plain_record import ADDRESSES
 from dns_node.wire.rdata import (
     is_meta_type,
@@ -61,29 +61,29 @@ class RRsetEdit:
 
 
 def member(of: Any, name: str, kind: type[T] | tuple[type, ...], what: str) -> T:
-    """Return the member *name* of the JSON object *of*. Raises BadText if it is missing or not of
-    type *kind*, which *what* names in the message."""
+    """Return the member *name* of the JSON object *of*. Raises ParseError if it is missing or not
+    of type *kind*, which *what* names in the message."""
     found = of.get(name) if isinstance(of, dict) else None
     if not isinstance(found, kind):
-        raise BadText(f"Key '{name}' not present or not {what}")
+        raise ParseError(f"Key '{name}' not present or not {what}")
     return cast(T, found)
 
 
 def text_in(of: Any, name: str) -> str:
-    """Return the member *name* of the JSON object *of*. Raises BadText if it is missing or not a
+    """Return the member *name* of the JSON object *of*. Raises ParseError if it is missing or not a
     string."""
     return member(of, name, str, "a String")
 
 
 def parse_canonical(text: str) -> WireName:
-    """Parse the absolute domain name *text*. Raises BadText if it is invalid or lacks the final
+    """Parse the absolute domain name *text*. Raises ParseError if it is invalid or lacks the final
     dot."""
     if not text.endswith("."):
-        raise BadText(f"DNS Name '{text[:300]}' is not canonical")
+        raise ParseError(f"DNS Name '{text[:300]}' is not canonical")
     try:
         return parse_name(text)
-    except BadText as error:
-        raise BadText(f"Unable to parse DNS Name '{text[:300]}': {error}") from None
+    except ParseError as error:
+        raise ParseError(f"Unable to parse DNS Name '{text[:300]}': {error}") from None
 
 
 async def read_rrsets(
@@ -103,10 +103,10 @@ async def read_rrsets(
             key = edit.owner, edit.rrtype, edit.change
             if key in known:
                 why = f"Duplicate {reader.where}"
-                raise BadText(why if is_new else f"{why} with changetype: {edit.change}")
+                raise ParseError(why if is_new else f"{why} with changetype: {edit.change}")
             known.add(key)
             found.append(edit)
-        except BadText as error:
+        except ParseError as error:
             reader.problems.append(str(error))
         problems += reader.problems
         if len(problems) >= PROBLEMS_MAX:
@@ -119,7 +119,7 @@ async def read_rrsets(
 def _change_type(rrset: Any) -> ChangeType:
     given = text_in(rrset, "changetype").upper()
     if given not in CHANGE_TYPES:
-        raise BadText("Changetype not understood")
+        raise ParseError("Changetype not understood")
     return cast(ChangeType, given)
 
 
@@ -132,23 +132,23 @@ class _Reader:
         self.where = "RRset"
 
     def edit(self, change: ChangeType) -> RRsetEdit:
-        """Return the parsed edit. Raises BadText if the RRset as a whole is invalid."""
+        """Return the parsed edit. Raises ParseError if the RRset as a whole is invalid."""
         name, kind = text_in(self._rrset, "name"), text_in(self._rrset, "type").upper()
         owner = parse_canonical(name)
         self.where = f"RRset {name[:300]} IN {kind[:40]}"
         try:
             rrtype = parse_type(kind)
-        except BadText:
-            raise BadText(f"{self.where}: unknown type given") from None
+        except ParseError:
+            raise ParseError(f"{self.where}: unknown type given") from None
         if is_meta_type(rrtype):
-            raise BadText(f"{self.where}: no zone can hold this type")
+            raise ParseError(f"{self.where}: no zone can hold this type")
         if not is_subdomain(owner, self._apex):
-            raise BadText(f"{self.where}: Name is out of zone")
+            raise ParseError(f"{self.where}: Name is out of zone")
         if change == "DELETE":
             return RRsetEdit(owner, rrtype, change)
         records, comments = self._list("records"), self._list("comments")
         if records is None and comments is None:
-            raise BadText(f"No change for {self.where}")
+            raise ParseError(f"No change for {self.where}")
         read_comments = None if comments is None else tuple(self._comments(comments))
         if records is None:
             return RRsetEdit(owner, rrtype, change, comments=read_comments)
@@ -166,14 +166,14 @@ class _Reader:
         if isinstance(found, str) and found.isascii() and found.isdigit() and len(found) < 11:
             found = int(found)
         if not isinstance(found, int) or isinstance(found, bool):
-            raise BadText("Key 'ttl' not an Integer or not present")
+            raise ParseError("Key 'ttl' not an Integer or not present")
         if not 0 <= found <= TTL_S_MAX:
-            raise BadText(f"{self.where}: a TTL is a number from 0 to {TTL_S_MAX}")
+            raise ParseError(f"{self.where}: a TTL is a number from 0 to {TTL_S_MAX}")
         return found
 
     def _with_records(self, edit: RRsetEdit, name: str, kind: str, records: list[Any]) -> RRsetEdit:
         if len(records) > RECORDS_MAX:
-            raise BadText(f"{self.where}: there are more than {RECORDS_MAX} records")
+            raise ParseError(f"{self.where}: there are more than {RECORDS_MAX} records")
         rdatas: dict[bytes, bytes] = {}
         disabled, given = [], []
         for record in records:
@@ -205,13 +205,13 @@ class _Reader:
     def _read(self, read: Callable[[], T], where: str = "") -> T | None:
         try:
             return read()
-        except BadText as error:
+        except ParseError as error:
             self.problems.append(f"{where}: {error}" if where else str(error))
             return None
 
     def _comments(self, comments: list[Any]) -> Iterator[Comment]:
         if len(comments) > COMMENTS_MAX:
-            raise BadText(f"{self.where}: there are more than {COMMENTS_MAX} comments")
+            raise ParseError(f"{self.where}: there are more than {COMMENTS_MAX} comments")
         for comment in comments:
             content, account = text_in(comment, "content"), text_in(comment, "account")
             at_s = comment.get("modified_at")
@@ -220,17 +220,17 @@ class _Reader:
 
 
 def spell_content(rrtype: int, text: str) -> bytes:
-    """Parse the record content *text* to case-preserving rdata. Raises BadText unless it follows
+    """Parse the record content *text* to case-preserving rdata. Raises ParseError unless it follows
     the syntax of PowerDNS: names with their final dots, strings in quotes."""
     if "\n" in text or "\r" in text:
-        raise BadText("record content must not contain line breaks")
+        raise ParseError("record content must not contain line breaks")
     if rrtype in ADDRESSES:
         return parse_rdata(rrtype, text)
     if rrtype in (TXT, SPF):
         if text.lstrip().startswith(('"', "\\#")):
             return parse_rdata(rrtype, text)
-        raise BadText(f"Not in expected format (parsed as '\"{text[:300]}\"')")
+        raise ParseError(f"Not in expected format (parsed as '\"{text[:300]}\"')")
     rdata = spell_master_rdata(rrtype, text)
     if spell_master_rdata(rrtype, text, _ELSEWHERE) != rdata:
-        raise BadText(f"Not in expected format (parsed as '{rdata_text(rrtype, rdata)}')")
+        raise ParseError(f"Not in expected format (parsed as '{rdata_text(rrtype, rdata)}')")
     return rdata

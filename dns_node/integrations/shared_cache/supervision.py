@@ -46,7 +46,7 @@ class SharedCacheSupervisor:
         closed."""
         settings, node = self._api.settings, self._api.launch.node
         section = settings.recursion.shared_cache
-        is_wanted = section.servers and settings.is_resolving and not self._api.find_silence()
+        is_wanted = section.servers and settings.is_resolving and not self._api.quiet_reason()
         wanted = {}
         if is_wanted and not self._member.members.is_removed:
             description = {

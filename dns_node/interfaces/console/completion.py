@@ -7,7 +7,7 @@ from itertools import chain, islice
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.record_line import is_ttl
-from dns_node.features.pools.pool_line import OF_MEMBER, OF_POOL, ORDERS
+from dns_node.features.pools.pool_line import MEMBER_OPTIONS, ORDERS, POOL_OPTIONS
 from dns_node.features.pools.stored import find_pool
 from dns_node.interfaces.console.verb_table import VerbTable
 from dns_node.service.actions.options import VIEW, ZONE
@@ -15,7 +15,7 @@ from dns_node.service.changes.request import FORCE, NAME_ONLY
 from dns_node.service.known_views import find_sections
 from dns_node.service.node import NodeApi
 from dns_node.store.rows import StoreSnapshot
-from dns_node.wire.names import BadText, name_text, parse_name, reverse_name
+from dns_node.wire.names import ParseError, name_text, parse_name, reverse_name
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrtypes import TYPES
 
@@ -115,17 +115,17 @@ def _pool_words(snapshot: StoreSnapshot, words: list[str]) -> Iterator[str]:
     addresses and option keys."""
     if len(words) == 2:
         yield from ORDERS
-    with suppress(BadText):
+    with suppress(ParseError):
         stored = find_pool(snapshot, parse_name(words[1]))
         yield from (each.address for each in (stored.pool.members if stored else ()))
     if len(words) == 2 or words[2].lower() not in ORDERS[1:]:
-        yield from (f"{key}=" for key in (*OF_POOL, *OF_MEMBER))
+        yield from (f"{key}=" for key in (*POOL_OPTIONS, *MEMBER_OPTIONS))
 
 
 def _types_at(snapshot: StoreSnapshot, name: str) -> list[str]:
     try:
         owner = parse_name(reverse_name(name) or name)
-    except BadText:
+    except ParseError:
         return []
     found = snapshot.enclosing_zone(owner)
     node = snapshot.node(found[1].zone_id, owner) if found else None

@@ -16,7 +16,7 @@ from twisted.python.failure import Failure
 
 from dns_node.diagnostics.errors import user_name
 from dns_node.features.accounts.logins import Logins
-from dns_node.features.accounts.verbs import keep_account
+from dns_node.features.accounts.verbs import import_account
 from dns_node.interfaces.console.completion import complete
 from dns_node.interfaces.console.conversation import Conversation
 from dns_node.interfaces.console.json_session import JsonSession
@@ -139,7 +139,7 @@ async def _reply(session: Session, raw: bytes, reporting_progress: ProgressRepor
             name, password = str(request["account"]), str(request["password"])
             rules = tuple(request["rules"])
             talk, logins = session.talk, session.talk.features.get(Logins)
-            return await keep_account(talk.api, logins, talk.actor, name, password, rules)
+            return await import_account(talk.api, logins, talk.actor, name, password, rules)
         line, working_dir = str(request["line"]), str(request.get("cwd", ""))
     except (ValueError, KeyError, TypeError, AttributeError):
         if session.talk.transaction is not None:

@@ -11,7 +11,7 @@ from typing import Any, Final
 import msgspec
 from msgspec import structs
 
-from dns_node.diagnostics.utf8 import describe_octet
+from dns_node.diagnostics.utf8 import describe_invalid_utf8
 from dns_node.service.actions.action import Action
 from dns_node.service.actions.options import ADDING, bad_line, split_options
 from dns_node.service.actions.verb import INTERACTIVE, Invocation, Verb
@@ -164,7 +164,7 @@ class VerbTable:
         verb, rest = self._split_verb(line)
         if verb is None:
             return None
-        if not verb.has_data and (why := describe_octet(line)):
+        if not verb.has_data and (why := describe_invalid_utf8(line)):
             raise bad_line(f"{why}.", "Only TXT data may hold such octets.")
         if rest.strip() == "?":
             return Request(self.verbs["HELP"], Invocation(body=verb.name))

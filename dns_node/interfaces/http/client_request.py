@@ -14,7 +14,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.login_limits import network_of
 from dns_node.features.accounts.session_cookies import KEY_HEADER, has_rewritten_host
 from dns_node.interfaces.http.openapi import UPLOADED
-from dns_node.interfaces.http.shares import Shared
+from dns_node.interfaces.http.shares import SharedLimit
 from dns_node.interfaces.problems import CONTENT_TYPE, problem_document
 from dns_node.service.actions.errors import ActionError
 from dns_node.transports.clients import HttpClient, has_forwarding_fields, is_http_1_0
@@ -50,11 +50,11 @@ def _call_soon(function: Any) -> None:
     reactor.callLater(0, function)
 
 
-REQUESTS: Final = Shared(2000, _call_soon)
+REQUESTS: Final = SharedLimit(2000, _call_soon)
 """Limit on concurrent requests. One HTTP/2 connection can have a hundred of them."""
-BODIES: Final = Shared(512 << 20, _call_soon)
+BODIES: Final = SharedLimit(512 << 20, _call_soon)
 """Limit on the total size of all request bodies. Those above `SPOOLED_OCTETS` are kept on disk."""
-REPLIES: Final = Shared(64 << 20, _call_soon)
+REPLIES: Final = SharedLimit(64 << 20, _call_soon)
 """Limit on the total size of replies held in memory because clients have not read them yet."""
 
 

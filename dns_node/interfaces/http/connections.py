@@ -15,7 +15,7 @@ from zope.interface import implementer
 
 from dns_node.features.accounts.login_limits import network_of
 from dns_node.interfaces.http.client_request import ClientRequest, Head, Service, read_head
-from dns_node.interfaces.http.shares import KNOWN_WEIGHT, UNAUTHENTICATED_WEIGHT, greediest_first
+from dns_node.interfaces.http.shares import KNOWN_WEIGHT, UNAUTHENTICATED_WEIGHT, eviction_order
 from dns_node.transports.clients import LOOPBACK, HttpClient, Place, Proxies, client_of_forwarded
 from dns_node.transports.http.messages import HttpResponse
 from dns_node.transports.http.server import Server, begin_server
@@ -367,7 +367,7 @@ class Connections(Factory):
         """Return the protocol of one connection."""
         if len(self.protocols) >= CONNECTIONS_MAX:
             shares = {connection: connection.share() for connection in self.protocols}
-            for connection in islice(greediest_first(shares), CLOSED_AT_ONCE):
+            for connection in islice(eviction_order(shares), CLOSED_AT_ONCE):
                 del self.protocols[connection]
                 connection.transport.abortConnection()
         made = Connection(self, network_of(getattr(addr, "host", "")))

@@ -11,7 +11,7 @@ from dns_node.service.actions.endpoint import Endpoint
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, Credentials
 from dns_node.service.actions.results import changed
-from dns_node.service.changes.answer import TOLD_ONCE, answer_to
+from dns_node.service.changes.answer import TOKEN_ALREADY_SHOWN, answer_to
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
 
@@ -68,5 +68,5 @@ def repeat_reply(endpoint: Endpoint, outcome: Outcome) -> Changed | None:
     if endpoint.reply is Changed:
         return again
     raise ActionError.of(
-        Code.CONFLICT, f"{TOLD_ONCE}.", "Send the request with another Idempotency-Key."
+        Code.CONFLICT, f"{TOKEN_ALREADY_SHOWN}.", "Send the request with another Idempotency-Key."
     )

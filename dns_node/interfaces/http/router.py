@@ -21,7 +21,7 @@ from dns_node.interfaces.http import jobs, repetition
 from dns_node.interfaces.http.host_name import check_host
 from dns_node.interfaces.http.json_body import parse_body
 from dns_node.interfaces.http.openapi import ONCE, STALE_HEADER, UPLOADED
-from dns_node.interfaces.http.searches import Searches
+from dns_node.interfaces.http.searches import RequestLimiter
 from dns_node.interfaces.problems import CONTENT_TYPE, problem_document
 from dns_node.service.access.local_user import Place
 from dns_node.service.actions.action import Action
@@ -100,7 +100,7 @@ class Router:
         # A fixed part of a path takes precedence over a variable one.
         for endpoint in sorted(endpoints, key=lambda each: each.path.count("{")):
             self._endpoints.setdefault(endpoint.parts[:FIXED_PARTS], []).append(endpoint)
-        self._searches, self._surveys = Searches(), Searches()
+        self._searches, self._surveys = RequestLimiter(), RequestLimiter()
 
     async def answer(self, request: HttpRequest) -> HttpReply:
         """Return the reply; never raises."""

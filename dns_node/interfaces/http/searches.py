@@ -14,7 +14,7 @@ WAITING_MAX: Final = 40
 ACCOUNTS_KEPT: Final = 50
 
 
-class Searches:
+class RequestLimiter:
     """Runs up to `AT_ONCE` expensive requests per account concurrently, and queues the rest."""
 
     def __init__(self) -> None:

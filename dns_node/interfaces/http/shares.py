@@ -13,7 +13,7 @@ UNAUTHENTICATED_WEIGHT: Final = 20
 H = TypeVar("H")
 
 
-def greediest_first(held: Mapping[H, tuple[str, int]]) -> Iterator[H]:
+def eviction_order(held: Mapping[H, tuple[str, int]]) -> Iterator[H]:
     """Yield the holders of a resource in eviction order.
 
     *held* maps each holder to (owner, usage), oldest holder first. Each step selects the owner with
@@ -39,7 +39,7 @@ def greediest_first(held: Mapping[H, tuple[str, int]]) -> Iterator[H]:
 
 
 class Holder(Protocol):
-    """A request that holds part of a `Shared` resource."""
+    """A request that holds part of a `SharedLimit` resource."""
 
     @property
     def owner(self) -> str:
@@ -53,7 +53,7 @@ class Holder(Protocol):
         """Abort the request."""
 
 
-class Shared:
+class SharedLimit:
     """A resource of which all requests together may hold at most *limit*. *call_soon* schedules a
     function for the next reactor iteration."""
 
@@ -88,7 +88,7 @@ class Shared:
             )
             for holder, amount in self._held.items()
         }
-        for holder in greediest_first(held):
+        for holder in eviction_order(held):
             # A single holder over the limit harms nobody else.
             if self.total <= self._limit - self._limit // 16 or len(self._held) == 1:
                 return

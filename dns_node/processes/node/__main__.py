@@ -25,7 +25,7 @@ from dns_node.transports.monotonic_reactor import reactor
 # isort: split
 
 from dns_node import __version__
-from dns_node.cluster.members.any_address import AnyAddress
+from dns_node.cluster.members.any_address import ShufflingResolver
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.replication.executor import ThreadExecutor
 from dns_node.cluster.replication.housekeeping import ReplicaSettings
@@ -106,7 +106,9 @@ class NodeProcess:
             lambda name: ThreadExecutor(name, lambda: set_title(f"dns-{name}")),
             launch.roles,
             str(node.raft_listen),
-            is_cluster_near=lambda: is_any_in_cluster(data_dir for data_dir, _ in places.values()),
+            has_local_cluster=lambda: is_any_in_cluster(
+                data_dir for data_dir, _ in places.values()
+            ),
             snapshot_rate_octets_s=self._snapshot_rate_octets_s,
         )
         self._member.members.turned_away.add_listener(Siblings(self._member, places).ask)
@@ -169,7 +171,7 @@ class NodeProcess:
         signal.signal(signal.SIGHUP, lambda *_: reactor.callFromThread(self._on_hangup))
         reactor.callWhenRunning(lambda: self._watch(ensureDeferred(self._start())))
         gc_pauses.exclude_existing_objects()
-        gc_pauses.collect_seldom()
+        gc_pauses.raise_gc_threshold()
         reactor.run(installSignalHandlers=False)
         return self._exit_status
 
@@ -370,7 +372,7 @@ def main() -> int:
         logs.redirect_twisted()
         _log.debug("dns-node %s, node %s", __version__, launch.node.id)
         sys.setswitchinterval(SWITCH_S)
-        reactor.installNameResolver(AnyAddress(reactor.nameResolver, random.Random()))
+        reactor.installNameResolver(ShufflingResolver(reactor.nameResolver, random.Random()))
         return NodeProcess(start, launch).run()
     except DnsNodeError as error:
         say(error, sys.stderr)

@@ -19,7 +19,7 @@ from dns_node.interfaces.listening import Ports
 from dns_node.service.alarms import alarm_check
 from dns_node.service.features import Features
 from dns_node.service.node import NodeApi
-from dns_node.system.sockets import without_missing
+from dns_node.system.sockets import without_unavailable_ipv6
 from dns_node.transports.clients import Proxies, parse_proxies
 from dns_node.transports.server_certificate import ServerCertificate
 
@@ -94,7 +94,7 @@ class Listeners:
 
     def _ports(self, listener: str, addresses: Sequence[Address]) -> Ports:
         places = tuple((address.host, address.port) for address in addresses)
-        return Ports(self._reactor, listener, without_missing(places), self._inherited)
+        return Ports(self._reactor, listener, without_unavailable_ipv6(places), self._inherited)
 
 
 class Interfaces:

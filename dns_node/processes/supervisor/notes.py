@@ -7,7 +7,7 @@ from dns_node.diagnostics.logs import LEVELS, make_handler
 from dns_node.diagnostics.sd_notify import notify
 
 
-class Notes:
+class SupervisorLog:
     """Writes log lines from the level *threshold* up to standard error, in the configured
     format."""
 

@@ -8,7 +8,7 @@ from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS
 from dns_node.dns.answer.block_layout import HASH_KEY_SIZE_OCTETS, block_size_octets, compose_head
 from dns_node.processes.supervisor.listener_sockets import ListenerSockets
 from dns_node.system.pipe import Pair, make_pair
-from dns_node.system.restart_plan import RestartPlan
+from dns_node.system.restart_plan import RestartBackoff
 from dns_node.system.sockets import WorkerSockets
 
 
@@ -20,7 +20,7 @@ class NodeSlot:
     pair: Pair
     listeners: ListenerSockets
     child: "subprocess.Popen[bytes] | None" = None
-    plan: RestartPlan = field(default_factory=RestartPlan)
+    plan: RestartBackoff = field(default_factory=RestartBackoff)
     due_s: float = 0.0
     starts: int = 0
 
@@ -50,7 +50,7 @@ class WorkerSlot:
     pair: Pair
     counters: int
     child: "subprocess.Popen[bytes] | None" = None
-    plan: RestartPlan = field(default_factory=RestartPlan)
+    plan: RestartBackoff = field(default_factory=RestartBackoff)
     due_s: float = 0.0
     is_resting: bool = False
     is_new: bool = False

@@ -17,7 +17,7 @@ from typing import Any, Final, NoReturn
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.processes.supervisor.listener_sockets import ListenerSockets
-from dns_node.processes.supervisor.notes import Notes
+from dns_node.processes.supervisor.notes import SupervisorLog
 from dns_node.processes.supervisor.readdressing import readdress
 from dns_node.processes.supervisor.slots import WorkerSlot
 from dns_node.system import data_directory, pipe
@@ -27,7 +27,7 @@ from dns_node.system.sockets import (
     WorkerSockets,
     bind_worker,
     resolve_ports,
-    without_missing,
+    without_unavailable_ipv6,
 )
 from dns_node.wire.transport import TRANSPORTS
 
@@ -85,16 +85,16 @@ class Holdings:
     workers: Predecessors = field(default_factory=Predecessors)
 
 
-def begin(launch: SupervisedNode, notes: Notes) -> Holdings:
+def begin(launch: SupervisedNode, notes: SupervisorLog) -> Holdings:
     """Lock the data directory and bind the sockets for a fresh start. Raises InputError if another
     node uses the data directory, or if an address can't be used."""
     lock = data_directory.lock(launch.data_dir)
-    addresses = without_missing(launch.addresses)
+    addresses = without_unavailable_ipv6(launch.addresses)
     if any(host == "::1" for host, _ in set(launch.addresses).difference(addresses)):
         notes.say("warning", "this machine has no IPv6 loopback address, so nothing listens on ::1")
     free = resolve_ports(addresses)
     encrypted = {
-        name: resolve_ports(without_missing(places), TRANSPORTS[name].port_key)
+        name: resolve_ports(without_unavailable_ipv6(places), TRANSPORTS[name].port_key)
         for name, places in launch.encrypted.items()
     }
     # Bind sockets for the maximum number of workers: ports below 1024 can't be bound later.
@@ -103,7 +103,7 @@ def begin(launch: SupervisedNode, notes: Notes) -> Holdings:
 
 
 def take_over(
-    environment: MutableMapping[str, str], launch: SupervisedNode, notes: Notes
+    environment: MutableMapping[str, str], launch: SupervisedNode, notes: SupervisorLog
 ) -> Holdings | None:
     """Return the resources inherited from the previous release, and remove their description from
     *environment*; None on a fresh start. If the configured addresses have changed, switch to them,
@@ -115,9 +115,11 @@ def take_over(
     channels = {pid: socket.socket(fileno=channel) for pid, channel in left["workers"]}
     addresses = tuple((host, port) for host, port in left["addresses"])
     if sockets:
-        encrypted = {name: without_missing(places) for name, places in launch.encrypted.items()}
+        encrypted = {
+            name: without_unavailable_ipv6(places) for name, places in launch.encrypted.items()
+        }
         try:
-            sockets = readdress(sockets, without_missing(launch.addresses), encrypted)
+            sockets = readdress(sockets, without_unavailable_ipv6(launch.addresses), encrypted)
         except InputError as error:
             for problem in error.problems:
                 notes.say("warning", f"{problem.where}: {problem.what}")

@@ -16,7 +16,7 @@ from typing import Any
 
 from dns_node.processes.supervisor import succession
 from dns_node.processes.supervisor.listener_sockets import ListenerSockets
-from dns_node.processes.supervisor.notes import Notes
+from dns_node.processes.supervisor.notes import SupervisorLog
 from dns_node.processes.supervisor.slots import NodeSlot, WorkerSlot, make_block
 from dns_node.processes.supervisor.terminal import Terminal
 from dns_node.processes.supervisor.worker_pool import WorkerPool
@@ -44,7 +44,7 @@ def run(launch: SupervisedNode) -> int:
         privileges.become(user)
     process.check_runnable(launch.node_command[0])
     data_directory.check_writable(launch.data_dir)
-    notes = Notes(sys.stderr, launch.log_format)
+    notes = SupervisorLog(sys.stderr, launch.log_format)
     held = succession.take_over(os.environ, launch, notes) or succession.begin(launch, notes)
     data_directory.note(held.lock, held.addresses if held.sockets else ())
     try:
@@ -64,7 +64,7 @@ class Supervisor:
         self._addresses = held.addresses
         self._lock = held.lock
         self._predecessors = held.workers
-        self._notes = Notes(sys.stderr, launch.log_format, launch.log_level)
+        self._notes = SupervisorLog(sys.stderr, launch.log_format, launch.log_level)
         self._node = NodeSlot(pipe.make_pair(), ListenerSockets(launch.listeners, held.listeners))
         self._block = make_block(len(held.sockets))
         self._workers = WorkerPool(held.sockets, launch.workers, self._notes)
@@ -255,7 +255,7 @@ class Supervisor:
             self._on_node_end(node.child.returncode, now_s)
 
     def _on_worker_end(self, worker: WorkerSlot, returncode: int, now_s: float) -> None:
-        self._tell_node(worker, "ended", process.end_text(returncode))
+        self._tell_node(worker, "ended", process.exit_reason(returncode))
         worker.child = None
         if self._stop_stage:
             return
@@ -264,7 +264,7 @@ class Supervisor:
             return
         delay_s = worker.plan.on_death(now_s)
         worker.due_s = now_s + delay_s
-        what = f"worker {worker.number} ended by {process.end_text(returncode)}; "
+        what = f"worker {worker.number} ended by {process.exit_reason(returncode)}; "
         if worker.plan.is_failing:
             self._workers.rest(worker)
             what += f"restarting it in {delay_s:g} s"
@@ -286,7 +286,7 @@ class Supervisor:
         delay_s = self._node.plan.on_death(now_s)
         self._node.due_s = now_s + delay_s
         when = f"in {delay_s:g} s" if delay_s else "at once"
-        self._notes.say("error", f"the node process ended by {process.end_text(returncode)}; "
+        self._notes.say("error", f"the node process ended by {process.exit_reason(returncode)}; "
                                  f"restarting it {when}; the workers keep answering")  # fmt: skip
 
     # ---- messages and signals

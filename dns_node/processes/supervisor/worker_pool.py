@@ -3,10 +3,10 @@
 from collections.abc import Iterable, Iterator
 
 from dns_node.processes.supervisor import steering
-from dns_node.processes.supervisor.notes import Notes
+from dns_node.processes.supervisor.notes import SupervisorLog
 from dns_node.processes.supervisor.slots import WorkerSlot
 from dns_node.system import pipe
-from dns_node.system.restart_plan import RestartPlan
+from dns_node.system.restart_plan import RestartBackoff
 from dns_node.system.sockets import WorkerSockets
 
 
@@ -18,7 +18,7 @@ class WorkerPool:
     bind ports below 1024.
     """
 
-    def __init__(self, sockets: Iterable[WorkerSockets], running: int, notes: Notes):
+    def __init__(self, sockets: Iterable[WorkerSockets], running: int, notes: SupervisorLog):
         self._slots = [WorkerSlot.make(number, each) for number, each in enumerate(sockets)]
         self._notes = notes
         for slot in self._slots[running:]:
@@ -44,7 +44,7 @@ class WorkerPool:
             is_spare = slot.number >= number
             if is_spare != slot.is_spare:
                 slot.is_spare, slot.is_new, slot.is_resting = is_spare, not is_spare, True
-                slot.plan, slot.due_s = RestartPlan(), 0.0
+                slot.plan, slot.due_s = RestartBackoff(), 0.0
                 ending += [slot] if is_spare and slot.child is not None else []
         # Steer first, so that no new queries reach the workers that are stopping.
         self._steer()

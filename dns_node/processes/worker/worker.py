@@ -44,7 +44,7 @@ from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones
 from dns_node.features.transfers.processes.link import ExchangeLink
 from dns_node.native_module import why_not_built
-from dns_node.resolver.service.deferred_start import DRAIN_S, DeferredResolving
+from dns_node.resolver.service.deferred_start import DRAIN_S, LazyResolver
 from dns_node.store.geo_copy import GeoCopy
 from dns_node.store.reader import LmdbReader
 from dns_node.system.process import allow_descriptors
@@ -122,7 +122,7 @@ class Worker:
         self._geo = GeoCopy(self._data_directory)
         self._awaits_core = False
         self._data_path = self._take_core(core)
-        self._resolving = DeferredResolving(
+        self._resolving = LazyResolver(
             self._answering, UnixClock(reactor), self._data_directory, self._number,
             [(item["address"], item["port"]) for item in start["udp"]],
             lambda: sum(udp.waiting() for udp in self._udp),
@@ -294,7 +294,7 @@ class Worker:
                 reader.reopen()
                 reader.reset()
             if self._resolving.loaded is not None:
-                self._resolving.loaded.look_at_zones()
+                self._resolving.loaded.check_zone_changes()
         except StoreError as error:
             self._report("no store to answer from", error)
 

@@ -17,10 +17,10 @@ from dns_node.resolver.policy.list_rules import (
     keys_for,
     keys_of,
 )
-from dns_node.resolver.policy.name_patterns import BadPattern, NamePatterns
+from dns_node.resolver.policy.name_patterns import NamePatterns, PatternError
 from dns_node.resolver.policy.rpz_rules import RuleKey, Trigger
 from dns_node.resolver.policy.wide_rules import TOO_WIDE, is_pattern_too_wide, is_top_level_domain
-from dns_node.wire.names import BadText, is_subdomain, parse_name
+from dns_node.wire.names import ParseError, is_subdomain, parse_name
 
 _COSMETIC_RULE: Final = re.compile(r"#@?[$%?]{0,2}#|\$@?\$")
 _EXPRESSION: Final = re.compile(r"/(.+)/(?:\$([a-z~][^/]*))?")
@@ -95,7 +95,7 @@ def _keys_of_expression(text: str) -> tuple[RuleKey, ...]:
     try:
         if is_pattern_too_wide(text):
             raise LeftOut(TOO_WIDE)
-    except BadPattern as error:
+    except PatternError as error:
         raise LeftOut(f"the regular expression can't be used: {error}") from None
     return (bytes((Trigger.PATTERN,)) + text.encode(),)
 
@@ -133,7 +133,7 @@ def _allowed(keys: tuple[RuleKey, ...], names: list[str]) -> list[Found]:
     for text in filter(None, names):
         try:
             name = parse_name(text)
-        except BadText:
+        except ParseError:
             continue  # List authors also put comments in this modifier.
         if any(_matches(key, text) for key in keys):
             found.append(Found(keys_for(name, has_below=True), EXEMPT, Rank.UNLESS_BLOCKED))

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from dns_node.resolver.policy.rpz_rules import Action, ActionKind, RuleKey, Trigger, address_key
 from dns_node.resolver.policy.wide_rules import TOO_WIDE, is_too_wide
-from dns_node.wire.names import NAME_OCTETS_MAX, BadText, parse_name
+from dns_node.wire.names import NAME_OCTETS_MAX, ParseError, parse_name
 from dns_node.wire.rrset import WireName
 
 TTL_S: Final = 300
@@ -48,7 +48,7 @@ def keys_of(text: str, *, has_name: bool = True, has_below: bool = False) -> tup
     subdomains if *has_below*. Raises LeftOut if the name is invalid or would block too much."""
     try:
         name = parse_name(text)
-    except BadText as error:
+    except ParseError as error:
         raise LeftOut(str(error)) from None
     if is_too_wide(name):
         raise LeftOut(TOO_WIDE)
@@ -79,7 +79,7 @@ def key_of_address(text: str) -> RuleKey | None:
     return address_key(Trigger.IP, address.max_prefixlen, address.packed)
 
 
-def is_nowhere(text: str) -> bool | None:
+def is_sink_address(text: str) -> bool | None:
     """Return whether *text* is an unspecified or loopback address, which lists use to mark blocked
     names. Return None if *text* is not an address."""
     try:

@@ -26,7 +26,7 @@ _WORD: Final = _DIGITS | frozenset("abcdefghijklmnopqrstuvwxyz_")
 _REPEATS: Final = {"*": (0, None), "+": (1, None), "?": (0, 1)}
 
 
-class BadPattern(ValueError):
+class PatternError(ValueError):
     """The regular expression is invalid or unsupported. The message gives the reason."""
 
 
@@ -77,17 +77,17 @@ class _Parser:
         self._text, self.at, self._depth = text.removeprefix("(?i)"), 0, 0
 
     def read(self) -> _Alternation:
-        """Return the whole expression; raises BadPattern."""
+        """Return the whole expression; raises PatternError."""
         if len(self._text) > OCTETS_MAX:
-            raise BadPattern(f"the pattern is longer than {OCTETS_MAX} characters")
+            raise PatternError(f"the pattern is longer than {OCTETS_MAX} characters")
         found = self._alternation()
         if self.at < len(self._text):
-            raise BadPattern("unmatched closing parenthesis")
+            raise PatternError("unmatched closing parenthesis")
         return found
 
     def _next(self) -> str:
         if self.at >= len(self._text):
-            raise BadPattern("unexpected end of pattern")
+            raise PatternError("unexpected end of pattern")
         self.at += 1
         return self._text[self.at - 1]
 
@@ -123,20 +123,20 @@ class _Parser:
             case "$":
                 return _CharacterClass(frozenset(END))
             case "*" | "+" | "?" | "{":
-                raise BadPattern(f"nothing to repeat before {character}")
+                raise PatternError(f"nothing to repeat before {character}")
         return _CharacterClass(frozenset(character.lower()))
 
     def _group(self) -> _Alternation:
         self._accept("?:")
         if self._accept("?"):
-            raise BadPattern("lookahead, lookbehind and inline flags are not supported")
+            raise PatternError("lookahead, lookbehind and inline flags are not supported")
         self._depth += 1
         if self._depth > DEPTH_MAX:
-            raise BadPattern("groups are nested too deeply")
+            raise PatternError("groups are nested too deeply")
         found = self._alternation()
         self._depth -= 1
         if not self._accept(")"):
-            raise BadPattern("missing closing parenthesis")
+            raise PatternError("missing closing parenthesis")
         return found
 
     def _escaped(self) -> _CharacterClass:
@@ -144,7 +144,7 @@ class _Parser:
         if character in _CLASSES:
             return _CLASSES[character]
         if character.isalnum():
-            raise BadPattern(f"\\{character} is not supported")
+            raise PatternError(f"\\{character} is not supported")
         return _CharacterClass(frozenset(character))
 
     def _class(self) -> _CharacterClass:
@@ -152,13 +152,13 @@ class _Parser:
         while (character := self._next()) != "]":
             one = self._escaped() if character == "\\" else _CharacterClass(frozenset(character))
             if one.is_negated:
-                raise BadPattern("\\D, \\S and \\W are not supported inside a character class")
+                raise PatternError("\\D, \\S and \\W are not supported inside a character class")
             if len(one.members) == 1 and self._begins_range():
                 [first], last = one.members, self._next()
                 if last == "\\":
                     last = self._next()
                 if not first <= last < "\x80":
-                    raise BadPattern(f"bad character range {first}-{last}")
+                    raise PatternError(f"bad character range {first}-{last}")
                 found |= {chr(number).lower() for number in range(ord(first), ord(last) + 1)}
             else:
                 found |= {each.lower() for each in one.members}
@@ -185,7 +185,9 @@ class _Parser:
             or not minimum + maximum
             or max(len(minimum), len(maximum)) > 3
         ):
-            raise BadPattern("bad repeat count: expected {n} or {n,m} with up to three digits each")
+            raise PatternError(
+                "bad repeat count: expected {n} or {n,m} with up to three digits each"
+            )
         self.at += len(numbers) + 1
         if not comma:
             return int(minimum), int(minimum)
@@ -207,9 +209,9 @@ class _Nfa:
 
     def put(self, part: _Part, then: int, until: int) -> int:
         """Compile *part* into NFA states that continue at state *then*, and return the entry state.
-        Raises BadPattern if the NFA grows beyond *until* states."""
+        Raises PatternError if the NFA grows beyond *until* states."""
         if len(self.successors) > until:
-            raise BadPattern("the pattern is too complex")
+            raise PatternError("the pattern is too complex")
         match part:
             case _CharacterClass():
                 return self.add(part, then)
@@ -250,7 +252,7 @@ class _Nfa:
 
 
 class NamePatterns:
-    """A matcher for the regular expressions *texts*. Raises BadPattern if one is invalid or
+    """A matcher for the regular expressions *texts*. Raises PatternError if one is invalid or
     unsupported."""
 
     def __init__(self, texts: Sequence[str]):

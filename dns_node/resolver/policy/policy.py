@@ -131,15 +131,15 @@ class Policy:
     @property
     def depends_on_client(self) -> bool:
         """Whether some answers depend on the client. If so, a cached reply may bypass policy only
-        for clients that match no rule (`names_client`)."""
+        for clients that match no rule (`has_client_rule`)."""
         return self._rpz.depends_on_client
 
-    def names_client(self, address: str) -> bool:
+    def has_client_rule(self, address: str) -> bool:
         """Return whether a client IP rule matches *address*."""
-        return self._rpz.names_client(address)
+        return self._rpz.has_client_rule(address)
 
     @property
-    def allows_shortcut(self) -> bool:
+    def allows_fast_path(self) -> bool:
         """Whether the native core may resolve cache misses without a policy check: there are no
         policy zones, no DNS64 and no rebinding protection.
 

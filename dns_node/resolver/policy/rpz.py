@@ -41,7 +41,7 @@ from dns_node.resolver.policy.rpz_rules import ActionKind, Trigger, redirect, ru
 from dns_node.resolver.question import ExtendedError, Outcome, OwnedRRset, Question, Security
 from dns_node.wire.codes import NOERROR, NXDOMAIN, SERVFAIL
 from dns_node.wire.edns_codes import BLOCKED, FORGED_ANSWER
-from dns_node.wire.names import ROOT, BadName, ancestors, parent
+from dns_node.wire.names import ROOT, NameParseError, ancestors, parent
 from dns_node.wire.netblock import address_octets
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import AAAA, CNAME, NS, A
@@ -80,7 +80,7 @@ class Rpz:
         self.zones = tuple(zones)
         self._find_name_servers, self._breaks_dnssec = find_name_servers, breaks_dnssec
 
-    def names_client(self, address: str) -> bool:
+    def has_client_rule(self, address: str) -> bool:
         """Return whether a client IP rule matches *address*."""
         octets = address_octets(address)
         return any(
@@ -278,7 +278,7 @@ def _apply(
         return Answered(_rewritten(hit, NOERROR, (*prefix, *data)), is_shared, rule, True)
     try:
         target = redirect(alias.rdatas[0], name)
-    except BadName:
+    except NameParseError:
         return Answered(_rewritten(hit, NXDOMAIN, prefix), is_shared, rule, True)
     is_wild = target != alias.rdatas[0]
     rrset = RRset(CNAME, ttl_s, (target,)) if is_wild else alias.with_ttl(ttl_s)

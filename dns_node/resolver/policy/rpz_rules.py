@@ -13,11 +13,11 @@ from typing import Final
 
 import msgspec
 
-from dns_node.resolver.policy.name_patterns import BadPattern, NamePatterns
+from dns_node.resolver.policy.name_patterns import NamePatterns, PatternError
 from dns_node.wire.names import (
     NAME_OCTETS_MAX,
     ROOT,
-    BadText,
+    ParseError,
     from_labels,
     is_subdomain,
     is_wildcard,
@@ -119,7 +119,7 @@ class Action(msgspec.Struct, frozen=True, array_like=True, gc=False):
     rrsets: tuple[RRset, ...] = ()
 
 
-class BadRule(ValueError):
+class RuleError(ValueError):
     """A rule is invalid and can't be applied. The message gives the reason."""
 
 
@@ -156,7 +156,7 @@ def read_rules(
         try:
             if not is_subdomain(owner, apex):
                 name = name_text(owner)
-                raise BadRule(
+                raise RuleError(
                     f"the name is outside the policy zone {name_text(apex)}; in a zone file, write "
                     f"it without the final dot ({name[:-1]})"
                 )
@@ -166,12 +166,12 @@ def read_rules(
             ):  # fast path for block lists
                 yield _QNAME + relative_name, block
                 continue
-            if is_about_pattern(relative_name):
+            if is_pattern_rule(relative_name):
                 yield read_pattern(node)
                 continue
             key = read_trigger(relative_name)
             action = read_action(relative_name, node, apex)
-        except BadRule as error:
+        except RuleError as error:
             left_out.add(name_text(owner), str(error))
             continue
         if action is not None:
@@ -181,25 +181,25 @@ def read_rules(
 
 
 def read_trigger(name: WireName) -> RuleKey:
-    """Return the key for the owner name of a rule, relative to the apex; raises BadRule."""
+    """Return the key for the owner name of a rule, relative to the apex; raises RuleError."""
     if b"rpz-" not in name:
         return _QNAME + name
     parts = labels(name)
     trigger = _BY_LABEL.get(parts[-1])
     if trigger is None:
         if parts[-1].startswith(b"rpz-"):
-            raise BadRule(f"{parts[-1].decode('ascii', 'replace')} is not a trigger")
+            raise RuleError(f"{parts[-1].decode('ascii', 'replace')} is not a trigger")
         return _QNAME + name
     rest = parts[:-1]
     if trigger is Trigger.NSDNAME:
         if not rest:
-            raise BadRule("the name before rpz-nsdname is missing")
+            raise RuleError("the name before rpz-nsdname is missing")
         return bytes((trigger,)) + from_labels(rest)
     network = _network(rest)
     return address_key(trigger, network.prefixlen, network.network_address.packed)
 
 
-def is_about_pattern(name: WireName) -> bool:
+def is_pattern_rule(name: WireName) -> bool:
     """Return whether the owner *name*, relative to the apex, marks a regular expression rule
     (``rpz-pattern``)."""
     return name.endswith(_PATTERN)
@@ -211,24 +211,24 @@ def _nxdomain_action(ttl_s: int) -> Action:
 
 
 def read_pattern(node: Mapping[int, RRset]) -> tuple[RuleKey, Action]:
-    """Parse a regular expression rule from its TXT record. Raises BadRule.
+    """Parse a regular expression rule from its TXT record. Raises RuleError.
 
     ``TXT "EXPRESSION"`` has the action NXDOMAIN. A second string selects another action, as in
     ``TXT "EXPRESSION" "rpz-passthru"``.
     """
     rrset = node.get(TXT)
     if rrset is None or len(rrset.rdatas) != 1:
-        raise BadRule("a pattern rule must have exactly one TXT record")
+        raise RuleError("a pattern rule must have exactly one TXT record")
     text, *target = _strings(rrset.rdatas[0])
     try:
         kind = TARGETS.get(parse_name(target[0].decode()) if target else ROOT)
         if kind is None or len(target) > 1:
-            raise BadRule("the pattern may only be followed by one action, such as rpz-passthru")
+            raise RuleError("the pattern may only be followed by one action, such as rpz-passthru")
         NamePatterns((text.decode(),))
     except UnicodeDecodeError:
-        raise BadRule("the pattern is not UTF-8") from None
-    except (BadPattern, BadText) as error:
-        raise BadRule(str(error)) from None
+        raise RuleError("the pattern is not UTF-8") from None
+    except (PatternError, ParseError) as error:
+        raise RuleError(str(error)) from None
     return bytes((Trigger.PATTERN,)) + text, Action(kind, rrset.ttl_s)
 
 
@@ -246,7 +246,8 @@ def address_key(trigger: Trigger, prefix: int, network: bytes) -> RuleKey:
 
 
 def _network(parts: tuple[bytes, ...]) -> ipaddress.IPv4Network | ipaddress.IPv6Network:
-    """Return the network that ``24.0.2.0.192`` or ``48.zz.1.db8.2001`` encodes; raises BadRule."""
+    """Return the network that ``24.0.2.0.192`` or ``48.zz.1.db8.2001`` encodes; raises
+    RuleError."""
     try:
         words = [part.decode("ascii") for part in reversed(parts)]
         prefix = words.pop()
@@ -264,7 +265,7 @@ def _network(parts: tuple[bytes, ...]) -> ipaddress.IPv4Network | ipaddress.IPv6
             text += ":"
         return ipaddress.IPv6Network(f"{text}/{prefix}")
     except (ValueError, IndexError) as error:
-        raise BadRule(f"not an address prefix: {error}") from None
+        raise RuleError(f"not an address prefix: {error}") from None
 
 
 def read_action(
@@ -272,8 +273,8 @@ def read_action(
 ) -> Action | None:
     """Return the RPZ action that the records in *node* encode, or None if they encode none.
 
-    *relative_name* is the owner name of the rule, relative to *apex*. Raises BadRule if the records
-    are not a valid action.
+    *relative_name* is the owner name of the rule, relative to *apex*. Raises RuleError if the
+    records are not a valid action.
     """
     only = node.get(CNAME) if len(node) == 1 else None
     if only is not None and only.rdatas == (ROOT,):  # fast path for block lists
@@ -285,13 +286,13 @@ def read_action(
     ]
     if not rrsets:
         if NS in node or DNAME in node:
-            raise BadRule("NS and DNAME records are not an action")
+            raise RuleError("NS and DNAME records are not an action")
         return None
     ttl_s = min(rrset.ttl_s for rrset in rrsets)
     if CNAME not in node:
         return Action(ActionKind.DATA, ttl_s, tuple(rrsets))
     if len(rrsets) > 1 or len(rrsets[0].rdatas) > 1:
-        raise BadRule("a CNAME must stand alone")
+        raise RuleError("a CNAME must stand alone")
     target = rrsets[0].rdatas[0]
     kind = TARGETS.get(target)
     if kind is None and target == relative_name:
@@ -300,9 +301,9 @@ def read_action(
         return Action(kind, ttl_s)
     parts = labels(target)
     if parts[-1].startswith(b"rpz-"):
-        raise BadRule(f"the CNAME to {name_text(target)} is not an action")
+        raise RuleError(f"the CNAME to {name_text(target)} is not an action")
     if target.endswith(apex) and target[: -len(apex)] + ROOT in TARGETS and apex != ROOT:
-        raise BadRule(f"the CNAME to {name_text(target)} lacks its final dot")
+        raise RuleError(f"the CNAME to {name_text(target)} lacks its final dot")
     return Action(ActionKind.DATA, ttl_s, tuple(rrsets))
 
 
@@ -366,7 +367,7 @@ def rule_text(apex: WireName, key: RuleKey) -> str:
 
 def redirect(target: WireName, qname: WireName) -> WireName:
     """Return the target of an alias for *qname*: in a target like ``*.garden.``, *qname* replaces
-    the asterisk.  Raises BadName when the result is too long."""
+    the asterisk.  Raises NameParseError when the result is too long."""
     if not is_wildcard(target):
         return target
     return from_labels((*labels(qname), *labels(target)[1:]))

@@ -46,7 +46,7 @@ _U32 = struct.Struct("<I")
 _PAIR = struct.Struct("<II")
 
 
-class BadTable(ValueError):
+class RuleTableError(ValueError):
     """The octets are not a table of rules, or were written by another version."""
 
 
@@ -189,22 +189,24 @@ def _lengths_key(trigger: int, octets: int) -> str:
 
 
 class Table:
-    """Looks up rules in the binary table *octets*. Raises BadTable if the octets are not a valid
-    table."""
+    """Looks up rules in the binary table *octets*. Raises RuleTableError if the octets are not a
+    valid table."""
 
     def __init__(self, octets: Octets):
         start = len(MAGIC)
         if octets[:start] != MAGIC or len(octets) < start + 8:
-            raise BadTable("not a table of rules, or one of another version")
+            raise RuleTableError("not a table of rules, or one of another version")
         (size,) = _U32.unpack(octets[start : start + 4])
         if len(octets) != start + 4 + size:
-            raise BadTable(f"{size} octets were expected, but there are {len(octets) - start - 4}")
+            raise RuleTableError(
+                f"{size} octets were expected, but there are {len(octets) - start - 4}"
+            )
         (header_size,) = _U32.unpack(octets[start + 4 : start + 8])
         at = start + 8
         try:
             self.header = msgspec.msgpack.decode(octets[at : at + header_size], type=Header)
         except msgspec.MsgspecError as error:
-            raise BadTable(f"the header can't be read: {error}") from None
+            raise RuleTableError(f"the header can't be read: {error}") from None
         self._octets = octets
         self._slots_at = at + header_size
         self._mask = self.header.slots - 1
@@ -255,7 +257,7 @@ class Table:
     @cached_property
     def patterns(self) -> tuple[tuple[list[RuleKey], NamePatterns], ...]:
         """The compiled regular expression rules as (keys, matcher) pairs: the PASSTHRU rules first,
-        then the others. Raises BadPattern."""
+        then the others. Raises PatternError."""
         groups: tuple[list[RuleKey], list[RuleKey]] = [], []
         for key in self.header.patterns:
             action = self.find(key)

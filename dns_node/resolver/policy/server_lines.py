@@ -9,7 +9,7 @@ from dns_node.resolver.policy.list_rules import (
     UNKNOWN,
     Found,
     LeftOut,
-    is_nowhere,
+    is_sink_address,
     key_of_address,
     keys_of,
 )
@@ -49,7 +49,7 @@ def _dnsmasq(option: str, names: str | None, value: str) -> list[Found]:
         raise LeftOut(f"the option {option[:40]} blocks no names")
     if option != "address" and value not in ("", "#"):
         raise LeftOut("the line forwards a domain instead of blocking it")
-    if option == "address" and value not in ("", "#") and not is_nowhere(value):
+    if option == "address" and value not in ("", "#") and not is_sink_address(value):
         raise LeftOut(OTHER_ADDRESS)
     keys = [key for name in names.split("/") for key in keys_of(name.strip("."), has_below=True)]
     if option != "address" and value == "#":  # "#" exempts the name from a broader rule.
@@ -66,7 +66,7 @@ def _unbound(option: str, value: str) -> list[Found]:
         if zone[2] in _RESOLVING:
             return [Found(keys_of(zone[1], has_below=True), EXEMPT)]
     if option == "local-data" and (data := _DATA.fullmatch(value)):
-        if data[2].upper() in ("A", "AAAA") and is_nowhere(data[3].strip()):
+        if data[2].upper() in ("A", "AAAA") and is_sink_address(data[3].strip()):
             return [Found(keys_of(data[1]))]
         raise LeftOut("the line gives the name records instead of blocking it")
     raise LeftOut(f"the option {option[:40]} blocks no names")
@@ -76,7 +76,7 @@ def read_plain_line(line: str, *, has_below: bool) -> list[Found]:
     """Parse a line that holds a bare name, a bare address, or a hosts file entry. With *has_below*,
     a bare name also blocks its subdomains. Raises LeftOut if the line must be skipped."""
     first, *names = line.split()
-    is_blocked = is_nowhere(first)
+    is_blocked = is_sink_address(first)
     if names and is_blocked is None:
         raise LeftOut(UNKNOWN)
     if not names and (address := key_of_address(first)):

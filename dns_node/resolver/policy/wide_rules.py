@@ -91,7 +91,7 @@ def find_too_wide(names: Iterable[str]) -> set[str]:
 
 def is_pattern_too_wide(pattern: str) -> bool:
     """Return whether the regular expression *pattern* is so broad that it matches made-up names
-    which no list would block. Raises BadPattern."""
+    which no list would block. Raises PatternError."""
     found = NamePatterns((pattern,))
     return any(found.find(name) is not None for name in _CANARY_NAMES)
 

@@ -9,16 +9,16 @@ from typing import Final
 
 from dns_node.resolver.policy.list_rules import BLOCK, TTL_S, Found, LeftOut
 from dns_node.resolver.policy.rpz_rules import (
-    BadRule,
+    RuleError,
     RuleKey,
     Trigger,
-    is_about_pattern,
+    is_pattern_rule,
     read_action,
     read_pattern,
     read_trigger,
 )
 from dns_node.resolver.policy.wide_rules import TOO_WIDE, is_pattern_too_wide, is_too_wide
-from dns_node.wire.names import ROOT, BadText, is_subdomain, parse_name
+from dns_node.wire.names import ROOT, ParseError, is_subdomain, parse_name
 from dns_node.wire.rdata import parse_rdata, parse_type
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import AAAA, CNAME, SOA, TXT, A
@@ -48,7 +48,7 @@ class ZoneLines:
     def note_owner(self, owner: str) -> None:
         """Record the *owner* of a line that the fast path parsed, because the next line may inherit
         it."""
-        with suppress(BadText):
+        with suppress(ParseError):
             self._owner = parse_name(owner, self.origin)
 
     def read(self, line: str) -> list[Found] | None:
@@ -65,14 +65,14 @@ class ZoneLines:
             return None
         try:
             return self._record(match[1], parse_type(match[2]), match[3])
-        except (BadText, BadRule) as error:
+        except (ParseError, RuleError) as error:
             raise LeftOut(str(error)) from None
 
     def _directive(self, what: str, *values: str) -> list[Found]:
         if what.upper() == "$ORIGIN" and values:
             try:
                 self.origin = parse_name(values[0], self.origin)
-            except BadText as error:
+            except ParseError as error:
                 raise LeftOut(str(error)) from None
             if self._apex == ROOT:
                 self._apex = self.origin
@@ -94,7 +94,7 @@ class ZoneLines:
         if name == ROOT or rrtype not in (CNAME, A, AAAA, TXT):
             return []
         rrset = RRset(rrtype, TTL_S, (parse_rdata(rrtype, data, self.origin),))
-        if is_about_pattern(name):
+        if is_pattern_rule(name):
             key, action = read_pattern({rrtype: rrset})
             if is_pattern_too_wide(key[1:].decode()):
                 raise LeftOut(TOO_WIDE)

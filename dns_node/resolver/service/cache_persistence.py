@@ -50,7 +50,7 @@ class ResolverFiles:
         name = f"{self._cache_name}-{number}" if number else self._cache_name
         return self._write(self._folder / name, chain((_digest_of(settings, partition),), blocks))
 
-    def remove_further(self) -> None:
+    def remove_view_files(self) -> None:
         """Remove this worker's cache files for the resolvers of views. File number 0, for the
         clients in no view, is kept."""
         for path in self._view_files():

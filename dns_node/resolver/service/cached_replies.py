@@ -94,7 +94,7 @@ def find_cached_reply(
             idle_timeout_s=idle_s if client.transport.has_keepalive else 0,
             error=found.entry.error,
         )
-    octets = found.compose(query, opt, client.find_room(edns))
+    octets = found.compose(query, opt, client.reply_size_limit(edns))
     reply = Reply(octets, has_cookie=bool(recurse.cookie), has_good_cookie=recurse.has_good_cookie)
     return reply, found.entry.error
 

@@ -41,7 +41,7 @@ OnReply = Callable[[bytes], None]
 OnFailure = Callable[[Exception], None]
 
 
-class Inquiry:
+class DatagramQuery:
     """An outstanding UDP query; *near_misses* counts the received datagrams that did not match
     it."""
 
@@ -62,7 +62,7 @@ class Datagrams:
     def __init__(self, rng: RandomBits):
         self._rng = rng
         self._epoll = select.epoll()
-        self._by_descriptor: dict[int, Inquiry] = {}
+        self._by_descriptor: dict[int, DatagramQuery] = {}
 
     def __len__(self) -> int:
         return len(self._by_descriptor)
@@ -73,10 +73,10 @@ class Datagrams:
 
     def send(
         self, server: Server, query: bytes, on_reply: OnReply, on_failure: OnFailure
-    ) -> Inquiry:
+    ) -> DatagramQuery:
         """Send *query* to *server*. Either *on_reply* or *on_failure* is called later, unless the
         query is cancelled with `forget`. Raises OSError if it can't be sent."""
-        inquiry = Inquiry(query, on_reply, on_failure)
+        inquiry = DatagramQuery(query, on_reply, on_failure)
         made = self._bound(socket.AF_INET6 if ":" in server.address else socket.AF_INET)
         try:
             made.connect(socket_address(server.address, server.port))
@@ -90,7 +90,7 @@ class Datagrams:
         self._by_descriptor[descriptor] = inquiry
         return inquiry
 
-    def forget(self, inquiry: Inquiry) -> None:
+    def forget(self, inquiry: DatagramQuery) -> None:
         """Cancel *inquiry* and close its socket."""
         made, inquiry.socket = inquiry.socket, None
         if made is not None:
@@ -121,7 +121,7 @@ class Datagrams:
             if inquiry is not None:  # An earlier callback may have cancelled it.
                 self._read(inquiry)
 
-    def _read(self, inquiry: Inquiry) -> None:
+    def _read(self, inquiry: DatagramQuery) -> None:
         made = inquiry.socket
         assert made is not None
         try:

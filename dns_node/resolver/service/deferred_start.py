@@ -24,7 +24,7 @@ DRAIN_S: Final = 12.0
 SERVFAIL."""
 
 
-class DeferredResolving:
+class LazyResolver:
     """Stands in for a worker's resolver until `load` creates it, and queues the questions that
     arrive meanwhile."""
 

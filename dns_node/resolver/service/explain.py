@@ -20,12 +20,12 @@ from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security
 from dns_node.resolver.resolution import Resolution
 from dns_node.resolver.server_sets import SetReport
 from dns_node.resolver.service.explain_views import (
-    Asking,
-    asking_from,
-    asking_in,
+    SimulatedClient,
     client_lines,
     record_lines,
     refusal_lines,
+    simulate_client_at,
+    simulate_client_in,
     zone_lines,
 )
 from dns_node.resolver.service.pipeline import Pipeline
@@ -70,14 +70,14 @@ def explain(
         answer({"error": "this node has no store yet"})
         return
     if request.address is not None:
-        asking = asking_from(settings, request.address)
+        asking = simulate_client_at(settings, request.address)
     else:
-        asking = asking_in(settings, view_name or "")
+        asking = simulate_client_in(settings, view_name or "")
     client = asking.client
     about = (
         {"view": client.view_name or None, "view_reason": asking.reason} if settings.views else {}
     )
-    resolving.look_at_zones()
+    resolving.check_zone_changes()
     reader.renew()
     try:
         ours = _respond(reader, asking, qname, qtype)
@@ -103,7 +103,9 @@ def _failure(rcode: int, errors: list[tuple[int, str]]) -> _Failure | None:
     return dns.rcode.to_text(dns.rcode.Rcode.make(rcode)), errors
 
 
-def _respond(snapshot: ZoneSnapshot, asking: Asking, qname: bytes, qtype: int) -> Reply | Recurse:
+def _respond(
+    snapshot: ZoneSnapshot, asking: SimulatedClient, qname: bytes, qtype: int
+) -> Reply | Recurse:
     """Return the reply from our own zones, or `Recurse` if the question needs recursion."""
     question = qname + qtype.to_bytes(2, "big") + b"\0\1"
     octets = os.urandom(2) + RD.to_bytes(2, "big") + b"\0\1\0\0\0\0\0\0" + question
@@ -113,7 +115,7 @@ def _respond(snapshot: ZoneSnapshot, asking: Asking, qname: bytes, qtype: int) -
 
 
 def _zone_lines(
-    snapshot: ZoneSnapshot, asking: Asking, question: Question, ours: Reply | Recurse
+    snapshot: ZoneSnapshot, asking: SimulatedClient, question: Question, ours: Reply | Recurse
 ) -> Iterator[str]:
     """Yield lines about the client, the question, and what our own zones contribute to the
     answer."""
@@ -157,7 +159,7 @@ class _Explanation:
         self,
         pipeline: Pipeline,
         question: Question,
-        asking: Asking,
+        asking: SimulatedClient,
         lines: list[str],
         is_fresh: bool,
         on_done: Callable[[str | None, _Failure | None], None],

@@ -22,7 +22,7 @@ from dns_node.wire.rrtypes import AAAA, ANY, CNAME, NS, A
 _LOCAL = "127.0.0.1"
 
 
-class Asking(msgspec.Struct, frozen=True):
+class SimulatedClient(msgspec.Struct, frozen=True):
     """The *client* that WHY simulates, the *reason* why it is in its view (or in none), and the
     *settings* used to answer it."""
 
@@ -31,14 +31,14 @@ class Asking(msgspec.Struct, frozen=True):
     settings: AnswerSettings
 
 
-def asking_from(settings: AnswerSettings, address: str) -> Asking:
+def simulate_client_at(settings: AnswerSettings, address: str) -> SimulatedClient:
     """Return a simulated client with the source *address*."""
     name = settings.views.name_of(address)
     reason = _reason(settings.views, name, address)
-    return Asking(Client(address, 53, view_name=name), reason, settings)
+    return SimulatedClient(Client(address, 53, view_name=name), reason, settings)
 
 
-def asking_in(settings: AnswerSettings, view_name: str) -> Asking:
+def simulate_client_in(settings: AnswerSettings, view_name: str) -> SimulatedClient:
     """Return a simulated client in the view *view_name* ('' for no view).
 
     The client's address is not checked against the `access` lists. It is denied recursion only if
@@ -53,7 +53,7 @@ def asking_in(settings: AnswerSettings, view_name: str) -> Asking:
     reason = (
         "you named it" if view_name else "give from=ADDRESS or view=NAME to ask as another client"
     )
-    return Asking(Client(_LOCAL, 53, view_name=view_name), reason, made)
+    return SimulatedClient(Client(_LOCAL, 53, view_name=view_name), reason, made)
 
 
 def _reason(views: Views, view_name: str, address: str) -> str:
@@ -70,7 +70,7 @@ def _reason(views: Views, view_name: str, address: str) -> str:
     return f"{address} is on its continent {place.continent}"
 
 
-def client_lines(asking: Asking) -> Iterator[str]:
+def client_lines(asking: SimulatedClient) -> Iterator[str]:
     """Yield lines that name the client's view, if there are views, and report if `access.query`
     denies the client."""
     client, settings = asking.client, asking.settings
@@ -81,7 +81,7 @@ def client_lines(asking: Asking) -> Iterator[str]:
         yield f"{client.address} is not in access.query"
 
 
-def refusal_lines(asking: Asking) -> Iterator[str]:
+def refusal_lines(asking: SimulatedClient) -> Iterator[str]:
     """Yield the reason why the client is denied recursion, if it is."""
     client, settings = asking.client, asking.settings
     if settings.may_recurse(client):
@@ -92,7 +92,7 @@ def refusal_lines(asking: Asking) -> Iterator[str]:
         yield "names are not resolved for this client: it is not in access.recursion"
 
 
-def zone_lines(snapshot: ZoneSnapshot, asking: Asking, name: WireName) -> Iterator[str]:
+def zone_lines(snapshot: ZoneSnapshot, asking: SimulatedClient, name: WireName) -> Iterator[str]:
     """Yield lines that say which of our zones contains *name* for this client, and which private
     zones are hidden from it."""
     client, settings = asking.client, asking.settings
@@ -117,7 +117,7 @@ def zone_lines(snapshot: ZoneSnapshot, asking: Asking, name: WireName) -> Iterat
 
 
 def record_lines(
-    snapshot: ZoneSnapshot, asking: Asking, name: WireName, qtype: int
+    snapshot: ZoneSnapshot, asking: SimulatedClient, name: WireName, qtype: int
 ) -> Iterator[str]:
     """Yield lines that say how the client's view or a pool affects the records of *name*."""
     view_name = asking.client.view_name
@@ -161,7 +161,7 @@ def _sources(
 
 
 def _pool_lines(
-    snapshot: ZoneSnapshot, header: ZoneHeader, asking: Asking, owner: WireName, qtype: int
+    snapshot: ZoneSnapshot, header: ZoneHeader, asking: SimulatedClient, owner: WireName, qtype: int
 ) -> Iterator[str]:
     overlay = header.overlay(POOLS)
     pool = None if overlay is None else snapshot.node(overlay.zone_id, owner)
@@ -178,7 +178,7 @@ def _pool_lines(
         yield f"the pool chooses {_choice(choices, asking)}"
 
 
-def _choice(choices: list[Choice], asking: Asking) -> str:
+def _choice(choices: list[Choice], asking: SimulatedClient) -> str:
     """Describe how `pool_answer` picks among *choices* for this client."""
     client, which = asking.client, "all members"
     if any(each.view and each.view == client.view_name for each in choices):

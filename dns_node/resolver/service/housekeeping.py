@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from dns_node.cluster.replication.ticker import until_next
 from dns_node.diagnostics.metrics import INDEX, Counters
-from dns_node.resolver.service.outgoing_queries import Asks
+from dns_node.resolver.service.outgoing_queries import OutgoingQueries
 from dns_node.resolver.service.view_pipelines import Pipelines
 from dns_node.transports.stage_times import Stage
 
@@ -46,7 +46,7 @@ class Housekeeper:
     def __init__(
         self,
         pipelines: Pipelines,
-        asks: Asks,
+        asks: OutgoingQueries,
         counters: Counters,
         clock: Any,
         report: Callable[[str, BaseException], None],

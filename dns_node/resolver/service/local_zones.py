@@ -4,7 +4,7 @@ from itertools import islice
 from typing import Final
 
 from dns_node.dns.answer.lookup import look_up
-from dns_node.dns.answer.pool_answer import Asker
+from dns_node.dns.answer.pool_answer import PoolClient
 from dns_node.dns.answer.sections import Sections
 from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.dns.zone.snapshot import ZoneSnapshot
@@ -69,7 +69,7 @@ class LocalZones:
         self._answering, self.view_name, self.partition = answering, view_name, partition
         self._hidden = frozenset(partition.hidden)
 
-    def look_up(self, question: Question, asker: Asker) -> Sections | None:
+    def look_up(self, question: Question, asker: PoolClient) -> Sections | None:
         """Look up *question* in our own zones, with DNSSEC proofs. The result is an answer, an
         alias chain that leaves our zones, or a referral; None if the name is outside our zones.
         Pools select their members for *asker*."""
@@ -88,7 +88,7 @@ class LocalZones:
             reader.reset()
 
 
-def beyond_aliases(sections: Sections) -> Sections | None:
+def referral_only(sections: Sections) -> Sections | None:
     """Return *sections*, an answer from our own zones, reduced to its referral: the aliases in the
     answer section are dropped. Return None if there is no referral, because the name that remains
     to be resolved (`sections.onward`) is outside our zones."""

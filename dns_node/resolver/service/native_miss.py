@@ -1,7 +1,7 @@
 """Fast path for cache misses: the native core queries known servers without involving Python.
 
 After Python has resolved a question, it passes the servers of that zone to the native core
-(`Resolver.shortcut_zone`), which resolves further questions in the zone by itself. Questions that
+(`Resolver.fast_path_zone`), which resolves further questions in the zone by itself. Questions that
 the native core can't finish fall back to Python and are resolved from the start. The native core
 uses the same counters as `admission`, and reports its server statistics to the resolver.
 """
@@ -113,7 +113,7 @@ class NativeMiss:
                 now_s, time.monotonic_ns() // 1000, bool(answering.sinks)
             )
             if answers:
-                answering.tell_pending(answers)
+                answering.log_resolved(answers)
             if fallbacks or now_s >= self._noted_s + STATISTICS_INTERVAL_S:
                 # Update the statistics first, so that Python does not retry a silent server at
                 # once.
@@ -139,7 +139,9 @@ class NativeMiss:
             key = question.qname, question.qtype, question.qclass, is_do, False, 0
             if (row := self._cache.learnt(key)) is not None:
                 _, message, stored_s, _ = row
-                has_changed |= give_back(resolver, question, message, stored_s, now_s, is_do=is_do)
+                has_changed |= import_native_reply(
+                    resolver, question, message, stored_s, now_s, is_do=is_do
+                )
         return has_changed
 
     def feed(self) -> None:
@@ -192,7 +194,7 @@ class NativeMiss:
         for (qname, qtype, qclass, is_do, is_cd, _), message, stored_s, _ in rows:
             if not is_cd:
                 question = Question(qname, qtype, qclass)
-                give_back(resolver, question, message, stored_s, now_s, is_do=is_do)
+                import_native_reply(resolver, question, message, stored_s, now_s, is_do=is_do)
 
     def forget_cuts(self) -> None:
         """Clear the native core's zone cuts, so that it sends no queries until `learn` adds new
@@ -209,7 +211,7 @@ class NativeMiss:
         """
         self._sync_settings()
         assert self._resolver is not None and self._policy is not None
-        if outcome.rcode not in (NOERROR, NXDOMAIN) or not self._policy.allows_shortcut:
+        if outcome.rcode not in (NOERROR, NXDOMAIN) or not self._policy.allows_fast_path:
             return
         if self._resolver.has_others:
             return  # Misses must be looked up in the shared cache first, which only Python can do.
@@ -218,7 +220,7 @@ class NativeMiss:
             # raise TTLs to a minimum.
             return
         now_s = time.time()
-        cut = self._resolver.shortcut_zone(question.qname, now_s)
+        cut = self._resolver.fast_path_zone(question.qname, now_s)
         if cut is None or any("%" in upstream.server.address for upstream in cut.servers):
             return  # The core can't name the interface of a link-local address.
         if cut.keys is not None and outcome.rcode == NXDOMAIN:
@@ -266,7 +268,7 @@ class NativeMiss:
         self._sync_settings()
         assert self._resolver is not None
         for address, port, answered, failed, near_misses, rtt_s in self._recursion.take_seen():
-            self._resolver.note_shortcut(
+            self._resolver.note_fast_path(
                 Server(address, port),
                 answered=answered,
                 failed=failed,
@@ -285,7 +287,7 @@ class NativeMiss:
                 reader.take_pending(batch)
 
 
-def give_back(
+def import_native_reply(
     resolver: Resolver,
     question: Question,
     message: bytes,
@@ -303,7 +305,7 @@ def give_back(
     """
     cache, delegations = resolver.cache, resolver.delegations
     asked = key_of(question.qname, question.qtype)
-    if delegations.is_parent_side(question) or cache.knows_since(asked, stored_s):
+    if delegations.is_parent_side(question) or cache.has_entry_since(asked, stored_s):
         return False
     try:
         parsed = parse_response(message)
@@ -327,13 +329,13 @@ def give_back(
         )
         rrtype = WHOLE_NAME if isinstance(classified, NxDomainResponse) else question.qtype
         denied = NegativeAnswer(classified.target, rrtype, authority, known)
-        if not cache.knows_since(key := key_of(classified.target, rrtype), stored_s):
+        if not cache.has_entry_since(key := key_of(classified.target, rrtype), stored_s):
             keys.append(key)
             if not cache.put_negative(denied, classified.ttl_s, Credibility.ANSWER, stored_s):
                 cache.put_tombstone(key, Credibility.ANSWER, known, stored_s)
     may_store = known is not Security.SECURE or all(map(_stands_alone, rrsets))
     for held in rrsets:
-        if cache.knows_since(key := key_of(held.owner, held.rrset.rrtype), stored_s):
+        if cache.has_entry_since(key := key_of(held.owner, held.rrset.rrtype), stored_s):
             continue
         keys.append(key)
         cut = delegations.deepest(held.owner, now_s)

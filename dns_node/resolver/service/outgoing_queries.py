@@ -19,9 +19,9 @@ from functools import partial
 from typing import Any, Final, TypeVar
 
 from dns_node.resolver.question import Ask, Event, Failed, Replied, Server
-from dns_node.resolver.service.datagrams import Datagrams, Inquiry
+from dns_node.resolver.service.datagrams import DatagramQuery, Datagrams
 from dns_node.resolver.service.faults import OverloadError, classify
-from dns_node.resolver.service.streams import StreamInquiry, Streams
+from dns_node.resolver.service.streams import StreamQuery, Streams
 from dns_node.wire.transport import UDP
 
 FLIGHTS_MAX: Final = 4096
@@ -66,7 +66,7 @@ class _Transmission:
     def __init__(self, query: bytes, sent_s: float):
         self.query = query
         self.sent_s = sent_s
-        self.inquiry: Inquiry | StreamInquiry | None = None
+        self.inquiry: DatagramQuery | StreamQuery | None = None
 
 
 class _Flight:
@@ -94,7 +94,7 @@ class _Flight:
         self.resend: Any = None
 
 
-class Asks:
+class OutgoingQueries:
     """Sends and tracks one worker's outgoing queries. *clock* is the reactor, or a fake one in
     tests."""
 
@@ -220,7 +220,7 @@ class Asks:
         _decrement(self._unanswered, flight.server)
         _decrement(self._unanswered_of, (flight.server, flight.client))
         inquiry = sent.inquiry
-        if isinstance(inquiry, Inquiry):
+        if isinstance(inquiry, DatagramQuery):
             self._datagrams.forget(inquiry)
         elif inquiry is not None:
             self._streams.forget(inquiry)

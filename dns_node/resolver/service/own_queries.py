@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from dns_node.dns.answer.access import ANYONE
 from dns_node.dns.answer.respond import Recurse, Reply, respond
-from dns_node.resolver.service.explain_views import asking_in
+from dns_node.resolver.service.explain_views import simulate_client_in
 from dns_node.transports.worker_requests import AnswerQuery
 from dns_node.wire.transport import TCP
 
@@ -27,7 +27,7 @@ def answer_in_no_view(
     under the key ``reply``. Query and reply are in hexadecimal; the reply is empty if there is
     none."""
     answering, octets = resolving.answering, bytes.fromhex(request.query)
-    asking, reader = asking_in(answering.settings, ""), answering.reader
+    asking, reader = simulate_client_in(answering.settings, ""), answering.reader
     client = replace(asking.client, transport=TCP)
     has_resolver = answering.recursion is not None
     settings = replace(asking.settings, recursion=ANYONE, has_resolver=has_resolver)

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any, Final, Protocol
 
 from dns_node.diagnostics.metrics import INDEX, Counters
-from dns_node.dns.answer.pool_answer import ANYBODY, Asker
+from dns_node.dns.answer.pool_answer import ANYBODY, PoolClient
 from dns_node.dns.answer.respond import Client, Recurse, Reply, respond_limited, respond_servfail
 from dns_node.dns.answer.sections import Sections
 from dns_node.resolver.budget import CHECKS_BEFORE, Budget
@@ -29,7 +29,7 @@ from dns_node.resolver.resolution import Resolution
 from dns_node.resolver.resolver import Resolver
 from dns_node.resolver.service.admission import Admission, Excess
 from dns_node.resolver.service.cached_replies import Messages, find_cached_reply, query_of
-from dns_node.resolver.service.local_zones import LocalZones, beyond_aliases
+from dns_node.resolver.service.local_zones import LocalZones, referral_only
 from dns_node.resolver.service.pending_question import PendingQuestion, is_fruitless, refusal
 from dns_node.resolver.service.shared_questions import Questions, SharedQuestion
 from dns_node.resolver.service.view_settings import CachePartition
@@ -105,7 +105,7 @@ class Pipeline:
         resolver: Resolver,
         policy: Policy,
         clock: Any,
-        look_at_zones: Callable[[], None] = lambda: None,
+        check_zone_changes: Callable[[], None] = lambda: None,
     ):
         self._answering = answering
         self._counters: Counters = answering.counters
@@ -115,7 +115,7 @@ class Pipeline:
         self.resolver = resolver
         self.policy = policy
         self.scope = 0
-        self._look_at_zones = look_at_zones
+        self._look_at_zones = check_zone_changes
         """Callback that checks our zones for changes. A view that now has records of its own gets a
         separate resolver."""
         self.is_asked = self.is_stopping = False
@@ -181,7 +181,7 @@ class Pipeline:
         if recurse.name != recurse.query.qname:
             return False  # The alias chain starts in our own zones, which may change at any time.
         client = recurse.client
-        if self.policy.depends_on_client and self.policy.names_client(client.address):
+        if self.policy.depends_on_client and self.policy.has_client_rule(client.address):
             return False
         now_s = self._clock.seconds()
         settings = self._answering.settings
@@ -281,11 +281,11 @@ class Pipeline:
         self.questions.begin(shared, resolution)
         is_at_once = False
 
-    def asker(self, client: Client, message_id: int) -> Asker:
+    def asker(self, client: Client, message_id: int) -> PoolClient:
         """Return the query attributes by which health-checked pools select addresses for *client*:
         view, message ID, port and location."""
         locate = partial(self._answering.settings.views.location_of, client.address)
-        return Asker(client.view_name, message_id, client.port, locate)
+        return PoolClient(client.view_name, message_id, client.port, locate)
 
     def resolution(
         self,
@@ -297,7 +297,7 @@ class Pipeline:
         wants_steps: bool = False,
         budget: Budget | None = None,
         local: Sections | None = None,
-        asker: Asker = ANYBODY,
+        asker: PoolClient = ANYBODY,
     ) -> Resolution:
         """Return a new resolution of *question*, not yet started, for the clients that wait on
         *shared*.
@@ -311,7 +311,7 @@ class Pipeline:
 
         def look_up(of: Question) -> Sections | None:
             if of is question and local is not None:
-                return beyond_aliases(local)
+                return referral_only(local)
             sections = zones.look_up(of, asker)
             if sections is not None and zones.view_name != zones.partition.records_of:
                 self._look_at_zones()

@@ -38,10 +38,10 @@ from dns_node.dns.zone.nodes import PlainNodes
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.resolver.policy.name_lists import decode_list, is_web_page, make_soa, read_list
 from dns_node.resolver.policy.rpz_rules import Action, RuleKey, SkippedRules, read_rules
-from dns_node.resolver.policy.rpz_table import BadTable, Table, make_table
+from dns_node.resolver.policy.rpz_table import RuleTableError, Table, make_table
 from dns_node.resolver.policy.stored_rules import read_stored_rules
 from dns_node.resolver.policy.wide_rules import without_wide
-from dns_node.resolver.service.policy_tables import forget_others, problem_path, table_path
+from dns_node.resolver.service.policy_tables import problem_path, remove_unused_tables, table_path
 from dns_node.resolver.service.web_list import fetch_list
 from dns_node.resolver.validator.whole_zone import verify_zone
 from dns_node.store.reader import LmdbReader
@@ -106,20 +106,20 @@ def publish(
     return write_table(directory, apex, octets)
 
 
-class BadList(ValueError):
+class BlockListError(ValueError):
     """The text is not a usable block list."""
 
 
 def make_list_table(apex: WireName, text: str, subject: str) -> bytes:
     """Return the table for the block list *text*. Skipped lines are logged, with *subject* as the
-    list's name. Raises BadList."""
+    list's name. Raises BlockListError."""
     if is_web_page(text):
-        raise BadList("it is a web page, not a list")
+        raise BlockListError("it is a web page, not a list")
     left_out = SkippedRules()
     rules = read_list(text, left_out)
     if not rules:
         why = f"; the first line that is left out: {left_out.example}" if left_out.count else ""
-        raise BadList(f"the list has no names that can be blocked{why}")
+        raise BlockListError(f"the list has no names that can be blocked{why}")
     _warn(left_out, subject)
     return make_table(apex, make_soa(int(time.time())), rules.items(), left_out)
 
@@ -227,7 +227,7 @@ class FileFeed(Feed):
         except OSError as error:
             self._seen = None
             self._report_problem(f"{self.path}: {error.strerror}")
-        except BadList as error:
+        except BlockListError as error:
             self._report_problem(f"{self.path}: {error}")
         except DnsNodeError as error:
             self._report_problem(str(error).partition("\n")[0])
@@ -431,7 +431,7 @@ def _last_table(path: Path) -> Table | None:
     """Return the rule table stored at *path*, or None if it is missing or invalid."""
     try:
         return Table(path.read_bytes())
-    except (OSError, BadTable):
+    except (OSError, RuleTableError):
         return None
 
 
@@ -469,7 +469,7 @@ def main() -> int:
     store = SharedStore(Path(start["store"]))
     common = {"sources": start.get("sources", ())}
     feeds = [make_feed(directory, entry | common, store.snapshot) for entry in start["zones"]]
-    forget_others(directory, {table_path(directory, feed.apex) for feed in feeds})
+    remove_unused_tables(directory, {table_path(directory, feed.apex) for feed in feeds})
     threads = [threading.Thread(target=feed.run, name=feed.name) for feed in feeds]
     for thread in threads:
         thread.start()

@@ -8,12 +8,12 @@ from typing import Any, Final
 
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.resolver.service.policy_tables import (
-    forget_others,
     policy_directory,
     problem_path,
     read_state,
+    remove_unused_tables,
 )
-from dns_node.system.process import end_text, start_helper
+from dns_node.system.process import exit_reason, start_helper
 from dns_node.transports.source_addresses import Sources
 from dns_node.wire.names import parse_name
 
@@ -93,7 +93,7 @@ class PolicyProcess:
             if zones:
                 self._spawn()
             else:  # No process will run, so remove the old tables here.
-                forget_others(policy_directory(self._data_directory))
+                remove_unused_tables(policy_directory(self._data_directory))
 
     def stop(self) -> None:
         """End the process."""
@@ -123,7 +123,7 @@ class PolicyProcess:
             self._timer = self._clock.callLater(LOOK_S, self._poll)
             return
         self._process = None
-        self._fail(f"ended: {end_text(returncode)}")
+        self._fail(f"ended: {exit_reason(returncode)}")
 
     def _fail(self, what: str) -> None:
         """Log that the process has failed as described by *what*, and schedule a restart. Meanwhile

@@ -53,7 +53,7 @@ def read_state(directory: Path, apex: WireName) -> tuple[float | None, str | Non
     return written_s, problem or None
 
 
-def forget_others(directory: Path, kept: Collection[Path] = ()) -> None:
+def remove_unused_tables(directory: Path, kept: Collection[Path] = ()) -> None:
     """Remove all rule tables in *directory* except those in *kept*, as well as half-written tables
     and problem files from an earlier run."""
     for path in directory.glob("*.rules"):

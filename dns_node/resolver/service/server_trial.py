@@ -13,7 +13,7 @@ from dns_node.diagnostics.errors import WireError
 from dns_node.resolver.message import compose_query, parse_response
 from dns_node.resolver.question import Ask, Event, Failed, Fault, Question, Server
 from dns_node.resolver.service.datagrams import Datagrams
-from dns_node.resolver.service.outgoing_queries import Asks
+from dns_node.resolver.service.outgoing_queries import OutgoingQueries
 from dns_node.resolver.service.random_numbers import RandomBits
 from dns_node.resolver.service.streams import Streams
 from dns_node.wire.codes import AA, NOERROR, NXDOMAIN, RA, TC
@@ -49,7 +49,7 @@ async def try_servers(reactor: Any, candidates: Sequence[Candidate]) -> list[Ver
     """Ask all *candidates* at once for the SOA record of their suffix; return a verdict for each,
     within `TIMEOUT_S`."""
     datagrams, streams = Datagrams(RandomBits()), Streams(reactor)
-    asks, began_s = Asks(datagrams, streams, reactor), reactor.seconds()
+    asks, began_s = OutgoingQueries(datagrams, streams, reactor), reactor.seconds()
 
     def begin(candidate: Candidate) -> Deferred[tuple[Event, float]]:
         query = compose_query(

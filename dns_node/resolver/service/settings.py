@@ -7,7 +7,7 @@ import dns.name
 
 from dns_node.config.recursion import Cache, RecursionSection
 from dns_node.config.section import read_section
-from dns_node.config.typed_values import Reading
+from dns_node.config.typed_values import ParseContext
 from dns_node.config.upstream import DNS_PORT as DNS_PORT
 from dns_node.config.upstream import Upstream
 from dns_node.resolver.question import Server
@@ -24,7 +24,9 @@ _CACHE_KEYS: Final = {field.name for field in fields(Cache)} - {
 
 def read(value: dict[str, Any]) -> RecursionSection:
     """Parse the `recursion` section *value*, which must already have been validated."""
-    section: RecursionSection = read_section(RecursionSection, value, "recursion", Reading("/"))
+    section: RecursionSection = read_section(
+        RecursionSection, value, "recursion", ParseContext("/")
+    )
     assert isinstance(section, RecursionSection)
     return section
 

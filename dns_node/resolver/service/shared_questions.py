@@ -13,7 +13,7 @@ from dns_node.diagnostics.metrics import INDEX, Counters
 from dns_node.resolver.question import Ask, Event, Failed, Forget, Outcome, Question, Recall
 from dns_node.resolver.resolution import Action, Resolution
 from dns_node.resolver.rrset_entry import RRsetEntry
-from dns_node.resolver.service.outgoing_queries import Asks, Ticket
+from dns_node.resolver.service.outgoing_queries import OutgoingQueries, Ticket
 from dns_node.resolver.service.shared_cache_link import SharedCacheLink, TakeEntries
 from dns_node.wire.transport import UDP
 
@@ -59,7 +59,7 @@ class Questions:
 
     def __init__(
         self,
-        asks: Asks,
+        asks: OutgoingQueries,
         clock: Any,
         counters: Counters,
         report: Callable[[str, BaseException], None],

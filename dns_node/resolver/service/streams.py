@@ -65,7 +65,7 @@ OnFailure = Callable[[Exception], None]
 _Key = tuple[Server, Transport]
 
 
-class StreamInquiry:
+class StreamQuery:
     """An outstanding query over TCP or TLS. *is_retried* is set once it has been retried."""
 
     __slots__ = ("connections", "is_retried", "near_misses", "on_failure", "on_reply", "query")
@@ -88,7 +88,7 @@ class _Connection(Protocol):
     def __init__(self, streams: "Streams", key: _Key):
         self.streams = streams
         self.key = key
-        self.waiting: dict[bytes, StreamInquiry] = {}
+        self.waiting: dict[bytes, StreamQuery] = {}
         self.is_open = self.is_over = self.is_silent = False
         self.replies = 0
         self.connector: Any = None
@@ -110,7 +110,7 @@ class _Connection(Protocol):
     def _is_retired(self) -> bool:
         return self.is_over or self.is_silent or self.replies + len(self._abandoned) >= REPLIES_MAX
 
-    def put(self, inquiry: StreamInquiry) -> None:
+    def put(self, inquiry: StreamQuery) -> None:
         """Send a query, or queue it until the connection is established."""
         inquiry.connections.append(self)
         self.waiting[inquiry.query[:2]] = inquiry
@@ -120,7 +120,7 @@ class _Connection(Protocol):
         if self.is_open:
             self.transport.write(frame(inquiry.query))
 
-    def abandon(self, inquiry: StreamInquiry) -> None:
+    def abandon(self, inquiry: StreamQuery) -> None:
         """Cancel a query. The dead-connection timer keeps running, since a reply is still due."""
         inquiry.connections.remove(self)
         del self.waiting[inquiry.query[:2]]
@@ -171,7 +171,7 @@ class _Connection(Protocol):
             if not inquiry.connections:
                 inquiry.on_failure(reason)
 
-    def _send_again(self, inquiry: StreamInquiry) -> None:
+    def _send_again(self, inquiry: StreamQuery) -> None:
         if self.replies and not inquiry.is_retried:
             inquiry.is_retried = True
             self.streams.retry(self.key, inquiry)
@@ -288,22 +288,22 @@ class Streams:
         timeout_s: float,
         on_reply: OnReply,
         on_failure: OnFailure,
-    ) -> StreamInquiry:
+    ) -> StreamQuery:
         """Send *query* to *server* over TCP or TLS.  One of the two callbacks is called later,
         unless the query is forgotten.
 
         Raises OSError if the limit of connections is reached.
         """
-        inquiry = StreamInquiry(query, on_reply, on_failure)
+        inquiry = StreamQuery(query, on_reply, on_failure)
         self._find((server, transport), query[:2], timeout_s).put(inquiry)
         return inquiry
 
-    def forget(self, inquiry: StreamInquiry) -> None:
+    def forget(self, inquiry: StreamQuery) -> None:
         """Cancel *inquiry* on all connections that carry it."""
         for connection in list(inquiry.connections):
             connection.abandon(inquiry)
 
-    def retry(self, key: _Key, inquiry: StreamInquiry) -> None:
+    def retry(self, key: _Key, inquiry: StreamQuery) -> None:
         """Retry a query over a new connection, if the limits allow one. Existing connections to the
         server are avoided because they may be dead too."""
         with contextlib.suppress(OSError):

@@ -32,7 +32,7 @@ from dns_node.resolver.service.datagrams import Datagrams
 from dns_node.resolver.service.housekeeping import Housekeeper
 from dns_node.resolver.service.local_zones import ZoneWatch
 from dns_node.resolver.service.native_miss import NativeMiss
-from dns_node.resolver.service.outgoing_queries import Asks
+from dns_node.resolver.service.outgoing_queries import OutgoingQueries
 from dns_node.resolver.service.own_addresses import OwnAddresses
 from dns_node.resolver.service.pipeline import FAULT, Pipeline
 from dns_node.resolver.service.policy_settings import make_policy, next_end_s
@@ -111,7 +111,7 @@ class Resolving:
         self.pipelines: Pipelines | None = None
         self._native_miss: NativeMiss | None = None
         self._housekeeper: Housekeeper | None = None
-        self._asks: Asks | None = None
+        self._asks: OutgoingQueries | None = None
         self.sharing: Sharing | None = None
 
     @property
@@ -200,7 +200,7 @@ class Resolving:
             self._use_messages(self._settings[""], True)
             self._assign_scopes()
 
-    def look_at_zones(self) -> None:
+    def check_zone_changes(self) -> None:
         """React to changes in our own zones. Flush cached replies if a zone was added or removed,
         since their aliases may lead into it. Give a separate resolver to each view that has gained
         overlay records."""
@@ -248,7 +248,7 @@ class Resolving:
             return 0
         if self._native_miss is not None:
             self._native_miss.feed_all()
-        self._files.remove_further()
+        self._files.remove_view_files()
         return sum(
             self._files.dump(
                 resolver.cache, resolver.settings, self.now_s, partition.octets, number
@@ -266,7 +266,7 @@ class Resolving:
         answering, clock = self.answering, self._clock
         self.datagrams, self.streams = Datagrams(self._rng), Streams(clock)
         self.datagrams.start(clock)
-        self._asks = asks = Asks(self.datagrams, self.streams, clock)
+        self._asks = asks = OutgoingQueries(self.datagrams, self.streams, clock)
         counters, report = answering.counters, answering.report
         link = None if self._directory is None else counting_link(clock, self._directory, counters)
         first = Pipeline(
@@ -277,7 +277,7 @@ class Resolving:
             self._resolver(settings, DEFAULT_PARTITION),
             Policy(),
             clock,
-            self.look_at_zones,
+            self.check_zone_changes,
         )
         self.pipelines = Pipelines(first)
         if link is not None:
@@ -410,7 +410,7 @@ class Resolving:
         end_s, section = self._policy_until
         if self.pipelines is not None and section is not None and time.time() >= end_s:
             self._use_policy(self.pipelines, section)
-        self.look_at_zones()
+        self.check_zone_changes()
         if self._native_miss is not None:
             self._native_miss.feed()
         self._listener.wait(self._count_waiting())

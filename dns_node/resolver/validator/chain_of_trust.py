@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 import msgspec
 
 from dns_node.dns.dnssec.keys import Algorithms, ZoneKey
-from dns_node.dns.dnssec.records import BadRecord, DsRecord, parse_ds, parse_signature
+from dns_node.dns.dnssec.records import DsRecord, MalformedRdataError, parse_ds, parse_signature
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.question import ExtendedError, OwnedRRset, Question, Security
 from dns_node.resolver.validator.anchors import Anchors, NegativeAnchors
@@ -312,7 +312,7 @@ class ChainOfTrust:
         for rdata in checked.owned.rrset.rdatas:
             try:
                 records.append(parse_ds(rdata))
-            except BadRecord:
+            except MalformedRdataError:
                 continue
         return _SignedDsRecords(tuple(records), checked.owned.rrset.ttl_s)
 

@@ -123,7 +123,7 @@ class Nsec3Proofs:
     def _hash(self, name: WireName) -> bytes:
         digest = self._hashes.get(name)
         if digest is None:
-            self._budget.draw_hashes(self._iterations + 1)
+            self._budget.charge_hashes(self._iterations + 1)
             digest = self._hashes[name] = hash_name(name, self._salt, self._iterations)
         return digest
 

@@ -6,7 +6,7 @@ import msgspec
 
 from dns_node.dns.dnssec import denial
 from dns_node.dns.dnssec.denial import Absence, Proof
-from dns_node.dns.dnssec.records import BadRecord, Nsec, Nsec3, parse_nsec, parse_nsec3
+from dns_node.dns.dnssec.records import MalformedRdataError, Nsec, Nsec3, parse_nsec, parse_nsec3
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.question import OwnedRRset
 from dns_node.resolver.validator.nsec3_proofs import Nsec3Proofs, is_too_costly
@@ -106,7 +106,7 @@ def collect(zone: WireName, checked: Iterable[OwnedRRset], error: int | None = N
                 nsec3s.append(parse_nsec3(each.owner, each.rrset.rdatas[0]))
             else:
                 continue
-        except BadRecord:
+        except MalformedRdataError:
             continue
         owned.append(each)
     return Proofs(zone, tuple(nsecs), tuple(nsec3s), tuple(owned), error)

@@ -13,7 +13,7 @@ from typing import Final
 import msgspec
 
 from dns_node.dns.dnssec.keys import ZoneKey
-from dns_node.dns.dnssec.records import BadRecord, Signature, parse_signature
+from dns_node.dns.dnssec.records import MalformedRdataError, Signature, parse_signature
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.failure_causes import time_text
 from dns_node.resolver.question import OwnedRRset, Security
@@ -81,7 +81,7 @@ def parse_signatures(owned: OwnedRRset) -> list[Signature]:
     for rdata in owned.rrset.signatures:
         try:
             signature = _parse(rdata)
-        except BadRecord:
+        except MalformedRdataError:
             continue
         if signature.covered == owned.rrset.rrtype:
             found.append(signature)
@@ -109,7 +109,7 @@ def check_rrset(
                 return Checked(None, error=DNSSEC_BOGUS)
             is_good = key.remembers(signature.signature, data)
             if not is_good:
-                budget.draw_check()
+                budget.charge_check()
                 checks += 1
                 is_good = key.checks(signature.signature, data)
             if is_good:
@@ -160,7 +160,7 @@ def _second_signature(
         if owned.rrset.rrtype != DNSKEY:
             return [signature]
         data = signed_data(signature, owned, owner_labels)
-        budget.draw_check()
+        budget.charge_check()
         return [signature] if candidates[0].checks(signature.signature, data) else []
     return []
 

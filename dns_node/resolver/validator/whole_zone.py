@@ -9,11 +9,11 @@ from typing import Final
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.dnssec.keys import ZoneKey
-from dns_node.dns.dnssec.nsec3 import find_parameters, hash_name, spell_hash
-from dns_node.dns.dnssec.records import BadRecord, parse_nsec, parse_nsec3
+from dns_node.dns.dnssec.nsec3 import encode_hash, find_parameters, hash_name
+from dns_node.dns.dnssec.records import MalformedRdataError, parse_nsec, parse_nsec3
 from dns_node.dns.zone.nodes import ZoneNodes
 from dns_node.dns.zone.signed import is_signed
-from dns_node.dns.zone.zone_digest import Rows, find_wrong_digest
+from dns_node.dns.zone.zone_digest import Rows, check_zone_digest
 from dns_node.resolver.question import OwnedRRset
 from dns_node.resolver.validator.signature import parse_signatures, signed_data
 from dns_node.wire.names import is_wildcard, labels, name_text
@@ -43,7 +43,7 @@ def check_zone(apex: WireName, find_node: FindNode, walk: Callable[[], Rows]) ->
     if is_signed(apex_node):
         why = _check_zonemd_proof(apex, apex_node, find_node)
     if not why and ZONEMD in apex_node:
-        why = find_wrong_digest(apex, apex_node, walk())
+        why = check_zone_digest(apex, apex_node, walk())
     return f"{name_text(apex)}: {why} (RFC 8976)." if why else ""
 
 
@@ -70,10 +70,10 @@ def _has_proof(apex: WireName, apex_node: Node, find_node: FindNode) -> bool:
             return parse_nsec(apex, apex_node[NSEC].rdatas[0]).has(ZONEMD)
         if (used := find_parameters(apex_node)) is None:
             return False
-        label = b"\x20" + spell_hash(hash_name(apex, used.salt, used.iterations))
+        label = b"\x20" + encode_hash(hash_name(apex, used.salt, used.iterations))
         found = (find_node(label + apex) or {}).get(NSEC3)
         return found is not None and parse_nsec3(label + apex, found.rdatas[0]).has(ZONEMD)
-    except BadRecord:
+    except MalformedRdataError:
         return False
 
 

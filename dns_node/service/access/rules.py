@@ -19,7 +19,7 @@ from dns_node.config.patterns import matches
 from dns_node.config.spellings import ascii_pattern, network_hint
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.answer.access import Networks
-from dns_node.wire.names import BadText, name_text, parse_name
+from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rdata import parse_type
 
 VERBS = {
@@ -133,7 +133,7 @@ class _Fields:
             for word in self._parts.get(part, ()):
                 try:
                     read(word)
-                except (BadText, ValueError) as error:
+                except (ParseError, ValueError) as error:
                     yield f"{part}: {error}."
         for word in self._parts.get("through", ()):
             if word.lower() not in INTERFACES:

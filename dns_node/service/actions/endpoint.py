@@ -13,10 +13,10 @@ from dns_node.service.access.local_user import THIS_MACHINE, Place, find_user
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.changes.request import Actor, Options
-from dns_node.service.jobs import NoteProgress, note_nothing
+from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.node import NodeApi
 from dns_node.store.history import HistoryRow
-from dns_node.wire.names import BadText, parse_name
+from dns_node.wire.names import ParseError, parse_name
 from dns_node.wire.rdata import parse_type
 from dns_node.wire.rrset import WireName
 
@@ -79,7 +79,7 @@ class Call(msgspec.Struct, frozen=True):
     session: str = ""
     is_secure: bool = False
     ends: tuple[Place, Place] | None = None
-    progress: NoteProgress = note_nothing
+    progress: ProgressCallback = ignore_progress
     options: Options | None = None
     """The change options typed on the console; None over HTTP, where they are in the request."""
     working_dir: str = ""
@@ -119,7 +119,7 @@ class Call(msgspec.Struct, frozen=True):
         invalid."""
         try:
             return parse_name(self.path[part])
-        except BadText as error:
+        except ParseError as error:
             raise ActionError.of(Code.MALFORMED, f"{error}.") from None
 
     def rrtype(self, part: str = "type") -> int:
@@ -127,7 +127,7 @@ class Call(msgspec.Struct, frozen=True):
         invalid."""
         try:
             return parse_type(self.path[part])
-        except BadText as error:
+        except ParseError as error:
             raise ActionError.of(Code.MALFORMED, f"{error}.") from None
 
 

@@ -13,7 +13,7 @@ from dns_node.cluster.operations.reasons import (
 from dns_node.diagnostics.errors import DnsNodeError, InputError, Problem, StoreError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.actions.messages import ProblemItem
-from dns_node.service.changes.answer import Refused, Unknown, Way
+from dns_node.service.changes.answer import OverrideHint, Refused, Unknown
 from dns_node.service.changes.request import FORCE
 
 _log = logging.getLogger("dns_node.http")
@@ -99,7 +99,7 @@ def from_answer(answer: Refused | Unknown) -> ActionError:
             Code.OUTCOME_UNKNOWN, item, operation=answer.operation_id.hex(), answer=answer
         )
     items = items_of(answer.problems)
-    ways = answer.ways or (Way(FORCE, "make it"),) * (answer.code is Code.NEEDS_FORCE)
+    ways = answer.ways or (OverrideHint(FORCE, "make it"),) * (answer.code is Code.NEEDS_FORCE)
     for member, way in ((way.option.replace("-", "_"), way) for way in ways):
         hint = f"Set {member} to {way.effect}."
         items.append(ProblemItem("The change is destructive.", f"/{member}", hint))

@@ -9,7 +9,7 @@ from msgspec import structs
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
 from dns_node.config.views_section import VIEW_NAME
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.utf8 import describe_octet
+from dns_node.diagnostics.utf8 import describe_invalid_utf8
 from dns_node.service.changes.request import FORCE, NAME_ONLY, NO_OPTIONS, WAITS, Options
 
 _ONE = (
@@ -181,7 +181,7 @@ def _operation_id(value: str) -> bytes:
 def _reason(value: str) -> str:
     if value.startswith('"'):
         value = re.sub(r"\\(.)", r"\1", value[1:-1], flags=re.DOTALL)
-    if why := describe_octet(value):
+    if why := describe_invalid_utf8(value):
         raise bad_line(f"in the reason, {why}.")
     if len(value.encode()) > REASON_OCTETS_MAX:
         raise bad_line(f"the reason is longer than {REASON_OCTETS_MAX} octets.")

@@ -7,7 +7,7 @@ from typing import TypeVar
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.node_row import owner_key
 from dns_node.service.actions.errors import ActionError
-from dns_node.wire.names import BadText, name_text, parse_name
+from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
 T = TypeVar("T")
@@ -19,10 +19,10 @@ Place = tuple[int, bytes]
 
 def read_parameter(name: str, read: Callable[[str], T], text: str | None) -> T | None:
     """Parse *text*, the value of the query parameter *name*, with *read*; return None if *text* is
-    None. Raises ActionError if *read* rejects the text with BadText."""
+    None. Raises ActionError if *read* rejects the text with ParseError."""
     try:
         return None if text is None else read(text)
-    except BadText as error:
+    except ParseError as error:
         raise ActionError.of(Code.MALFORMED, f"{name}: {error}.") from None
 
 
@@ -47,7 +47,7 @@ def read_place(after: str | None) -> Place | None:
     def read(text: str) -> Place:
         found = _PLACE.fullmatch(text)
         if found is None:
-            raise BadText(f'"{text[:80]}" is not the "next" value of a previous page')
+            raise ParseError(f'"{text[:80]}" is not the "next" value of a previous page')
         return place_of(int(found[1]), parse_name(found[2]))
 
     return read_parameter("after", read, after)

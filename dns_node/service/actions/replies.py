@@ -7,7 +7,7 @@ import msgspec
 
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.diagnostics.printable import counted
-from dns_node.service.changes.answer import Answer, Done, Refused, Unknown, Visibility, Way
+from dns_node.service.changes.answer import Answer, Done, OverrideHint, Refused, Unknown, Visibility
 from dns_node.service.changes.consequences import (
     Consequence,
     Hiding,
@@ -95,7 +95,7 @@ def reply_to(answer: Answer, subject: str, options: Options = NO_OPTIONS) -> Ver
             return VerbReply((text,), UNKNOWN)
 
 
-def _describe_override(way: Way) -> Iterator[str]:
+def _describe_override(way: OverrideHint) -> Iterator[str]:
     if way.line:
         yield f"To {way.effect}, write:"
         yield f"  {way.line}"

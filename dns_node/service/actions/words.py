@@ -1,7 +1,7 @@
 """Parsers for the arguments of console verbs. All raise InputError on invalid input."""
 
 from dns_node.service.actions.options import VIEW, ZONE, bad_line, split_scope
-from dns_node.wire.names import BadText, parse_name, reverse_name
+from dns_node.wire.names import ParseError, parse_name, reverse_name
 from dns_node.wire.rdata import parse_type
 from dns_node.wire.rrset import WireName
 
@@ -32,7 +32,7 @@ def read_name(text: str) -> WireName:
     refuse_address(text)
     try:
         return parse_name(text)
-    except BadText as error:
+    except ParseError as error:
         raise bad_line(f"{error}.") from None
 
 
@@ -40,7 +40,7 @@ def read_type(text: str) -> int:
     """Return the record type in *text*."""
     try:
         return parse_type(text)
-    except BadText as error:
+    except ParseError as error:
         raise bad_line(f"{error}.") from None
 
 

@@ -53,7 +53,7 @@ class Done(msgspec.Struct, frozen=True):
 
 
 @dataclass(frozen=True, slots=True)
-class Way:
+class OverrideHint:
     """A suggestion for overriding a refusal: repeat the change with *option*, such as ``force``.
     *effect* describes what the option does.
 
@@ -75,7 +75,7 @@ class Refused:
 
     code: Code
     problems: tuple[Problem, ...]
-    ways: tuple[Way, ...] = ()
+    ways: tuple[OverrideHint, ...] = ()
     rcode: int = 0
 
     @classmethod
@@ -109,7 +109,7 @@ class JoinToken:
     revision: int
 
 
-TOLD_ONCE = "This was done before, and its token is shown only once"
+TOKEN_ALREADY_SHOWN = "This was done before, and its token is shown only once"
 """The refusal for a retried request that has already created its token."""
 
 Answer: TypeAlias = Done | Refused | Unknown

@@ -21,14 +21,14 @@ def has_changed_answers(snapshot: StoreSnapshot, revision: int) -> bool:
 def _changes_zone(snapshot: StoreSnapshot, zone: ZoneDiff) -> bool:
     if zone.zone_id_before != zone.zone_id_after:
         return zone.serial_before != zone.serial_after  # The same contents keep their serial.
-    if not all(diff.is_of_signer for diff in zone.diff):
+    if not all(diff.is_signer_generated for diff in zone.diff):
         return True
     return any(_changes_overlay(snapshot, zone.zone_id_after, overlay) for overlay in zone.overlays)
 
 
 def _changes_overlay(snapshot: StoreSnapshot, zone_id: int, overlay: OverlayDiff) -> bool:
     if overlay.name == POOLS:
-        return not all(diff.is_of_signer for diff in overlay.published)
+        return not all(diff.is_signer_generated for diff in overlay.published)
     return any(
         diff.rrtype != HIDDEN or _affects_base_records(snapshot, zone_id, diff)
         for diff in overlay.edited

@@ -18,7 +18,12 @@ from dns_node.config.recursion import RecursionSection
 from dns_node.config.schema import Settings
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import ZoneSnapshot
-from dns_node.service.changes.name_servers import LOCALHOST, NOBODY, are_named, read_name_servers
+from dns_node.service.changes.name_servers import (
+    LOCALHOST,
+    NOBODY,
+    has_configured_servers,
+    read_name_servers,
+)
 from dns_node.service.known_views import find_private
 from dns_node.store.history import KeyDiff
 from dns_node.store.rows import StoreSnapshot
@@ -271,7 +276,7 @@ def find_items_gone(changes: Iterable[KeyDiff]) -> Iterator[ItemsGone]:
             yield ItemsGone(change.key, gone)
 
 
-def find_heirs(
+def find_inheriting_zones(
     snapshot: ZoneSnapshot, done: command.Applied, *, is_resolving: bool
 ) -> Iterator[Consequence]:
     """Yield notices that say who now answers for the names of the zones that the change *done*
@@ -304,7 +309,7 @@ def _zone_above(snapshot: ZoneSnapshot, apex: WireName) -> WireName | None:
     return found[0] if found else None
 
 
-def find_unnamed_servers(
+def check_default_servers(
     snapshot: ZoneSnapshot, made: Command, done: command.Applied, settings: Settings
 ) -> Iterator[Consequence]:
     """Yield notices about the name servers that the command *made* chose for new zones. *snapshot*
@@ -329,5 +334,5 @@ def evaluate_servers(
     """Yield notices about new zones that specified no name servers and were assigned *servers*."""
     if servers in ((LOCALHOST,), (NOBODY,)):
         yield LocalNameServer(apexes, servers[0])
-    elif not are_named(settings):
+    elif not has_configured_servers(settings):
         yield NameServersFound(apexes, servers)

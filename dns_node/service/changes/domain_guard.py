@@ -19,7 +19,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.apex import candidate_apex, describe_public_domain
 from dns_node.dns.zone.owner import Secondary, owner_of
 from dns_node.dns.zone.snapshot import ZoneSnapshot
-from dns_node.service.changes.answer import Refused, Way
+from dns_node.service.changes.answer import OverrideHint, Refused
 from dns_node.service.changes.mass_removal import HINT
 from dns_node.service.changes.request import FORCE, NAME_ONLY
 from dns_node.wire.names import ancestors, is_wildcard, name_text, parse_name
@@ -130,10 +130,10 @@ def refuse_hiding(new: NewZones, known: Known, operations: Sequence[Operation]) 
     ways = []
     if not any(each == one.owner or is_wildcard(one.owner) for each, one in hidden.items()):
         effect = "hold only this name" if is_alone else "hold only these names"
-        ways.append(Way(NAME_ONLY, effect, _line(change, NAME_ONLY) if is_alone else ""))
+        ways.append(OverrideHint(NAME_ONLY, effect, _line(change, NAME_ONLY) if is_alone else ""))
     what = name_text(apex).removesuffix(".") if len(hidden) == 1 else "these domains"
     effect = f"take over all of {what}"
-    ways.append(Way(FORCE, effect, _line(change, FORCE) if is_alone else ""))
+    ways.append(OverrideHint(FORCE, effect, _line(change, FORCE) if is_alone else ""))
     return Refused(Code.NEEDS_FORCE, problems, ways=tuple(ways))
 
 

@@ -179,7 +179,7 @@ def _records(rrset: RRset | None) -> frozenset[_Written]:
     return frozenset((rrset.ttl_s, rrset.spelled_owner, each) for each in rrset.written_rdatas)
 
 
-def find_extent(
+def compute_extent(
     snapshot: LmdbSnapshot,
     zones: Iterable[ZoneDiff],
     effects: Effects | None = None,

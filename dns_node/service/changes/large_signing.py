@@ -27,7 +27,7 @@ from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.node_row import compose_node
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
-from dns_node.service.changes.large_work import Turns
+from dns_node.service.changes.large_work import FairSemaphore
 from dns_node.service.changes.large_zones import (
     CAUGHT_UP,
     Remainder,
@@ -39,12 +39,12 @@ from dns_node.service.changes.large_zones import (
 from dns_node.service.changes.locked_changes import Plan
 from dns_node.service.changes.request import Actor, Edits, LargeZone, Options
 from dns_node.service.changes.resources import Resource
-from dns_node.service.jobs import NoteProgress
+from dns_node.service.jobs import ProgressCallback
 from dns_node.service.signing.signing_messages import (
     Begun,
-    Order,
     Signed,
     SigningProcess,
+    SigningRequest,
     encode_slices,
 )
 from dns_node.service.signing.zone_keys import compose_keys
@@ -113,7 +113,7 @@ class LargeSigning:
 
     def __init__(self, store: SignedStore):
         self._store = store
-        self._semaphore = Turns(1)
+        self._semaphore = FairSemaphore(1)
         self.under_way: dict[WireName, tuple[int, int]] = {}
         self._process: SigningProcess | None = None
 
@@ -130,7 +130,7 @@ class LargeSigning:
         return f"it is being signed: {done:,} of {total:,} names are done" if total else ""
 
     async def change(
-        self, actor: Actor, edits: Edits, options: Options, note_progress: NoteProgress
+        self, actor: Actor, edits: Edits, options: Options, note_progress: ProgressCallback
     ) -> Answer:
         """Sign the large zones of *edits*, then apply the change. Never raises."""
         for zone in edits.large:
@@ -148,7 +148,7 @@ class LargeSigning:
             return Refused.because(Code.UNAVAILABLE, str(error))
 
     async def _change_under_lock(
-        self, actor: Actor, edits: Edits, options: Options, note_progress: NoteProgress
+        self, actor: Actor, edits: Edits, options: Options, note_progress: ProgressCallback
     ) -> Answer:
         ahead: list[StagedZone] = []
         answer: Answer | None = None
@@ -175,7 +175,7 @@ class LargeSigning:
         actor: Actor,
         edits: Edits,
         options: Options,
-        note: NoteProgress,
+        note: ProgressCallback,
         ahead: list[StagedZone],
     ) -> Answer:
         """Sign each large zone of *edits* into a staging area, then publish them all at once."""
@@ -196,12 +196,14 @@ class LargeSigning:
         zones = [Resource.zone(each.apex) for each in edits.large]
         return await _retry(partial(self._store.change_as_planned, actor, zones, plan, options))
 
-    async def _write_rows(self, ahead: StagedZone, note: NoteProgress) -> None:
+    async def _write_rows(self, ahead: StagedZone, note: ProgressCallback) -> None:
         """Sign a zone and stage its rows, which are not served yet."""
         zone, done = ahead.zone, 0
         total = zone.names * (2 if zone.keys is not None and zone.keys.is_hashed else 1)
         keys = b"" if zone.keys is None else compose_keys(zone.keys)
-        order = Order(zone.apex, zone.zone_id, zone.names, keys, self._store.now_ms() // 1000)
+        order = SigningRequest(
+            zone.apex, zone.zone_id, zone.names, keys, self._store.now_ms() // 1000
+        )
         for owner, node in zone.changed.items():
             order.changed[owner] = compose_node(owner, node) if node else b""
         process = SigningProcess(order, self._store.environment())

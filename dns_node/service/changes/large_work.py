@@ -19,7 +19,7 @@ reactor: Any = _reactor
 T = TypeVar("T")
 
 
-class Turns:
+class FairSemaphore:
     """A fair semaphore: up to *at_once* actors run concurrently, each one job at a time. An actor
     with many jobs therefore delays the others by at most one job."""
 
@@ -54,7 +54,7 @@ class LargeWork:
     """Runs long jobs in threads, sharing them fairly among actors."""
 
     def __init__(self) -> None:
-        self._locks = Turns(THREADS_MAX)
+        self._locks = FairSemaphore(THREADS_MAX)
 
     async def run(self, actor: str, work: Callable[[], T]) -> T:
         """Run *work* in a thread and return its result or raise its exception. Raises StoreError if

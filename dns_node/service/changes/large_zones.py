@@ -131,7 +131,7 @@ def _undo_error(apex: WireName, what: str, orders: str) -> InputError:
     return InputError([Problem("UNDO", what, hint)])
 
 
-def find_exchanged(snapshot: LmdbSnapshot, zones: Iterable[LargeZone]) -> Loss:
+def compute_restore_loss(snapshot: LmdbSnapshot, zones: Iterable[LargeZone]) -> Loss:
     """Return the number of records that each of *zones* would lose by being restored to its earlier
     contents, as a `Loss` for the guard against mass deletion."""
     found = []

@@ -9,7 +9,7 @@ from dns_node.cluster.operations.conditions import Precondition
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.rules import known_rules
-from dns_node.service.changes.answer import Refused, Way
+from dns_node.service.changes.answer import OverrideHint, Refused
 from dns_node.service.changes.mass_removal import Loss
 from dns_node.service.changes.request import Actor, Edits, Options, Update
 from dns_node.service.changes.resources import Resource
@@ -92,7 +92,7 @@ class _Refusal(msgspec.Struct, frozen=True):
     needs_force: bool = False
     is_temporary: bool = False
     is_forbidden: bool = False
-    ways: tuple[Way, ...] = ()
+    ways: tuple[OverrideHint, ...] = ()
     rcode: int = 0
     code: str = ""
 

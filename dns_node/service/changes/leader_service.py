@@ -29,7 +29,7 @@ from dns_node.service.changes.domain_guard import may_make_zones
 from dns_node.service.changes.leader_messages import Decision, Delegated, Denied, Submission
 from dns_node.service.changes.lock_table import LockTable
 from dns_node.service.changes.operation_ids import resolve_id, resolve_update_id
-from dns_node.service.changes.preparation import Circumstances, is_quick, is_small, prepare
+from dns_node.service.changes.preparation import ChangeContext, is_quick, is_small, prepare
 from dns_node.service.changes.request import Update
 from dns_node.service.changes.resources import Resource, find_resources
 from dns_node.service.changes.update_message import resolve_update
@@ -46,7 +46,7 @@ class _Blocked:
 class LeaderService:
     """Serves change and lock RPCs while *replica* is the leader.
 
-    *find_circumstances()* returns this node's current `Circumstances`. *snapshot()* returns a
+    *change_context()* returns this node's current `ChangeContext`. *snapshot()* returns a
     current snapshot, which is used immediately and not kept.
     """
 
@@ -54,11 +54,11 @@ class LeaderService:
         self,
         replica: Replica,
         locks: LockTable,
-        find_circumstances: Callable[[], Circumstances],
+        change_context: Callable[[], ChangeContext],
         snapshot: Callable[[], LmdbSnapshot],
     ):
         self._replica, self._locks = replica, locks
-        self._find_circumstances, self._snapshot = find_circumstances, snapshot
+        self._find_circumstances, self._snapshot = change_context, snapshot
         self._retries: dict[bytes, list[Deferred[bytes]]] = {}
         """The retries waiting on each request that is still being decided, by operation id."""
         calls = replica.access.calls
@@ -113,7 +113,7 @@ class LeaderService:
             self._locks.release(key)
 
     def _decide_in_order(
-        self, node: str, submission: Submission, given: Circumstances, snapshot: LmdbSnapshot
+        self, node: str, submission: Submission, given: ChangeContext, snapshot: LmdbSnapshot
     ) -> Command | Outcome | Answer | Delegated | _Blocked:
         """Evaluate *submission* against *snapshot*. Runs in the store thread."""
         actor, request, options = submission.to_actor(), submission.to_request(), submission.options

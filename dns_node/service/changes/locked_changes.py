@@ -23,7 +23,7 @@ from dns_node.service.changes.answer import Answer, Done, Refused, Unknown, answ
 from dns_node.service.changes.consequences import Consequence
 from dns_node.service.changes.leader_client import LeaderClient
 from dns_node.service.changes.operation_ids import resolve_id, resolve_update_id
-from dns_node.service.changes.preparation import Circumstances, is_quick, prepare
+from dns_node.service.changes.preparation import ChangeContext, is_quick, prepare
 from dns_node.service.changes.request import Actor, BringBack, Edits, Options, Request, Undo, Update
 from dns_node.service.changes.resources import Resource, find_resources, may_lock
 from dns_node.service.changes.routed_names import should_hold_names_only
@@ -52,7 +52,7 @@ class Store(Protocol):
         """Return a snapshot of the latest revision, for immediate use only."""
         ...
 
-    def find_circumstances(self) -> Circumstances:
+    def change_context(self) -> ChangeContext:
         """Return the settings, time and keys with which this node prepares changes."""
         ...
 
@@ -180,7 +180,7 @@ class LockedChanges:
     async def _make(
         self, change: _Change, request: Edits | Undo | BringBack, operation_id: bytes
     ) -> Answer | Edits:
-        store, given = self._store, self._store.find_circumstances()
+        store, given = self._store, self._store.change_context()
         operations = request.operations if isinstance(request, Edits) else ()
         if not change.options.is_forced and should_hold_names_only(
             store.shared_snapshot(), change.actor, operations, given.settings, given.now_ms
@@ -216,7 +216,7 @@ class LockedChanges:
         self, change: _Change, request: Edits | Undo | BringBack, operation_id: bytes
     ) -> _Prepared:
         """Validate *request* and build its log command, in another thread if that may be slow."""
-        actor, options, given = change.actor, change.options, self._store.find_circumstances()
+        actor, options, given = change.actor, change.options, self._store.change_context()
 
         def work(snapshot: LmdbReader) -> _Prepared:
             prepared = prepare(snapshot, actor, request, options, operation_id, given)
@@ -232,4 +232,4 @@ class LockedChanges:
         return await self._store.plan(actor.name, work)
 
     def _timeout_s(self) -> float:
-        return self._store.find_circumstances().settings.cluster.command_timeout_s
+        return self._store.change_context().settings.cluster.command_timeout_s

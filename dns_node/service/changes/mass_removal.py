@@ -45,7 +45,7 @@ class Loss:
 NO_LOSS = Loss()
 
 
-def find_mass_removal(loss: Loss, percent: int, *, zones_min: int = ZONES_MIN) -> Problem | None:
+def check_mass_removal(loss: Loss, percent: int, *, zones_min: int = ZONES_MIN) -> Problem | None:
     """Return a problem that requires force if *loss* exceeds *percent* of the zones or of a zone's
     records. Dropping fewer than *zones_min* zones is always allowed."""
     dropped, zones = loss.zones_dropped, loss.zones
@@ -69,7 +69,7 @@ def _problem(what: str, part: int, whole: int, percent: int) -> Problem:
     return Problem("", f"{what} ({text}).", HINT)
 
 
-def find_loss(snapshot: LmdbSnapshot, outcome: Outcome, effects: Effects) -> Loss:
+def compute_loss(snapshot: LmdbSnapshot, outcome: Outcome, effects: Effects) -> Loss:
     """Count the zones and records that a command would remove from *snapshot*, given the *outcome*
     and pending writes (*effects*) of a trial run. A rejected command removes nothing."""
     if isinstance(outcome, Rejected) or effects.history is None:

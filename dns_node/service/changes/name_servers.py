@@ -31,7 +31,7 @@ LOCALHOST: Final = parse_name("localhost.")
 NOBODY: Final = parse_name("invalid.")
 """Placeholder for an unknown name server. Resolvers never send queries for this name (RFC 6761
 section 6.4)."""
-STAND_INS: Final = frozenset((LOCALHOST, NOBODY))
+PLACEHOLDER_SERVERS: Final = frozenset((LOCALHOST, NOBODY))
 ZONES_READ_MAX: Final = 100
 """Maximum number of existing zones examined to find shared name servers."""
 
@@ -44,7 +44,7 @@ _LOCAL: Final = frozenset(map(parse_name, (
 """Suffixes of purely local zones: policy zones and loopback zones (RFC 6303 section 4)."""
 
 
-def are_named(settings: Settings) -> bool:
+def has_configured_servers(settings: Settings) -> bool:
     """Return whether the setting ``auto_zones.name_servers`` was set explicitly, even if to its
     default value."""
     return settings.auto_zones.name_servers != _DEFAULT or SETTING in settings.given
@@ -70,7 +70,7 @@ def _is_remote(raft_loc: str) -> bool:
 def must_choose(snapshot: StoreSnapshot, settings: Settings) -> bool:
     """Return whether name servers must be chosen automatically, because none are configured and the
     default, ``localhost.``, is unusable for other machines."""
-    return not are_named(settings) and answers_beyond_loopback(snapshot, settings)
+    return not has_configured_servers(settings) and answers_beyond_loopback(snapshot, settings)
 
 
 def _is_reachable(settings: Settings, node: str) -> bool:
@@ -143,7 +143,7 @@ def _find_in_use(
 
 
 def _find_shared(in_use: Sequence[set[WireName]]) -> list[WireName]:
-    real = [servers - STAND_INS for servers in in_use if servers - STAND_INS]
+    real = [servers - PLACEHOLDER_SERVERS for servers in in_use if servers - PLACEHOLDER_SERVERS]
     return sorted(set.intersection(*real)) if real else []
 
 
@@ -152,7 +152,7 @@ def default_name_servers(
 ) -> tuple[list[str], bool]:
     """Return the name servers to suggest for a new zone, and whether they come from the settings or
     existing zones rather than from the nodes' host names."""
-    if are_named(settings):
+    if has_configured_servers(settings):
         return list(settings.auto_zones.name_servers), True
     shared = _find_shared(_find_in_use(snapshot, settings))
     return list(map(name_text, shared or _find_own_names(settings, host))), bool(shared)

@@ -18,7 +18,7 @@ from dns_node.cluster.operations.cost import reading_octets
 from dns_node.cluster.operations.evaluate import evaluate
 from dns_node.cluster.operations.operation import ITEM_OCTETS
 from dns_node.cluster.operations.records import ZONE_SINCE, Add, Remove, Replace
-from dns_node.cluster.operations.undo import bring_back_parts, undo_command_parts
+from dns_node.cluster.operations.undo import rollback_command_parts, undo_command_parts
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.refusal_codes import Code
@@ -26,14 +26,14 @@ from dns_node.service.access.rules import known_rules
 from dns_node.service.changes.answer import Answer, Done, Refused, answer_to
 from dns_node.service.changes.compose import compose, suggest_zones
 from dns_node.service.changes.domain_guard import find_claim
-from dns_node.service.changes.extent import find_extent
+from dns_node.service.changes.extent import compute_extent
 from dns_node.service.changes.host import Host
-from dns_node.service.changes.large_zones import find_exchanged, find_large
+from dns_node.service.changes.large_zones import compute_restore_loss, find_large
 from dns_node.service.changes.mass_removal import (
     NO_LOSS,
     Loss,
-    find_loss,
-    find_mass_removal,
+    check_mass_removal,
+    compute_loss,
     may_remove_much,
     removes_little,
 )
@@ -67,7 +67,7 @@ QUICK_OCTETS_MAX: Final = SMALL_EDITS_MAX * ITEM_OCTETS
 """Cost limit for `is_quick`; a change of this size takes about ten milliseconds to prepare."""
 
 
-class Circumstances(msgspec.Struct, frozen=True):
+class ChangeContext(msgspec.Struct, frozen=True):
     """The context for preparing a change, apart from the store: settings, cluster time, cluster
     keys by id, the local host, and the features' validation hooks."""
 
@@ -106,7 +106,7 @@ def is_quick(snapshot: LmdbSnapshot, request: Request, options: Options) -> bool
 
 def prepare(
     snapshot: LmdbSnapshot, actor: Actor, request: Edits | Undo | BringBack, options: Options,
-    operation_id: bytes, given: Circumstances,
+    operation_id: bytes, given: ChangeContext,
 ) -> Command | Answer | Edits:  # fmt: skip
     """Return the command that carries out *request* for *actor*, or a final answer (a refusal, or
     the result of a dry run). Returns `Edits` instead if large zones must be signed first.
@@ -195,7 +195,9 @@ def _defer_to_signing(change: PendingChange) -> Answer | Edits:
     """Handle a change to zones that are too large to sign inline: return its edits, for the caller
     to sign in the background, or the final result of a refusal or dry run."""
     snapshot, edits = change.snapshot, change.edits
-    if refusal := _refuse_mass_removal(change, edits.loss or find_exchanged(snapshot, edits.large)):
+    if refusal := _refuse_mass_removal(
+        change, edits.loss or compute_restore_loss(snapshot, edits.large)
+    ):
         return refusal
     if change.options.is_dry_run:  # Signing takes minutes.
         note = "a large zone would be signed again; its records were not compared"
@@ -231,7 +233,7 @@ def _simulate(change: PendingChange, command: Command, validation: Validation) -
     is_guarded = not options.is_forced and edits.loss is None and may_remove_much(edits.operations)
     is_guarded = is_guarded and not removes_little(snapshot, edits.operations)
     evaluated = evaluate(snapshot, command) if options.is_dry_run or is_guarded else None
-    loss = find_loss(snapshot, *evaluated) if evaluated and is_guarded else edits.loss or NO_LOSS
+    loss = compute_loss(snapshot, *evaluated) if evaluated and is_guarded else edits.loss or NO_LOSS
     if refusal := _refuse_mass_removal(change, loss):
         return refusal
     if not (options.is_dry_run and evaluated):
@@ -243,7 +245,7 @@ def _simulate(change: PendingChange, command: Command, validation: Validation) -
     accepted = AcceptedChange(snapshot, command, history, change.settings)
     return structs.replace(
         answer,
-        extent=find_extent(snapshot, history.zones, effects, may_read=may_read),
+        extent=compute_extent(snapshot, history.zones, effects, may_read=may_read),
         consequences=(
             *validation.warnings(Occasion.DRY_RUN, accepted),
             *find_hiding_ahead(snapshot, history, change.settings, may_read, options),
@@ -254,7 +256,7 @@ def _simulate(change: PendingChange, command: Command, validation: Validation) -
 def _refuse_mass_removal(change: PendingChange, loss: Loss) -> Refused | None:
     if change.options.is_forced:
         return None
-    problem = find_mass_removal(loss, change.settings.limits.mass_delete_percent)
+    problem = check_mass_removal(loss, change.settings.limits.mass_delete_percent)
     return _unforced(problem) if problem else None
 
 
@@ -311,5 +313,5 @@ def _restore_edits(snapshot: LmdbSnapshot, request: BringBack) -> Edits:
     revision = request.moment
     if isinstance(revision, datetime):
         revision = revision_at(snapshot, int(revision.timestamp() * 1000))
-    operations, preconditions = bring_back_parts(snapshot, request.apex, revision)
+    operations, preconditions = rollback_command_parts(snapshot, request.apex, revision)
     return Edits(operations, preconditions, f"as at revision {revision}")

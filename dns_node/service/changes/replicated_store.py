@@ -24,7 +24,7 @@ from dns_node.cluster.operations.command import OPERATION_ID_OCTETS, Command, ne
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.undo import is_undone
 from dns_node.cluster.replication.leader_calls import NotServedError, OlderLeaderError
-from dns_node.cluster.replication.proposer import HANDED_ON, answer_of
+from dns_node.cluster.replication.proposer import OUTCOME_UNKNOWN_HINT, answer_of
 from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.config.schema import Settings
@@ -41,10 +41,10 @@ from dns_node.service.changes.consequences import (
     NamesHidden,
     RecordsHidden,
     RecordsUnanswered,
-    find_heirs,
+    check_default_servers,
+    find_inheriting_zones,
     find_items_gone,
     find_missing_upstreams,
-    find_unnamed_servers,
     find_unseen,
 )
 from dns_node.service.changes.domain_guard import (
@@ -53,7 +53,7 @@ from dns_node.service.changes.domain_guard import (
     may_make_zones,
     refuse_hiding,
 )
-from dns_node.service.changes.extent import Extent, find_extent
+from dns_node.service.changes.extent import Extent, compute_extent
 from dns_node.service.changes.hidden_records import find_hidden_records, may_hide_records
 from dns_node.service.changes.hiding_warnings import describe_hiding
 from dns_node.service.changes.host import Host
@@ -65,7 +65,7 @@ from dns_node.service.changes.leader_service import LeaderService
 from dns_node.service.changes.lock_table import LockTable
 from dns_node.service.changes.locked_changes import LockedChanges, Plan
 from dns_node.service.changes.operation_ids import resolve_id
-from dns_node.service.changes.preparation import NO_CLUSTER, Circumstances, is_small
+from dns_node.service.changes.preparation import NO_CLUSTER, ChangeContext, is_small
 from dns_node.service.changes.request import (
     NO_OPTIONS,
     Actor,
@@ -82,7 +82,7 @@ from dns_node.service.changes.validation import (
     Occasion,
     Validation,
 )
-from dns_node.service.jobs import NoteProgress, note_nothing
+from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.store.history import parse_history
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import compose_u64
@@ -172,7 +172,7 @@ class ReplicatedStore:
         self._validation = validation
         self._large_work = LargeWork()
         locks = LockTable(reactor)
-        self._service = LeaderService(replica, locks, self.find_circumstances, self.shared_snapshot)
+        self._service = LeaderService(replica, locks, self.change_context, self.shared_snapshot)
         self._leader = LeaderClient(
             replica.access, locks, lambda: settings().cluster.command_timeout_s, reactor
         )
@@ -263,7 +263,7 @@ class ReplicatedStore:
         actor: Actor,
         request: Request,
         options: Options = NO_OPTIONS,
-        note_progress: NoteProgress = note_nothing,
+        note_progress: ProgressCallback = ignore_progress,
     ) -> Answer:
         """Apply one atomic change and return the answer; a dry run changes nothing.
 
@@ -283,7 +283,7 @@ class ReplicatedStore:
         resources: Collection[Resource],
         plan: Plan,
         options: Options = NO_OPTIONS,
-        note_progress: NoteProgress = note_nothing,
+        note_progress: ProgressCallback = ignore_progress,
     ) -> Answer:
         """Like `change`, for edits that depend on the store's contents. *plan* runs after this node
         has caught up, with *resources* locked. Exceptions from *plan* propagate, except StoreError,
@@ -323,7 +323,7 @@ class ReplicatedStore:
                 return answer_to(answer_of(found, operation_id))
         if not error.may_have_effect:
             return _not_made(error)
-        return Unknown(operation_id, f"{error.why} {HANDED_ON}")
+        return Unknown(operation_id, f"{error.why} {OUTCOME_UNKNOWN_HINT}")
 
     async def _submit(
         self, actor: Actor, request: Request, options: Options, operation_id: bytes
@@ -352,7 +352,7 @@ class ReplicatedStore:
         actor: Actor,
         deciding: Awaitable[Answer | Edits],
         options: Options,
-        note_progress: NoteProgress,
+        note_progress: ProgressCallback,
     ) -> Answer:
         """Await the result of a change (*deciding*), then finish without a lock: sign large zones,
         add warnings, wait for other nodes, and count the affected records."""
@@ -439,7 +439,9 @@ class ReplicatedStore:
         def look() -> Extent | None:
             with self.open_machine().writer.lend() as snapshot:
                 row = snapshot.history(answer.revision)
-                return None if row is None else find_extent(snapshot, row.zones, may_read=may_read)
+                return (
+                    None if row is None else compute_extent(snapshot, row.zones, may_read=may_read)
+                )
 
         with suppress(StoreError):  # The change is already applied.
             extent = await deferToThread(look) if reactor.running else look()
@@ -506,9 +508,9 @@ class ReplicatedStore:
 
         return await self._large_work.run(name, look)
 
-    def find_circumstances(self) -> Circumstances:
+    def change_context(self) -> ChangeContext:
         """Return the settings, time and keys with which this node prepares changes."""
-        return Circumstances(
+        return ChangeContext(
             self._settings(), self.now_ms(), self.keys(), self.host, self._validation
         )
 
@@ -530,11 +532,11 @@ class ReplicatedStore:
                 accepted = AcceptedChange(snapshot, command, row, settings)
                 declared = self._validation.warnings(Occasion.SETTINGS_CHANGED, accepted)
                 return (*gone, *declared, *find_missing_upstreams(command, recursion))
-            found = list(find_heirs(snapshot, done, is_resolving=settings.is_resolving))
+            found = list(find_inheriting_zones(snapshot, done, is_resolving=settings.is_resolving))
             # Single-name zones only serve clients of the resolver, so their name servers don't
             # matter.
             if not options.is_name_only:
-                found += find_unnamed_servers(snapshot, command, done, settings)
+                found += check_default_servers(snapshot, command, done, settings)
             found += find_unseen(snapshot, command, settings)
             accepted = AcceptedChange(snapshot, command, None, settings)
             return (*found, *self._validation.warnings(Occasion.ZONES_CHANGED, accepted))

@@ -12,7 +12,7 @@ from dns_node.config.recursion import RouteSection
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import is_in_file, read_shared
 from dns_node.dns.answer.closest_zone import Routes
-from dns_node.dns.answer.visibility import PUBLIC, sections_in_force
+from dns_node.dns.answer.visibility import PUBLIC, effective_views
 from dns_node.service.access.rules import Need
 from dns_node.service.changes.request import Actor
 from dns_node.store.rows import StoreSnapshot
@@ -33,7 +33,7 @@ def read_routes(settings: Settings, routes: str | None, views: str | None) -> di
     `PUBLIC` comes first. *routes* and *views* are the stored values of these two settings."""
     general = settings.recursion.routes if is_in_file(settings, ROUTES) else _parse_routes(routes)
     found = {PUBLIC: _suffixes(general)} if general else {}
-    for section in sections_in_force(views, settings):
+    for section in effective_views(views, settings):
         own = general if section.routes is None else section.routes
         if own and section.recursion is not False:
             found[section.name] = _suffixes(own)

@@ -14,7 +14,7 @@ from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.well_formed import TTL_S_MAX
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.dns.zone.check import BESIDE_CNAME
+from dns_node.dns.zone.check import ALLOWED_WITH_CNAME
 from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.dns.zone.owner import Secondary, describe_owner, owner_of
 from dns_node.dns.zone.snapshot import ZoneSnapshot
@@ -36,7 +36,7 @@ from dns_node.wire.codes import (
     YXRRSET,
 )
 from dns_node.wire.messages import BULK_LIMITS, Message, Record, parse
-from dns_node.wire.names import BadText, is_subdomain, name_text
+from dns_node.wire.names import ParseError, is_subdomain, name_text
 from dns_node.wire.rdata import canonical_rdata, is_meta_type, type_text
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import AAAA, ANY, CNAME, DNAME, DS, MX, NS, PTR, SOA, SRV, TXT, A
@@ -281,8 +281,8 @@ class _Changes:
 def _conflicting_types(rrtype: int, types: Iterable[int]) -> set[int]:
     """Return the members of *types* that can't coexist with *rrtype* under the CNAME rules."""
     if rrtype == CNAME:
-        return set(types) - BESIDE_CNAME
-    return set() if rrtype in BESIDE_CNAME else {CNAME}.intersection(types)
+        return set(types) - ALLOWED_WITH_CNAME
+    return set() if rrtype in ALLOWED_WITH_CNAME else {CNAME}.intersection(types)
 
 
 def _joined(apex: WireName, steps: Iterable[_Step]) -> Iterator[Add | Remove | Replace]:
@@ -310,5 +310,5 @@ def _joined(apex: WireName, steps: Iterable[_Step]) -> Iterator[Add | Remove | R
 def _canonical(record: Record) -> bytes:
     try:
         return canonical_rdata(record.rrtype, record.rdata)
-    except BadText as error:
+    except ParseError as error:
         _refuse(FORMERR, f"{name_text(record.owner)} {type_text(record.rrtype)}: {error}")

@@ -24,12 +24,12 @@ from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import PutSigned, RestoreZone
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
-from dns_node.dns.dnssec.signing import Lifetime, Signer, idle_signer
-from dns_node.dns.zone.nsec3_chain import FREE_NAMES, LABELS_MAX, HashedZone, OptOutZone
+from dns_node.dns.dnssec.signing import Lifetime, Signer, keyless_signer
+from dns_node.dns.zone.nsec3_chain import FREE_NAMES, LABELS_MAX, Nsec3Zone, OptOutZone
 from dns_node.dns.zone.nsec_chain import OF_SIGNER, Nodes, SignedZone, without_signing
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import AUTO, ZoneHeader
-from dns_node.service.changes.mass_removal import Loss, find_loss
+from dns_node.service.changes.mass_removal import Loss, compute_loss
 from dns_node.service.changes.request import Edits, LargeZone
 from dns_node.service.changes.sealed_settings import seal_for_voters
 from dns_node.service.signing.signature_life import lifetime_for
@@ -166,7 +166,7 @@ def sign_nodes(
     """
     stored = snapshot.node(zone_id, apex) or {}
     lifetime = lifetime_for((changed.get(apex) or stored)[SOA])
-    signer = Signer(apex, keys.signing, now_s, lifetime, is_wary=keys.is_adopted)
+    signer = Signer(apex, keys.signing, now_s, lifetime, verifies_existing=keys.is_adopted)
     if has_digest is None:
         has_digest = ZONEMD in stored
     own = (*own_rrsets(apex, keys), *([NO_DIGEST] if has_digest else []))
@@ -182,7 +182,7 @@ def kind_of(keys: ZoneKeys) -> type[SignedZone]:
     """Return the signing class for *keys*: NSEC, NSEC3, or NSEC3 with opt-out."""
     if not keys.is_hashed:
         return SignedZone
-    return OptOutZone if keys.has_opt_out else HashedZone
+    return OptOutZone if keys.has_opt_out else Nsec3Zone
 
 
 def concerns_many(
@@ -195,9 +195,9 @@ def concerns_many(
         for owner, node in changed.items()
     ):
         return False  # Only adding or removing a zone cut affects the names below it.
-    zone = kind_of(keys)(snapshot, zone_id, idle_signer(apex), changed, ())
+    zone = kind_of(keys)(snapshot, zone_id, keyless_signer(apex), changed, ())
     concerned: set[WireName] = set()
-    for name in zone.find_concerned():
+    for name in zone.affected_names():
         concerned.add(name)
         if len(concerned) > CONCERNED_AT_ONCE:
             return True
@@ -223,7 +223,7 @@ def _check_labels(
         if len(added) * LABELS_MOST <= FREE_NAMES:
             continue  # The common case.
         apex = signed[zone_id]
-        zone = HashedZone(snapshot, zone_id, idle_signer(apex), {}, ())
+        zone = Nsec3Zone(snapshot, zone_id, keyless_signer(apex), {}, ())
         if open_keys(snapshot, apex, keys).is_hashed and zone.has_too_many_labels(added):
             what = (
                 f"the new names have more than {LABELS_MAX} labels on average, and "
@@ -305,7 +305,7 @@ def sign_command(
             del signed[found[1].zone_id]
     if not signed:
         return command
-    pairs = [pair for pair in together if not pair[0].is_of_signer]
+    pairs = [pair for pair in together if not pair[0].is_signer_generated]
     _check_types(pairs, signed)
     _check_labels(snapshot, pairs, signed, keys)
     plain = msgspec.structs.replace(
@@ -331,11 +331,15 @@ def sign_command(
         return outcome  # A dry run does not need the slow signing.
     if ahead:
         large = [_plan_ahead(snapshot, *pair, plain) for pair in ahead]
-        return _defer_large_zones(command, together, large, find_loss(snapshot, outcome, effects))
+        return _defer_large_zones(
+            command, together, large, compute_loss(snapshot, outcome, effects)
+        )
     others = tuple(
         rest
         for each, found in together
-        if (rest := each.beside_signed_rows() if found and found[1].zone_id in signed else each)
+        if (
+            rest := each.remainder_after_signing() if found and found[1].zone_id in signed else each
+        )
     )
     fresh = tuple(_sign_zone(snapshot, *pair, now_s) for pair in changes)
     conditions = tuple(ZoneIs(each.apex, *_version(snapshot, each.apex)) for each in fresh)
@@ -374,7 +378,7 @@ def _defer_large_zones(
     ahead = {each.apex for each in large}
     operations: list[Operation] = [PutSigned(apex, ()) for apex in ahead]
     for operation, found in together:
-        rest = operation.beside_signed_rows() if found and found[0] in ahead else operation
+        rest = operation.remainder_after_signing() if found and found[0] in ahead else operation
         if rest is not None:
             operations.append(rest)
     conditions = _without_rrsets(command.preconditions, ahead)

@@ -11,7 +11,7 @@ import msgspec
 
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.zone.nsec_chain import Nodes
-from dns_node.system.process import end_text, start_helper
+from dns_node.system.process import exit_reason, start_helper
 from dns_node.wire.rrset import WireName
 
 _MODULE: Final = "dns_node.service.signing.signing_process"
@@ -21,7 +21,7 @@ _encoder = msgspec.msgpack.Encoder()
 Message = TypeVar("Message")
 
 
-class Order(msgspec.Struct, array_like=True):
+class SigningRequest(msgspec.Struct, array_like=True):
     """A request to sign the rows stored under *zone_id* as the zone at *apex*.
 
     *names* is the number of names. *keys* are the private keys, or b'' to remove the signatures.
@@ -97,7 +97,7 @@ class SigningProcess:
     """A child process that signs the zone described by *order*. Given *store*, the path of an LMDB
     environment, it reads the zone itself. Otherwise it signs the batches sent with `give`."""
 
-    def __init__(self, order: Order, store: str = ""):
+    def __init__(self, order: SigningRequest, store: str = ""):
         try:
             self._process = start_helper(
                 _MODULE, {"store": store}, stdin=subprocess.PIPE, stdout=subprocess.PIPE
@@ -129,7 +129,7 @@ class SigningProcess:
         return message
 
     def _ended(self) -> StoreError:
-        how = end_text(self._process.wait())
+        how = exit_reason(self._process.wait())
         return StoreError(f"the process that signs the zone ended: {how}. Nothing was changed.")
 
     def kill(self) -> None:

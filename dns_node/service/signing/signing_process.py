@@ -17,7 +17,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import IO, Final
 
-from dns_node.dns.dnssec.signing import Signer, idle_signer
+from dns_node.dns.dnssec.signing import Signer, keyless_signer
 from dns_node.dns.zone.node_row import FLAG_NSEC3, compose_node, parse_node, parse_owner_key
 from dns_node.dns.zone.nsec_chain import SignedZone, without_signing
 from dns_node.dns.zone.zone_parts import (
@@ -30,10 +30,10 @@ from dns_node.dns.zone.zone_parts import (
 from dns_node.service.signing.signature_life import lifetime_for
 from dns_node.service.signing.signing_messages import (
     Begun,
-    Order,
     Part,
     Signed,
     SigningProcess,
+    SigningRequest,
     encode_slices,
     read_message,
     write_message,
@@ -60,7 +60,7 @@ _Row = tuple[bytes, bytes]
 class PartSigner:
     """Signs batches of names of the zone described by *order*."""
 
-    def __init__(self, order: Order):
+    def __init__(self, order: SigningRequest):
         self._apex, self._apex_node = order.apex, parse_node(order.apex_row)
         self._keys = parse_keys(order.keys) if order.keys else None
         keys = self._keys.signing if self._keys else ()
@@ -98,12 +98,14 @@ def _parse_row(row: _Row) -> tuple[WireName, Node]:
 class ZoneReader:
     """Reads the zone named in *order* from *snapshot* and splits it into parts."""
 
-    def __init__(self, snapshot: LmdbReader, order: Order):
+    def __init__(self, snapshot: LmdbReader, order: SigningRequest):
         self._snapshot, self._order = snapshot, order
         self._changed: dict[WireName, Node] = {
             owner: parse_node(row) if row else {} for owner, row in order.changed.items()
         }
-        self._zone = SignedZone(snapshot, order.zone_id, idle_signer(order.apex), self._changed, ())
+        self._zone = SignedZone(
+            snapshot, order.zone_id, keyless_signer(order.apex), self._changed, ()
+        )
 
     def parts(self) -> Iterator[Part]:
         """Yield the zone's rows in parts, omitting NSEC3 records, which are regenerated."""
@@ -154,7 +156,7 @@ def _take(process: SigningProcess) -> Signed:
     return signed
 
 
-def read_zone(store: str, order: Order, output: IO[bytes]) -> None:
+def read_zone(store: str, order: SigningRequest, output: IO[bytes]) -> None:
     """Read the zone from *store*, sign it in child processes, and write the results to *output*."""
     tables = Tables(Path(store), may_write=False)
     view = LmdbReader.over(lambda: tables)
@@ -179,7 +181,7 @@ def read_zone(store: str, order: Order, output: IO[bytes]) -> None:
 def main() -> int:
     """Serve one signing request from standard input; return the exit status."""
     start = init_helper("dns-sign")
-    order = read_message(sys.stdin.buffer, Order)
+    order = read_message(sys.stdin.buffer, SigningRequest)
     if order is None:
         return 1
     if start["store"]:

@@ -4,7 +4,7 @@ import dns.rdataclass
 import dns.rdatatype
 import pytest
 
-from dns_node.cli.query.options import HelpWanted, UsageError, parse_words
+from dns_node.cli.query.options import HelpRequested, UsageError, parse_words
 
 
 def parse(line):
@@ -73,5 +73,5 @@ def test_what_can_not_be_understood_is_a_usage_error(line):
 
 
 def test_help_is_asked_for():
-    with pytest.raises(HelpWanted):
+    with pytest.raises(HelpRequested):
         parse("--help")

@@ -42,7 +42,7 @@ class MemberCase(LinkCase):
             ReplicaSettings(),
             lambda done: done(),
             roles=roles,
-            is_cluster_near=lambda: False,
+            has_local_cluster=lambda: False,
             snapshot_rate_octets_s=lambda: 0,
         )
         member.members.removed.add_listener(self.told.append)

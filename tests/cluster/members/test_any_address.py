@@ -2,7 +2,7 @@ import random
 
 from twisted.internet.address import IPv4Address
 
-from dns_node.cluster.members.any_address import AnyAddress
+from dns_node.cluster.members.any_address import ShufflingResolver
 
 ADDRESSES = [IPv4Address("TCP", f"192.0.2.{number}", 4321) for number in range(1, 4)]
 
@@ -32,7 +32,7 @@ class Receiver:
 
 
 def test_each_address_of_a_name_is_the_first_at_times():
-    resolver, first = AnyAddress(Known(), random.Random(1)), set()
+    resolver, first = ShufflingResolver(Known(), random.Random(1)), set()
     for _ in range(50):
         receiver = Receiver()
         resolver.resolveHostName(receiver, "peers.example", 4321)

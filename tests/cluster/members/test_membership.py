@@ -23,9 +23,9 @@ from dns_node.cluster.members.membership import (
     BeginCluster,
     DropRow,
     HandOver,
+    MembershipState,
     PutRow,
     RemoveVoter,
-    Situation,
     check_removal,
     find_founder,
     find_locations,
@@ -63,7 +63,7 @@ def member(node, fingerprint=None, role="voter"):
 def situation(members="012", voters=None, peers=(), caught_up=(), configured=None, roles=None):
     """Return the situation that leader 0 sees; *members* are ids or rows."""
     rows = [each if isinstance(each, Member) else member(each) for each in members]
-    return Situation(
+    return MembershipState(
         "0",
         "c",
         CONFIGURED if configured is None else configured,
@@ -258,7 +258,7 @@ def test_no_change_ever_gives_a_vote_to_a_key_that_was_not_a_learner(
         for n, (fingerprint, cluster, virgin) in connected.items()
         if n != "0"
     }
-    change = find_step(Situation("0", "c", CONFIGURED, rows, voters, peers, caught_up))
+    change = find_step(MembershipState("0", "c", CONFIGURED, rows, voters, peers, caught_up))
     match change:
         case AddVoter(node):
             assert rows[node].role == "learner"

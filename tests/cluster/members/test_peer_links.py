@@ -17,7 +17,7 @@ from dns_node.cluster.members.link_sockets import connect
 from dns_node.cluster.members.location import split_location
 from dns_node.cluster.members.side_channel import ChannelClosedError
 from dns_node.cluster.members.side_connections import CHANNELS_OF_PEER_MAX
-from dns_node.cluster.members.unauthenticated_peers import PLACES, PLACES_OF_NETWORK
+from dns_node.cluster.members.unauthenticated_peers import PLACES, SLOTS_PER_NETWORK
 from dns_node.cluster.operations.join_tokens import make_token, token_key
 from dns_node.diagnostics.errors import InputError
 from tests.cluster.members.links import Link, LinkCase, coroutine, introduce, new_key, until
@@ -182,7 +182,7 @@ class TestTransport(LinkCase):
     async def test_a_later_hello_updates_the_peer(self):
         low, high = await self.connected_pair()
         low.hello["cluster_uuid"] = "c"
-        low.transport.say_hello()
+        low.transport.send_hello()
         await until(lambda: high.transport.peers()["0"].cluster_uuid == "c")
 
     @coroutine
@@ -355,7 +355,7 @@ class TestTransport(LinkCase):
     async def test_silent_strangers_push_each_other_out_and_peers_still_get_in(self):
         low = await self.link("0")
         strangers = [await self.stranger(low, is_plain=True) for _ in range(40)]
-        await until(lambda: sum(raw.is_lost for raw in strangers) == 40 - PLACES_OF_NETWORK)
+        await until(lambda: sum(raw.is_lost for raw in strangers) == 40 - SLOTS_PER_NETWORK)
         high = await self.link("1")
         introduce(low, high)
         await until(lambda: low.connected and high.connected)

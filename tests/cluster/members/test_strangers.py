@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from dns_node.cluster.members.unauthenticated_peers import (
     HANDSHAKES_PER_S,
     PLACES,
-    PLACES_OF_NETWORK,
+    SLOTS_PER_NETWORK,
     UnauthenticatedPeers,
     address_of,
     network_of,
@@ -48,14 +48,14 @@ def test_a_network_begins_some_handshakes_a_second():
     strangers = UnauthenticatedPeers(random.Random(1).randrange)
     for number in range(HANDSHAKES_PER_S):
         strangers.add(number, "192.0.2.1")
-        strangers.may_shake_hands(number)
+        strangers.may_start_handshake(number)
         strangers.remove(number)
     strangers.add(99, "192.0.2.2")
-    assert not strangers.may_shake_hands(99)
+    assert not strangers.may_start_handshake(99)
     strangers.add(100, "203.0.113.1")
-    assert strangers.may_shake_hands(100)
+    assert strangers.may_start_handshake(100)
     strangers.tick()
-    assert strangers.may_shake_hands(99)
+    assert strangers.may_start_handshake(99)
 
 
 hosts = st.sampled_from([f"192.0.{net}.{host}" for net in range(9) for host in range(1, 9)])
@@ -73,6 +73,6 @@ def test_places_are_never_exceeded_and_the_newest_never_goes(arrivals, rng):
             del waiting[goes]
         assert len(waiting) <= PLACES
         assert all(
-            list(waiting.values()).count(network) <= PLACES_OF_NETWORK
+            list(waiting.values()).count(network) <= SLOTS_PER_NETWORK
             for network in waiting.values()
         )

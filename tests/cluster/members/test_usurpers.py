@@ -18,7 +18,7 @@ from dns_node.cluster.members.frames import DATA, HELLO, compose_frame
 from dns_node.cluster.members.hello import Hello, compose_hello
 from dns_node.cluster.members.join_reply import Welcome
 from dns_node.cluster.members.link_sockets import connect
-from dns_node.cluster.members.membership_driver import LOOK_AROUND_S
+from dns_node.cluster.members.membership_driver import DISCOVERY_S
 from dns_node.cluster.operations.command import Applied, Command, compose_command, compose_entry
 from dns_node.cluster.operations.join_tokens import prove, token_key
 from dns_node.cluster.operations.key_values import PutKey
@@ -205,7 +205,7 @@ class TestUsurpers(MemberCase):
         stranger.admit = lambda peer, kind: UNKNOWN
         founders = [await self.start(node, configured) for node in "12"]
         began_s = reactor.seconds()
-        await until(lambda: reactor.seconds() - began_s > LOOK_AROUND_S + 1)
+        await until(lambda: reactor.seconds() - began_s > DISCOVERY_S + 1)
         assert not any(founder.replica.is_formed for founder in founders)
         await stranger.transport.stop()
         founders.append(await self.start("0", configured))

@@ -12,20 +12,20 @@ from dns_node.cluster.members.hello import Peer
 from dns_node.cluster.operations.join_tokens import (
     REUSABLE_TTL_S_MAX,
     TTL_S_MAX,
-    find_misfit,
-    find_whole,
-    is_claim_good,
-    is_from_there,
-    is_in_time,
+    admits_address,
     is_proved,
     is_token,
+    is_unexpired,
     make_token,
     prove,
     read_limits,
+    reconstruct_token,
     sign_claim,
     token_id,
     token_key,
     token_nonce,
+    token_role_mismatch,
+    verify_claim,
 )
 from dns_node.store.rows import Member, TokenRow, compose_token, parse_token
 
@@ -45,27 +45,27 @@ def test_a_token_is_one_word_that_is_no_option_and_its_public_half_says_nothing_
 def test_a_voter_knows_the_whole_token_by_what_is_said_aloud_and_nobody_else_does(key, old, nonce):
     token = make_token(key, nonce)
     kept, said = token_key(token), token_nonce(token)
-    assert find_whole(kept, said, [old, key]) == token
-    assert old == key or find_whole(kept, said, [old]) == ""
-    assert find_whole(kept, b"", [key]) == find_whole(kept, said, []) == ""
+    assert reconstruct_token(kept, said, [old, key]) == token
+    assert old == key or reconstruct_token(kept, said, [old]) == ""
+    assert reconstruct_token(kept, b"", [key]) == reconstruct_token(kept, said, []) == ""
 
 
 @given(tokens, keys, keys, keys)
 def test_a_claim_is_good_between_the_two_ends_that_it_names_alone(token, newcomer, member, other):
     claim = sign_claim(token, newcomer, member)
-    assert is_claim_good(token_key(token), claim, newcomer, member)
+    assert verify_claim(token_key(token), claim, newcomer, member)
     if other not in (newcomer, member):
-        assert not is_claim_good(token_key(token), claim, other, member)
-        assert not is_claim_good(token_key(token), claim, newcomer, other)
+        assert not verify_claim(token_key(token), claim, other, member)
+        assert not verify_claim(token_key(token), claim, newcomer, other)
 
 
 @given(tokens, tokens, keys, keys)
 def test_who_knows_only_what_the_cluster_keeps_can_claim_nothing(token, other, newcomer, member):
     key = token_key(token)
-    assert not is_claim_good(key, key + key, newcomer, member)
+    assert not verify_claim(key, key + key, newcomer, member)
     if token != other:
         forged = sign_claim(other, newcomer, member)
-        assert not is_claim_good(key, forged, newcomer, member)
+        assert not verify_claim(key, forged, newcomer, member)
 
 
 @given(seeds, seeds, keys, keys)
@@ -113,13 +113,13 @@ def test_only_a_token_for_several_nodes_is_valid_without_end(row, now_ms):
     ttl_s_max = REUSABLE_TTL_S_MAX if row.is_reusable else TTL_S_MAX
     is_endless = row.is_reusable and row.expires_at_ms == 0
     is_early = 0 < row.expires_at_ms - now_ms <= ttl_s_max * 1000
-    assert is_in_time(row, now_ms) == (is_endless or is_early)
+    assert is_unexpired(row, now_ms) == (is_endless or is_early)
 
 
 @given(token_rows, st.sampled_from(["edge", "learner"]), st.sampled_from(["", "edge", "voter"]))
 def test_a_token_for_edges_admits_edges_and_never_in_the_place_of_a_voter(row, role, known):
     is_welcome = not row.role or (role == "edge" and known != "voter")
-    assert (find_misfit(row, role, known) == "") == is_welcome
+    assert (token_role_mismatch(row, role, known) == "") == is_welcome
 
 
 def is_no_ipv4_address(address):
@@ -133,9 +133,9 @@ def test_a_token_admits_nodes_that_connect_from_its_networks(address, length):
     network = str(ip_network(own, strict=False))
     limits = read_limits(None, True, "edge", [network])
     row = TokenRow(0, limits.is_reusable, limits.role, limits.networks)
-    assert is_from_there(row, str(address)) and is_from_there(TokenRow(0), str(address))
+    assert admits_address(row, str(address)) and admits_address(TokenRow(0), str(address))
     other = type(address)(int(address) ^ (1 << address.max_prefixlen - 1))
-    assert is_from_there(row, str(other)) == (other in ip_network(network))
+    assert admits_address(row, str(other)) == (other in ip_network(network))
 
 
 @pytest.mark.parametrize(

@@ -306,7 +306,7 @@ def test_an_unforeseen_value_is_refused_and_does_not_stop_apply(example, monkeyp
     def fail(*_):
         raise IndexError("unforeseen")
 
-    monkeypatch.setattr(Add, "carry_out", fail)
+    monkeypatch.setattr(Add, "execute", fail)
     outcome = example.do(add("x.example.com A 192.0.2.1"))
     assert outcome == Rejected(
         ("the command has values that can't be judged (IndexError in fail)",)
@@ -314,7 +314,7 @@ def test_an_unforeseen_value_is_refused_and_does_not_stop_apply(example, monkeyp
 
 
 def test_a_key_that_cant_be_composed_is_the_commands_fault_not_the_stores(example, monkeypatch):
-    monkeypatch.setattr(Add, "carry_out", lambda _, draft: draft.snapshot.zone(b"\x3f"))
+    monkeypatch.setattr(Add, "execute", lambda _, draft: draft.snapshot.zone(b"\x3f"))
     outcome = example.do(add("x.example.com A 192.0.2.1"))
     assert isinstance(outcome, Rejected) and "can't be judged" in outcome.reasons[0]
 
@@ -324,7 +324,7 @@ def test_what_this_machine_lacks_becomes_no_answer(example, monkeypatch, error):
     def fail(*_):
         raise error("here only")
 
-    monkeypatch.setattr(Add, "carry_out", fail)
+    monkeypatch.setattr(Add, "execute", fail)
     with pytest.raises(error):
         example.do(add("x.example.com A 192.0.2.1"))
 

@@ -3,7 +3,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.cluster.replication.cluster_time import SILENT_S, WINDOW_S, Clocks, find_cluster_time
+from dns_node.cluster.replication.cluster_time import SILENT_S, WINDOW_S, Clocks, median_time
 
 VOTERS = dict.fromkeys("012", "voter")
 NOW_MS = 1_790_000_000_000
@@ -29,7 +29,7 @@ class Watcher:
 
 @given(st.lists(st.integers(0, 1 << 60), min_size=1))
 def test_the_time_lies_between_the_clocks_of_a_majority(clocks):
-    found = find_cluster_time(clocks)
+    found = median_time(clocks)
     assert found in clocks
     assert sum(clock >= found for clock in clocks) * 2 > len(clocks)
     assert sum(clock <= found for clock in clocks) * 2 >= len(clocks)

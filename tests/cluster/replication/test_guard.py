@@ -5,10 +5,10 @@ from dns_node.cluster.replication.guard import (
     TERM_LEAP_MAX,
     Deliver,
     Distrust,
-    Facts,
     Forked,
     Guard,
     NeedSnapshot,
+    RaftState,
     SendMessage,
 )
 from dns_node.cluster.replication.raft_messages import (
@@ -38,7 +38,7 @@ class Log:
 
 
 OTHERS = frozenset("12")
-FOLLOWER = Facts(100.0, 5, 3, 3, False, True, OTHERS, OTHERS)
+FOLLOWER = RaftState(100.0, 5, 3, 3, False, True, OTHERS, OTHERS)
 LEADER = replace(FOLLOWER, is_leader=True)
 LOG = Log(0, 1, 1, 5, 5)
 

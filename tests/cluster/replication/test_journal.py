@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 import dns_node.cluster.replication.raft  # noqa: F401
 from dns_node.cluster.replication.executor import SynchronousExecutor, ThreadExecutor
 from dns_node.cluster.replication.journal import Journal
-from dns_node.cluster.replication.journal_fit import fit_journal
+from dns_node.cluster.replication.journal_fit import reconcile_journal
 from dns_node.diagnostics.errors import StoreError
 from tests.cluster.replication.manual_executor import ManualExecutor
 from tests.examples import examples
@@ -230,10 +230,10 @@ def test_only_a_log_that_was_given_up_may_begin_after_what_the_store_has(tmp_pat
     journal = open_journal(tmp_path)
     store = SimpleNamespace(applied=lambda: (9, 2))
     if is_given_up:
-        fit_journal(journal, store)
+        reconcile_journal(journal, store)
         assert (journal.last_index, journal.term_at(9)) == (9, 2)
         assert journal.voters() == {"0", "1"}
     else:
         with pytest.raises(StoreError):
-            fit_journal(journal, store)
+            reconcile_journal(journal, store)
     journal.close()

@@ -10,11 +10,11 @@ from dns_node.cluster.replication.memory import (
     DiskRollback,
     LostRevisions,
     VoterMemory,
-    are_apart,
+    have_diverged,
     is_held,
     parse_reminder,
 )
-from dns_node.cluster.replication.raft import TERM_BY_TIME_MAX, TERMS_SINCE_S, find_new_term
+from dns_node.cluster.replication.raft import TERM_BY_TIME_MAX, TERMS_SINCE_S, next_election_term
 from dns_node.cluster.replication.raft_messages import Envelope, compose_raft_frame, parse_envelope
 from tests.cluster.replication.test_guard import Log
 
@@ -52,10 +52,10 @@ def test_m1_a_voter_refuses_candidates_that_lack_what_it_knows_to_be_committed()
 
 def test_m2_a_voter_does_not_stand_while_its_log_is_shorter():
     memory = new()
-    assert memory.may_stand(LOG)
+    assert memory.may_campaign(LOG)
     memory.hear("1", 5, (5, 6), NOW_S)
-    assert not memory.may_stand(LOG)
-    assert memory.may_stand(Log(0, 1, 1, 5, 5, 5))
+    assert not memory.may_campaign(LOG)
+    assert memory.may_campaign(Log(0, 1, 1, 5, 5, 5))
 
 
 def test_changes_are_lost_only_if_no_connected_voter_has_them():
@@ -101,10 +101,10 @@ def test_m3_a_term_that_nobody_can_have_reached_had_not_begun():
 
 def test_m5_a_new_term_follows_the_time_and_always_rises():
     now_ms = (TERMS_SINCE_S + 1000) * 1000
-    assert find_new_term(3, now_ms) == 1000
-    assert find_new_term(1000, now_ms) == 1001
-    assert find_new_term(3, 0) == 4
-    assert find_new_term(3, 1 << 61) == TERM_BY_TIME_MAX
+    assert next_election_term(3, now_ms) == 1000
+    assert next_election_term(1000, now_ms) == 1001
+    assert next_election_term(3, 0) == 4
+    assert next_election_term(3, 1 << 61) == TERM_BY_TIME_MAX
 
 
 def test_a_disk_that_went_back_is_noticed_and_counts_again_when_it_is_whole():
@@ -112,14 +112,14 @@ def test_a_disk_that_went_back_is_noticed_and_counts_again_when_it_is_whole():
     other.hear("0", 5, (5, 7), NOW_S)
     assert remind(other, memory)
     assert memory.rollback == DiskRollback(7, 5)
-    assert memory.find_forgetful() == {"0"}
+    assert memory.rolled_back_nodes() == {"0"}
     assert not remind(other, memory), "it is told once"
     other.take_reminder("0", parse_reminder(memory.remind("1", ())), LOG)
-    assert other.find_forgetful() == {"0"}
+    assert other.rolled_back_nodes() == {"0"}
     assert list(other.find_alarms(())) == ["disk of 0"]
     assert not memory.look(LOG, NOW_S)
     assert memory.look(Log(0, 1, 1, 5, 5, 5, 5), NOW_S)
-    assert memory.find_forgetful() == frozenset()
+    assert memory.rolled_back_nodes() == frozenset()
     assert list(memory.find_alarms(())) == ["disk of 0"]
 
 
@@ -156,12 +156,12 @@ def test_an_entry_that_was_replaced_is_not_held():
 
 
 def test_terms_never_fall_within_one_history():
-    assert not are_apart((5, 9), (5, 9))
-    assert not are_apart((5, 9), (5, 12))
-    assert not are_apart((7, 10), (5, 9))
-    assert are_apart((7, 9), (5, 9))
-    assert are_apart((5, 34), (7, 29))
-    assert are_apart((7, 29), (5, 34))
+    assert not have_diverged((5, 9), (5, 9))
+    assert not have_diverged((5, 9), (5, 12))
+    assert not have_diverged((7, 10), (5, 9))
+    assert have_diverged((7, 9), (5, 9))
+    assert have_diverged((5, 34), (7, 29))
+    assert have_diverged((7, 29), (5, 34))
 
 
 def test_what_is_remembered_survives_a_restart_and_ends_with_the_key():
@@ -181,7 +181,7 @@ def test_what_a_voter_has_said_is_forgotten_when_it_is_removed():
     again = new("0", memory.table())
     assert again.known == (99, 10**6)
     again.keep({node: KEYS[node] for node in "01"})
-    assert again.may_stand(LOG)
+    assert again.may_campaign(LOG)
 
 
 def test_lost_changes_are_an_alarm_on_every_node():

@@ -25,7 +25,7 @@ from dns_node.cluster.operations.records import Add
 from dns_node.cluster.operations.staging import RunStaged, StageSlice
 from dns_node.cluster.replication import fair_queue, proposer
 from dns_node.cluster.replication.proposer import COMMAND_OCTETS_MAX, Forward, Refusal
-from dns_node.cluster.replication.reach import Reach
+from dns_node.cluster.replication.reach import Reachability
 from dns_node.cluster.replication.staging import slice_command
 from dns_node.wire.names import end_of_name
 from tests.cluster.replication.store_queries import PLAIN_STORE
@@ -43,7 +43,7 @@ class Desk:
             self.clock.seconds,
             self.send,
             self.store.get,
-            lambda: Reach("0", self.missing, 3),
+            lambda: Reachability("0", self.missing, 3),
             lambda: None,
             dataclasses.replace(PLAIN_STORE, **queries),
         )
@@ -248,7 +248,7 @@ def test_a_large_command_is_staged_in_slices_that_fit():
 
 def test_a_large_command_that_members_can_not_read_yet_is_refused_before_it_is_staged(desk):
     desk.proposer.on_leader("0", 1)
-    desk.proposer.find_objection = lambda made: "NOT YET" if made == command(1, 1_000_000) else ""
+    desk.proposer.rejection_reason = lambda made: "NOT YET" if made == command(1, 1_000_000) else ""
     assert desk.propose(1, 1_000_000) == [NotTaken(("NOT YET",))]
     assert desk.proposer.next_entry() is None
     assert not desk.propose(2, 1_000_000) and desk.proposer.next_entry() is not None

@@ -4,14 +4,14 @@ import dns.message
 import dns.rdatatype
 
 from dns_node.dns.answer.access import ANYONE
-from dns_node.dns.answer.designation import find_designated
+from dns_node.dns.answer.designation import build_designation
 from dns_node.dns.answer.respond import AnswerSettings, Client, Recurse, Reply
 from tests.dns.answer.test_recurse import INSIDE, OUTSIDE, SETTINGS, ask, header
 
 TLS, HTTPS = [("192.0.2.1", 853), ("2001:db8::1", 853)], [("0.0.0.0", 443)]
 DESIGNATING = AnswerSettings(
     recursion=SETTINGS.recursion,
-    designated=find_designated("dns.example", {"tls": TLS, "https": HTTPS}),
+    designated=build_designation("dns.example", {"tls": TLS, "https": HTTPS}),
 )
 
 
@@ -35,11 +35,11 @@ def test_others_are_not_told_and_without_a_name_the_answer_is_that_of_the_specia
     assert isinstance(refused, Reply) and not dns.message.from_wire(refused.octets).answer
     assert isinstance(asked(settings=SETTINGS), Recurse)
     assert isinstance(asked(qtype="A"), Recurse)
-    assert find_designated(None, {"tls": TLS, "https": HTTPS}) is None
+    assert build_designation(None, {"tls": TLS, "https": HTTPS}) is None
 
 
 def reply_to(client, name="dns.elsewhere", **ports):
-    settings = AnswerSettings(recursion=ANYONE, designated=find_designated(name, ports))
+    settings = AnswerSettings(recursion=ANYONE, designated=build_designation(name, ports))
     reply = dns.message.from_wire(asked(client, settings).octets)
     assert reply.rcode() == 0
     return reply

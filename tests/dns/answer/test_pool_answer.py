@@ -5,7 +5,7 @@ from collections import Counter
 
 import pytest
 
-from dns_node.dns.answer.pool_answer import Asker, choose
+from dns_node.dns.answer.pool_answer import PoolClient, choose
 from dns_node.dns.answer.sections import Sections
 from dns_node.dns.zone.pool_choices import POOL, compose_choices
 from dns_node.wire.rrset import RRset
@@ -31,7 +31,7 @@ def pool_of(*members, sign=lambda rrset: rrset):
 
 
 def chosen(pool, location=None, **asker):
-    found = choose(*pool, Asker(locate=lambda: location, **asker), Sections())
+    found = choose(*pool, PoolClient(locate=lambda: location, **asker), Sections())
     return tuple(rdata[3] for rdata in found.rdatas)
 
 
@@ -61,14 +61,14 @@ def test_weights_count_among_the_nearest_members():
 
 def test_a_choice_has_its_own_signatures_or_is_not_made():
     row, whole = pool_of({"view": "office"}, {}, sign=signed)
-    assert choose(row, whole, Asker("office"), Sections()) == signed(addresses(1))
+    assert choose(row, whole, PoolClient("office"), Sections()) == signed(addresses(1))
     unsigned_row, _ = pool_of({"view": "office"}, {})
-    assert choose(unsigned_row, whole, Asker("office"), Sections()) == whole
+    assert choose(unsigned_row, whole, PoolClient("office"), Sections()) == whole
 
 
 def test_the_own_addresses_of_a_view_are_left_alone():
     row, _ = pool_of({"weight": 1}, {"weight": 1})
-    assert choose(row, addresses(1, 9), Asker(), Sections()) == addresses(1, 9)
+    assert choose(row, addresses(1, 9), PoolClient(), Sections()) == addresses(1, 9)
 
 
 @pytest.mark.parametrize(
@@ -78,5 +78,5 @@ def test_the_own_addresses_of_a_view_are_left_alone():
 )  # fmt: skip
 def test_rfc7871_the_sections_say_what_the_choice_depends_on(member, expected):
     sections = Sections()
-    choose(*pool_of(member, {}), Asker(), sections)
+    choose(*pool_of(member, {}), PoolClient(), sections)
     assert (sections.depends_on_view, sections.depends_on_location) == expected

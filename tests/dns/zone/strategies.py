@@ -2,7 +2,7 @@
 
 from hypothesis import strategies as st
 
-from dns_node.wire.names import BadName, from_labels
+from dns_node.wire.names import NameParseError, from_labels
 from dns_node.wire.rrset import WireName
 
 LABEL_OCTETS = st.one_of(
@@ -19,7 +19,7 @@ def wire_names(draw: st.DrawFn) -> WireName:
     while True:
         try:
             return from_labels(parts)
-        except BadName:
+        except NameParseError:
             parts.pop()
 
 

@@ -5,12 +5,12 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from dns_node.dns.zone.entered_names import Context, read_owner, read_ttl, read_zone_name
-from dns_node.dns.zone.entered_values import BadField, read_fields, read_value, value_fields
+from dns_node.dns.zone.entered_values import FieldParseError, read_fields, read_value, value_fields
 from dns_node.dns.zone.file_zone import find_file_zone, has_remarks
-from dns_node.dns.zone.reading_limits import Allowance
+from dns_node.dns.zone.reading_limits import ReadBudget
 from dns_node.dns.zone.replacement import replace_value
 from dns_node.wire.display import display_name, display_rdata
-from dns_node.wire.names import BadText, name_text, parse_name, spell_name
+from dns_node.wire.names import ParseError, name_text, parse_name, spell_name
 from dns_node.wire.rdata import parse_type, rdata_text, spell_master_rdata
 from dns_node.wire.rrtypes import CAA, CNAME, HINFO, HTTPS, MX, NAPTR, SOA, SRV, TLSA, TXT
 from tests.dns.zone.strategies import U16, wire_names
@@ -86,7 +86,7 @@ def test_the_display_form_of_a_name_is_that_name(name):
 def test_any_text_is_read_or_refused(rrtype, octets):
     try:
         read_value(rrtype, octets.decode(errors="replace"), context())
-    except BadText as error:
+    except ParseError as error:
         assert str(error)
 
 
@@ -173,13 +173,13 @@ def test_entered_values(kind, text, meant, is_warned):
     ],
 )
 def test_values_that_would_be_published_wrongly_are_refused(kind, text, advice):
-    with pytest.raises(BadText) as refusal:
+    with pytest.raises(ParseError) as refusal:
         read_value(parse_type(kind), text, context())
     assert advice in str(refusal.value)
 
 
 def test_a_refusal_names_the_field():
-    with pytest.raises(BadField) as refusal:
+    with pytest.raises(FieldParseError) as refusal:
         read_fields(SRV, ["1", "", "443", "host"], context())
     assert refusal.value.part == 1
 
@@ -196,14 +196,14 @@ def test_owners(text, meant):
     if meant:
         assert name_text(read_owner(text, context())) == meant
     else:
-        with pytest.raises(BadText):
+        with pytest.raises(ParseError):
             read_owner(text, context())
 
 
 def test_an_address_stands_for_its_name_in_a_reverse_zone():
     reverse = context(zone=parse_name("2.0.192.in-addr.arpa"))
     assert read_owner("192.0.2.5", reverse) == read_owner("5", reverse)
-    with pytest.raises(BadText):
+    with pytest.raises(ParseError):
         read_owner("198.51.100.5", reverse)
 
 
@@ -211,7 +211,7 @@ def test_ttls():
     texts = ["", "Auto", "0", "1H", "1d 12h", "2 Weeks", "30 min", "1/2 Hour", "600 seconds"]
     assert list(map(read_ttl, texts)) == [None, None, 0, 3600, 129_600, 1_209_600, 1800, 1800, 600]
     for text in ("1 month", "1.5h", "-1", "3 600", "9" * 30):
-        with pytest.raises(BadText):
+        with pytest.raises(ParseError):
             read_ttl(text)
 
 
@@ -232,7 +232,7 @@ def test_zone_names(text, zone):
     if zone:
         assert name_text(read_zone_name(text, [].append)) == zone
     else:
-        with pytest.raises(BadText):
+        with pytest.raises(ParseError):
             read_zone_name(text, [].append)
 
 
@@ -250,10 +250,10 @@ def test_zone_names(text, zone):
 )  # fmt: skip
 def test_the_zone_of_a_file(file_name, text, zone):
     if zone:
-        assert name_text(find_file_zone(file_name, text, Allowance())) == zone
+        assert name_text(find_file_zone(file_name, text, ReadBudget())) == zone
     else:
-        with pytest.raises(BadText):
-            find_file_zone(file_name, text, Allowance())
+        with pytest.raises(ParseError):
+            find_file_zone(file_name, text, ReadBudget())
 
 
 def test_remarks_are_comments_that_loading_leaves_out():

@@ -9,10 +9,10 @@ from dns_node.dns.zone import master_file
 from dns_node.dns.zone.final_dots import has_names_without_dots
 from dns_node.dns.zone.generate import substitute
 from dns_node.dns.zone.master_file import read_master_file
-from dns_node.wire.names import BadText, name_text, parse_name, reverse_name
+from dns_node.wire.names import ParseError, name_text, parse_name, reverse_name
 from dns_node.wire.plain_record import plain_rdata, split_plain
 from dns_node.wire.rdata import (
-    BadRdata,
+    RdataParseError,
     parse_master_rdata,
     rdata_text,
     spell_master_rdata,
@@ -143,7 +143,7 @@ def test_the_short_way_reads_data_as_dnspython_does(line):
     elif plain:
         try:
             parse_master_rdata(plain[2], plain[3], APEX)
-        except BadRdata:
+        except RdataParseError:
             event("bad")
 
 
@@ -307,7 +307,7 @@ def test_generate_numbers_are_those_of_dnspython(number, modifier):
     template = f"a${modifier}b$.\\$"
     try:
         ours = substitute(template, number)
-    except BadText:
+    except ParseError:
         ours = None
     try:
         theirs = dns.zonefile._generate_text(template, number)

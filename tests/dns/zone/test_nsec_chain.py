@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.dns.dnssec.nsec3 import LIST_BIT, hash_name, listed_names, spell_hash
+from dns_node.dns.dnssec.nsec3 import LIST_BIT, encode_hash, hash_name, listed_names
 from dns_node.dns.dnssec.records import parse_nsec
-from dns_node.dns.zone.nsec3_chain import HashedZone, OptOutZone
+from dns_node.dns.zone.nsec3_chain import Nsec3Zone, OptOutZone
 from dns_node.dns.zone.nsec_chain import SignedZone
 from dns_node.wire.names import canonical_key, is_subdomain, parse_name
 from dns_node.wire.rrset import RRset
@@ -18,7 +18,7 @@ APEX = parse_name("z.")
 SOA_RRSET = RRset(SOA, 300, (parse_name("ns.z.") + parse_name("h.z.") + bytes(20),))
 OWN = (RRset(DNSKEY, 3600, (b"key",)),)
 
-HASH = spell_hash(hash_name(parse_name("a.z."), b"", 0)).decode()
+HASH = encode_hash(hash_name(parse_name("a.z."), b"", 0)).decode()
 """Somebody may add a record where the NSEC3 record of another name is."""
 
 labels = st.sampled_from(["a", "b", "c", "*", HASH])
@@ -75,7 +75,7 @@ def signed(rows, changed, kind=SignedZone):
     return {owner: node for owner, node in (rows | written).items() if node}
 
 
-@pytest.mark.parametrize("kind", [SignedZone, HashedZone, OptOutZone])
+@pytest.mark.parametrize("kind", [SignedZone, Nsec3Zone, OptOutZone])
 @given(zones, st.lists(zones, max_size=4))
 def test_signing_changes_comes_to_the_same_as_signing_the_whole_zone(kind, first, changes):
     apex = {SOA: SOA_RRSET, NS: RRset(NS, 300, (parse_name("ns.z."),))}
@@ -101,7 +101,7 @@ class CountedRows(Rows):
         return super().predecessor(zone_id, owner)
 
 
-@pytest.mark.parametrize("kind", [SignedZone, HashedZone])
+@pytest.mark.parametrize("kind", [SignedZone, Nsec3Zone])
 @pytest.mark.parametrize("is_removed", [True, False], ids=["removed", "hidden"])
 def test_many_names_that_go_at_once_take_a_few_steps_each(kind, is_removed):
     apex, names = {SOA: SOA_RRSET}, [parse_name(f"n{number}.a.z.") for number in range(300)]
@@ -114,12 +114,12 @@ def test_many_names_that_go_at_once_take_a_few_steps_each(kind, is_removed):
     assert view.steps < 10 * len(names)
 
 
-@pytest.mark.parametrize("kind", [SignedZone, HashedZone])
+@pytest.mark.parametrize("kind", [SignedZone, Nsec3Zone])
 def test_all_names_that_a_delegation_hides_are_known_before_anything_is_signed(kind):
     apex, names = {SOA: SOA_RRSET}, [parse_name(f"n{number}.b.a.z.") for number in range(3)]
     rows = signed({}, {APEX: apex, **dict.fromkeys(names, {A: RRset(A, 300, (bytes(4),))})}, kind)
     cut = {APEX: apex, parse_name("a.z."): {NS: RRset(NS, 300, (parse_name("ns.q."),))}}
-    concerned = set(kind(Rows(rows), 1, Signer(), cut, OWN).find_concerned())
+    concerned = set(kind(Rows(rows), 1, Signer(), cut, OWN).affected_names())
     assert concerned >= {APEX, parse_name("a.z."), *names}
 
 
@@ -127,14 +127,14 @@ def test_new_names_have_too_many_labels_only_if_many_do():
     def has_too_many(number, labels, rows=0):
         names = [parse_name(f"{'x.' * (labels - 2)}n{each}.z.") for each in range(number)]
         known = dict.fromkeys(names[:rows], {A: RRset(A, 300, (bytes(4),))}) if rows else {}
-        return HashedZone(Rows(known), 1, Signer(), {}, OWN).has_too_many_labels(names)
+        return Nsec3Zone(Rows(known), 1, Signer(), {}, OWN).has_too_many_labels(names)
 
     assert not has_too_many(1, 120) and not has_too_many(1000, 32)
     assert has_too_many(1000, 115)
     assert not has_too_many(1000, 115, rows=980), "most of them are there already"
 
 
-@pytest.mark.parametrize("kind", [SignedZone, HashedZone])
+@pytest.mark.parametrize("kind", [SignedZone, Nsec3Zone])
 @given(zones, st.data())
 def test_signing_some_names_again_changes_nothing(kind, first, data):
     rows = signed({}, {**first, APEX: {SOA: SOA_RRSET}}, kind)
@@ -146,22 +146,22 @@ def test_signing_some_names_again_changes_nothing(kind, first, data):
 def test_a_zone_can_change_between_the_two_chains(first):
     plain = {**first, APEX: {SOA: SOA_RRSET}}
     rows = signed({}, plain)
-    hashed = signed(rows, rows, HashedZone)
-    assert hashed == signed({}, plain, HashedZone)
+    hashed = signed(rows, rows, Nsec3Zone)
+    assert hashed == signed({}, plain, Nsec3Zone)
     assert signed(hashed, hashed) == rows
 
 
 @given(zones)
 def test_with_opt_out_only_delegations_without_ds_are_left_out(first):
     plain = {**first, APEX: {SOA: SOA_RRSET}}
-    whole, opted = (signed({}, plain, kind) for kind in (HashedZone, OptOutZone))
+    whole, opted = (signed({}, plain, kind) for kind in (Nsec3Zone, OptOutZone))
     secure = {o: n for o, n in plain.items() if o == APEX or NS not in n or DS in n}
     hidden = {o for o in plain for cut in plain if cut != APEX and NS in plain[cut]
               if o != cut and is_subdomain(o, cut)}  # fmt: skip
-    listed = signed({}, {o: n for o, n in secure.items() if o not in hidden}, HashedZone)
+    listed = signed({}, {o: n for o, n in secure.items() if o not in hidden}, Nsec3Zone)
     denied = [{o for o, node in rows.items() if NSEC3 in node} for rows in (whole, opted, listed)]
     assert denied[1] == denied[2] <= denied[0]
-    assert signed(whole, whole, OptOutZone) == opted and signed(opted, opted, HashedZone) == whole
+    assert signed(whole, whole, OptOutZone) == opted and signed(opted, opted, Nsec3Zone) == whole
 
 
 @given(zones)

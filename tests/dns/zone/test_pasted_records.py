@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dns_node.dns.zone.pasted_records import read_pasted
-from dns_node.dns.zone.reading_limits import Allowance
+from dns_node.dns.zone.reading_limits import ReadBudget
 from dns_node.wire.names import parse_name, relative_text
 from dns_node.wire.rdata import parse_type, rdata_text, spell_master_rdata, type_text
 from tests.dns.zone.strategies import ADDRESSES, STRINGS, U16
@@ -20,7 +20,7 @@ MAIL = "@ 3600 MX 10 mail.a.test."
 
 
 def paste(text):
-    return read_pasted(text, ZONE, Allowance())
+    return read_pasted(text, ZONE, ReadBudget())
 
 
 def lines_of(pasted):

@@ -9,11 +9,11 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone.file_formats import read_zone_file
 from dns_node.dns.zone.generate import GENERATED_CHARACTERS_MAX
 from dns_node.dns.zone.reading_limits import (
-    CHARACTERS_PER_LOOK,
+    CHARACTERS_PER_TIME_CHECK,
     RECORD_CHARACTERS_MAX,
-    Allowance,
     FileLimits,
     PostponedError,
+    ReadBudget,
 )
 
 HEAD = "$ORIGIN example.com.\n$TTL 60\n@ SOA ns h 1 2 3 4 5\n@ NS ns.example.org.\n"
@@ -48,36 +48,36 @@ def records(count):
 )
 def test_a_file_with_too_many_records_is_refused_whole_with_the_setting(file, text, line):
     file.write_text(text)
-    said = refusal(file, Allowance(FileLimits(records=10)))
+    said = refusal(file, ReadBudget(FileLimits(records=10)))
     assert said.startswith(f"{file}:{line}: ") and "limits.zone_file_records" in said
-    assert read_zone_file(str(file), allowance=Allowance(FileLimits(records=20)))
+    assert read_zone_file(str(file), allowance=ReadBudget(FileLimits(records=20)))
 
 
 def test_the_size_counts_with_all_that_is_included(file, tmp_path):
     (tmp_path / "inner").write_text(("; " + "x" * 600 + "\n") * 1000)
     file.write_text(HEAD + "$INCLUDE inner\n")
-    assert read_zone_file(str(file), allowance=Allowance(FileLimits(octets=1 << 20)))
+    assert read_zone_file(str(file), allowance=ReadBudget(FileLimits(octets=1 << 20)))
     file.write_text(HEAD + "$INCLUDE inner\n" * 2)
-    said = refusal(file, Allowance(FileLimits(octets=1 << 20)))
+    said = refusal(file, ReadBudget(FileLimits(octets=1 << 20)))
     assert said.startswith(f"{file}:6: ") and "limits.zone_file_mib" in said
     assert "more than 0.25 MiB" in refusal(
-        tmp_path / "inner", Allowance(FileLimits(octets=1 << 18))
+        tmp_path / "inner", ReadBudget(FileLimits(octets=1 << 18))
     )
 
 
 def test_a_file_that_takes_too_long_is_refused_at_the_line_it_has_come_to(file):
     file.write_text(HEAD + records(10_000))
     clock = itertools.count()
-    said = refusal(file, Allowance(FileLimits(processor_s=5), lambda: next(clock)))
+    said = refusal(file, ReadBudget(FileLimits(processor_s=5), lambda: next(clock)))
     assert "limits.zone_file_s" in said
     number = int(said.split(":")[1])
-    assert 6 * CHARACTERS_PER_LOOK / 20 < number < 6 * CHARACTERS_PER_LOOK / 15
+    assert 6 * CHARACTERS_PER_TIME_CHECK / 20 < number < 6 * CHARACTERS_PER_TIME_CHECK / 15
 
 
 def test_records_that_are_never_closed_count_too(file):
     file.write_text(HEAD + "x TXT ( a\n" * 4000)
     clock = itertools.count()
-    said = refusal(file, Allowance(FileLimits(processor_s=5), lambda: next(clock)))
+    said = refusal(file, ReadBudget(FileLimits(processor_s=5), lambda: next(clock)))
     assert "limits.zone_file_s" in said
 
 
@@ -120,14 +120,14 @@ def test_reading_takes_time_in_proportion_to_the_size(file, make):
 def test_a_file_that_others_wait_for_is_left_for_later(file):
     file.write_text(HEAD + records(10_000))
     with pytest.raises(PostponedError):
-        read_zone_file(str(file), allowance=Allowance(is_postponed=lambda used_s, octets: True))
+        read_zone_file(str(file), allowance=ReadBudget(is_postponed=lambda used_s, octets: True))
 
 
 def test_a_small_file_can_not_generate_hours_of_work(file):
     line = "x$ TXT " + "a " * 2900
     file.write_text(HEAD + f"$GENERATE 1-65536 {line}\n")
     assert file.stat().st_size < 6000
-    allowance = Allowance(FileLimits(records=20))
+    allowance = ReadBudget(FileLimits(records=20))
     assert f"{GENERATED_CHARACTERS_MAX} are left for this file" in refusal(file, allowance)
     # One after the other they have no more.
     data = f"TYPE65534 \\# 20000 {'ab' * 20000}"

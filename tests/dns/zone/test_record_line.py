@@ -2,11 +2,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.dns.zone.record_line import BadTtl, ParsedRecord, parse_record, parse_ttl
-from dns_node.wire.names import BadName, BadText, name_text, parse_name
+from dns_node.dns.zone.record_line import ParsedRecord, TtlParseError, parse_record, parse_ttl
+from dns_node.wire.names import NameParseError, ParseError, name_text, parse_name
 from dns_node.wire.rdata import (
-    BadRdata,
-    BadType,
+    RdataParseError,
+    TypeParseError,
     parse_rdata,
     parse_type,
     rdata_text,
@@ -65,28 +65,28 @@ def test_a_record_reads_back_from_its_text(owner, ttl_s, data):
 def test_any_line_is_a_record_or_an_error(line):
     try:
         assert isinstance(parse_record(line), ParsedRecord)
-    except BadText as error:
+    except ParseError as error:
         assert str(error)
 
 
 @pytest.mark.parametrize(
     ("line", "error", "message"),
     [
-        ("", BadText, "empty"),
-        ("x.com", BadType, "no record type"),
-        ("x.com 300", BadType, "no record type"),
-        ("x.com AA 1.2.3.4", BadType, "not a record type"),
-        ("x.com CH TXT a", BadType, "only IN"),
-        ("x.com AXFR", BadType, "meta type"),
-        ("x.com ANY 1", BadType, "meta type"),
-        ("x.com RRSIG A 13", BadType, "signing"),
-        ("x..com A 1.2.3.4", BadName, "empty label"),
-        ("x.com A 1.2.3", BadRdata, "IPv4"),
-        ("x.com A 1.2.3.4 5", BadRdata, "IPv4"),
-        ("x.com 2147483648 A 1.2.3.4", BadTtl, "2147483647"),
-        ("x.com 1x A 1.2.3.4", BadTtl, "1h30m"),
-        ("x.com -1 A 1.2.3.4", BadType, "not a record type"),
-        ("x.com " + "9" * 5000 + " A 1.2.3.4", BadTtl, "2147483647"),
+        ("", ParseError, "empty"),
+        ("x.com", TypeParseError, "no record type"),
+        ("x.com 300", TypeParseError, "no record type"),
+        ("x.com AA 1.2.3.4", TypeParseError, "not a record type"),
+        ("x.com CH TXT a", TypeParseError, "only IN"),
+        ("x.com AXFR", TypeParseError, "meta type"),
+        ("x.com ANY 1", TypeParseError, "meta type"),
+        ("x.com RRSIG A 13", TypeParseError, "signing"),
+        ("x..com A 1.2.3.4", NameParseError, "empty label"),
+        ("x.com A 1.2.3", RdataParseError, "IPv4"),
+        ("x.com A 1.2.3.4 5", RdataParseError, "IPv4"),
+        ("x.com 2147483648 A 1.2.3.4", TtlParseError, "2147483647"),
+        ("x.com 1x A 1.2.3.4", TtlParseError, "1h30m"),
+        ("x.com -1 A 1.2.3.4", TypeParseError, "not a record type"),
+        ("x.com " + "9" * 5000 + " A 1.2.3.4", TtlParseError, "2147483647"),
     ],
 )
 def test_a_bad_line_is_refused_with_the_reason(line, error, message):

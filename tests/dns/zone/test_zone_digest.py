@@ -11,8 +11,8 @@ from dns_node.dns.zone.file_formats import read_zone_file
 from dns_node.dns.zone.zone_digest import (
     SHA384,
     SHA512,
+    check_zone_digest,
     compute_digest,
-    find_wrong_digest,
     parse_digests,
 )
 from dns_node.wire.names import canonical_key
@@ -31,7 +31,7 @@ def read(path):
 
 
 def evaluate(apex, rows):
-    return find_wrong_digest(apex, dict(rows)[apex], rows)
+    return check_zone_digest(apex, dict(rows)[apex], rows)
 
 
 def with_digests(rows, *rdatas):
@@ -89,7 +89,7 @@ def test_rfc8976_4_unknown_schemes_and_hashes_say_nothing(simple):
 def test_a_zone_without_digests_is_not_read(simple):
     apex, rows = simple
     node = {SOA: rows[0][1][SOA]}
-    assert find_wrong_digest(apex, node, (1 / 0 for _ in "x")) == ""
+    assert check_zone_digest(apex, node, (1 / 0 for _ in "x")) == ""
 
 
 owners = st.lists(

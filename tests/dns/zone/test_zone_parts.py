@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.dns.zone.nsec3_chain import HashedZone, OptOutZone
+from dns_node.dns.zone.nsec3_chain import Nsec3Zone, OptOutZone
 from dns_node.dns.zone.nsec_chain import SignedZone
 from dns_node.dns.zone.zone_parts import (
     denial_owner,
@@ -39,12 +39,12 @@ def signed_in_parts(rows, size, kind):
     return found
 
 
-@pytest.mark.parametrize("kind", [SignedZone, HashedZone, OptOutZone])
+@pytest.mark.parametrize("kind", [SignedZone, Nsec3Zone, OptOutZone])
 @given(zones, st.integers(1, 4), st.booleans())
 def test_signing_in_parts_comes_to_the_same_as_signing_at_once(kind, first, size, was_hashed):
     plain = {o: node for o, node in {**first, APEX: {SOA: SOA_RRSET}}.items() if node}
     assert signed_in_parts(plain, size, kind) == signed({}, plain, kind)
-    before = signed({}, plain, HashedZone if was_hashed else SignedZone)
+    before = signed({}, plain, Nsec3Zone if was_hashed else SignedZone)
     assert signed_in_parts(before, size, kind) == signed({}, plain, kind)
 
 

@@ -49,7 +49,7 @@ class Plan:
 
 
 def find_unexplained(plan: Plan, examples: list[Example]) -> list[str]:
-    """Return the commands and examples that `carry_out` would skip without a reason in *plan*."""
+    """Return the commands and examples that `execute` would skip without a reason in *plan*."""
     found = []
     used = *plan.files, *plan.typed_into
     for example in examples:
@@ -70,7 +70,7 @@ def find_unexplained(plan: Plan, examples: list[Example]) -> list[str]:
     return found
 
 
-def carry_out(plan: Plan, reader: Reader) -> None:
+def execute(plan: Plan, reader: Reader) -> None:
     """Do what the page says; AssertionError if something fails, or the plan doesn't fit it."""
     configured = dict.fromkeys(plan.configured, "yes")
     tables = plan.before, plan.after, plan.files, configured, plan.typed_into, plan.left_out

@@ -13,7 +13,7 @@ from tests.end_to_end.pages.plan import (
     SHOWN,
     Check,
     Plan,
-    carry_out,
+    execute,
     find_unexplained,
 )
 from tests.end_to_end.pages.reader import Reader
@@ -406,4 +406,4 @@ def test_every_example_is_run_or_the_plan_says_why_not(page: str) -> None:
 def test_what_a_page_says_works(page: str) -> None:
     need(*PLANS[page].needs)
     with Reader(page) as reader:
-        carry_out(PLANS[page], reader)
+        execute(PLANS[page], reader)

@@ -24,7 +24,7 @@ def node(tmp_path):
 def member_with(peer):
     """Return a member that is connected to *peer*; `said` is whether it called itself calm."""
     member = SimpleNamespace(links=SimpleNamespace(peers=lambda: {peer.node: peer}), said=[])
-    member.say_calm = lambda is_calm: member.said.append(is_calm)
+    member.announce_calm = lambda is_calm: member.said.append(is_calm)
     return member
 
 

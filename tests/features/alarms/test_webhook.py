@@ -30,7 +30,7 @@ class Hook:
     def settings(self):
         return SimpleNamespace(alarms=SimpleNamespace(webhook=self.url))
 
-    def find_silence(self):
+    def quiet_reason(self):
         return ""
 
     def post(self, url, body):

@@ -17,7 +17,7 @@ from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.undo import undo_command_parts
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.cluster_settings import QUIET
-from dns_node.config.shared_settings import read_copy
+from dns_node.config.shared_settings import read_cached_settings
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.features.backups import restore as restoring
 from dns_node.store.reader import LmdbReader
@@ -74,7 +74,7 @@ def test_the_first_start_has_the_settings_of_the_cluster(tmp_path):
     with store_in(tmp_path / "old") as store:
         store.do(PutSetting("access.query", '["10.0.0.0/8"]'))
     restore(str(backup_of(tmp_path / "old", tmp_path / "b")), place(tmp_path / "new"), None)
-    assert read_copy(str(tmp_path / "new")) == {"access.query": '["10.0.0.0/8"]'}
+    assert read_cached_settings(str(tmp_path / "new")) == {"access.query": '["10.0.0.0/8"]'}
 
 
 def test_a_restored_directory_is_a_new_cluster_of_one_that_a_node_starts_on(made, tmp_path):

@@ -14,7 +14,7 @@ from dns_node.features.dnssec import commands as signing_orders
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.renewal import SignatureRenewer
 from dns_node.features.dnssec.signing_state import describe_signing
-from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyWish
+from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyOptions
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import NO_OPTIONS, Edits, Options
 from dns_node.service.changes.zone_signing import open_keys
@@ -127,7 +127,7 @@ def test_a_rollover_that_waits_for_long_raises_an_alarm(node, clock):
 
 
 def test_a_ksk_signs_the_keys_and_a_zsk_the_rest(node):
-    ordered(node, "on", KeyWish(ED25519, is_separate=True))
+    ordered(node, "on", KeyOptions(ED25519, is_separate=True))
     ksk, zsk = zone_keys(node).signing
     assert (ksk.role, zsk.role) == (KSK, ZSK)
     for owner, rrtype, key in ((APEX, DNSKEY, ksk), (WWW, A, zsk), (APEX, NSEC, zsk)):
@@ -139,35 +139,35 @@ def test_a_ksk_signs_the_keys_and_a_zsk_the_rest(node):
     ("wish", "expected"),
     [
         (ANY_KEYS, [(KSK, ED25519), (ZSK, ED25519)]),
-        (KeyWish(P256), [(KSK, P256), (ZSK, P256)]),
-        (KeyWish(is_separate=False), [(CSK, ED25519)]),
-        (KeyWish(only=ZSK), [(ZSK, ED25519)]),
+        (KeyOptions(P256), [(KSK, P256), (ZSK, P256)]),
+        (KeyOptions(is_separate=False), [(CSK, ED25519)]),
+        (KeyOptions(only=ZSK), [(ZSK, ED25519)]),
     ],
     ids=["all", "algorithm", "combined", "zsk"],
 )
 def test_what_is_not_said_stays_as_it_is(node, wish, expected):
-    ordered(node, "on", KeyWish(ED25519, is_separate=True))
+    ordered(node, "on", KeyOptions(ED25519, is_separate=True))
     ordered(node, "roll", wish)
     assert [(key.role, key.algorithm) for key in zone_keys(node).signing[2:]] == expected
 
 
-@pytest.mark.parametrize("wish", [KeyWish(only=ZSK), KeyWish(P256, only=ZSK)])
+@pytest.mark.parametrize("wish", [KeyOptions(only=ZSK), KeyOptions(P256, only=ZSK)])
 def test_a_zsk_can_not_be_replaced_alone_if(node, wish):
-    ordered(node, "on", KeyWish(ED25519, is_separate=bool(wish.algorithm)))
+    ordered(node, "on", KeyOptions(ED25519, is_separate=bool(wish.algorithm)))
     assert isinstance(order(node, "roll", wish), Refused)
 
 
 def test_a_zone_that_is_signed_again_has_its_former_keys_unless_others_are_wanted(node):
-    ordered(node, "on", KeyWish(ED25519))
+    ordered(node, "on", KeyOptions(ED25519))
     before = zone_keys(node).signing
-    for wish, is_same in ((ANY_KEYS, True), (KeyWish(P256), False)):
+    for wish, is_same in ((ANY_KEYS, True), (KeyOptions(P256), False)):
         ordered(node, "off", options=FORCE)
         ordered(node, "on", wish)
         assert (zone_keys(node).signing == before) == is_same
 
 
 def test_several_keys_for_a_zone_without_signatures_are_refused(node):
-    wish = KeyWish(given=(make_key(P256), make_key(P256)))
+    wish = KeyOptions(given=(make_key(P256), make_key(P256)))
     assert isinstance(order(node, "on", wish), Refused)
 
 
@@ -184,9 +184,9 @@ def test_steps_that_change_no_signer_sign_only_the_apex(node, clock):
 @pytest.mark.parametrize("denial", ["nsec", "nsec3"])
 def test_the_zone_is_valid_for_all_programs_at_each_step(node, clock, tmp_path, denial):
     clock.now_ms = time.time_ns() // 1_000_000 - 3 * DAY_MS  # All steps are in the past then.
-    ordered(node, "on", KeyWish(RSASHA256, is_separate=True))
+    ordered(node, "on", KeyOptions(RSASHA256, is_separate=True))
     ordered(node, denial)
-    ordered(node, "roll", KeyWish(ED25519, is_separate=False))
+    ordered(node, "roll", KeyOptions(ED25519, is_separate=False))
     seen = []
     while True:
         verify(node, tmp_path / "zone")

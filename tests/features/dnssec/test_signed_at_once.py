@@ -10,7 +10,7 @@ from dns_node.cluster.operations.command import new_operation_id
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.features.dnssec.commands import change_signing
-from dns_node.features.dnssec.wanted_keys import KeyWish
+from dns_node.features.dnssec.wanted_keys import KeyOptions
 from dns_node.features.pools.commands import change_pool, pausing
 from dns_node.features.transfers.dynamic_update import update
 from dns_node.service.changes.answer import Done, Refused
@@ -202,7 +202,9 @@ def test_a_repetition_that_finds_its_change_made_gets_the_first_answer(node, has
 def test_an_order_with_its_own_id_is_made_beside_a_rival(node):
     log = sign(node)
     begin(other_node(node), add("first"))
-    answer = ensureDeferred(change_signing(node, ME, parse_name(ZONE), "nsec3", KeyWish(), OWN_ID))
+    answer = ensureDeferred(
+        change_signing(node, ME, parse_name(ZONE), "nsec3", KeyOptions(), OWN_ID)
+    )
     log.finish()
     assert are_done([answer]) and node.rdatas(ZONE, "NSEC3PARAM")
     node.verify(ZONE)

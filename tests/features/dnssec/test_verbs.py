@@ -7,9 +7,9 @@ import pytest
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.dnssec.keys import ED25519, P256, RSASHA256
 from dns_node.dns.dnssec.signing import ZSK, make_key
-from dns_node.features.dnssec.actions import wish_of
+from dns_node.features.dnssec.actions import key_options_of
 from dns_node.features.dnssec.verbs import read_dnssec
-from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyWish
+from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyOptions
 
 KEY = make_key(P256)
 TEXT = base64.b64encode(KEY.private).decode()
@@ -21,17 +21,17 @@ TEXT = base64.b64encode(KEY.private).decode()
         ("", "", ANY_KEYS),
         ("status", "", ANY_KEYS),
         ("on", "on", ANY_KEYS),
-        ("ON ed25519", "on", KeyWish(ED25519)),
-        ("on 8 separate", "on", KeyWish(RSASHA256, is_separate=True)),
-        ("roll combined 13", "roll", KeyWish(P256, is_separate=False)),
-        ("roll zsk", "roll", KeyWish(only=ZSK)),
-        (f"on ECDSAP256SHA256:{TEXT}", "on", KeyWish(given=(KEY,))),
+        ("ON ed25519", "on", KeyOptions(ED25519)),
+        ("on 8 separate", "on", KeyOptions(RSASHA256, is_separate=True)),
+        ("roll combined 13", "roll", KeyOptions(P256, is_separate=False)),
+        ("roll zsk", "roll", KeyOptions(only=ZSK)),
+        (f"on ECDSAP256SHA256:{TEXT}", "on", KeyOptions(given=(KEY,))),
         ("step", "step", ANY_KEYS),
     ],
 )
 def test_orders_are_read(words, order, wish):
     asked = read_dnssec(f"example.com {words}", 0).body
-    assert ((asked.order, wish_of(asked)) if asked else ("", ANY_KEYS)) == (order, wish)
+    assert ((asked.order, key_options_of(asked)) if asked else ("", ANY_KEYS)) == (order, wish)
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ import pytest
 from dns_node.cluster.operations.comments import PutComments
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.records import Add
-from dns_node.features.key_values.key_space import check_room, describe_shortage
+from dns_node.features.key_values.key_space import check_quota, describe_shortage
 from dns_node.service.access.rules import known_rules
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.host import Host
@@ -141,6 +141,6 @@ def test_checking_the_room_does_not_read_the_notes_of_other_zones(node):
             change = PendingChange(
                 snapshot, ME, Edits(operations), NO_OPTIONS, node.settings, NOW_MS, Host()
             )
-            return count_calls(lambda: check_room(change))
+            return count_calls(lambda: check_quota(change))
 
     assert cost_beside(400) >= cost_beside(2000)

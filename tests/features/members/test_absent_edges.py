@@ -3,8 +3,8 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.cluster.members.edge_names import is_made_up, make_edge_name
-from dns_node.features.members.absent_edges import find_forgotten
+from dns_node.cluster.members.edge_names import is_generated_edge_name, make_edge_name
+from dns_node.features.members.absent_edges import find_absent_edges
 from dns_node.service.status import MemberStatus
 
 names = st.builds(
@@ -25,10 +25,10 @@ members = st.builds(
 
 @given(st.lists(members), st.floats(0, 1000))
 def test_only_an_edge_that_made_up_its_name_is_forgotten_and_only_after_its_absence(found, most_s):
-    forgotten = find_forgotten(found, most_s)
+    forgotten = find_absent_edges(found, most_s)
     for member in found:
         is_away = not member.is_connected and member.silence_s > most_s
-        if member.role == "edge" and is_made_up(member.node) and is_away:
+        if member.role == "edge" and is_generated_edge_name(member.node) and is_away:
             assert member.node in forgotten
-    assert all(map(is_made_up, forgotten))
-    assert find_forgotten(found, 1000) == []
+    assert all(map(is_generated_edge_name, forgotten))
+    assert find_absent_edges(found, 1000) == []

@@ -157,7 +157,7 @@ def test_the_index_follows_pools_that_are_hidden_dropped_and_brought_back(pool, 
     def obstacles_after(line):
         assert ask(console, line).exit_status == 0
         with node.store.snapshot() as snapshot:
-            if not index.follow_quickly(snapshot):
+            if not index.try_fast_update(snapshot):
                 index.follow(snapshot)
         return [bool(each.obstacle) for each in index.pools]
 

@@ -12,7 +12,7 @@ from dns_node.config.views_section import ViewSection
 from dns_node.dns.answer.respond import Client
 from dns_node.dns.zone.pool import Pool, PoolMember, compose_pool
 from dns_node.dns.zone.pool_checks import PoolCheck
-from dns_node.features.pools.addresses import addresses_at, find_dead_end, put_pool
+from dns_node.features.pools.addresses import addresses_at, find_unproven_addresses, put_pool
 from dns_node.features.pools.health_checks import PoolMonitor
 from dns_node.features.pools.stored import StoredPool, find_pool
 from dns_node.features.pools.votes import Verdict, find_dead_families, find_wanted
@@ -134,4 +134,4 @@ def test_public_members_fail_over_as_if_those_for_views_were_not_there(down, wan
 def test_a_member_for_a_view_does_not_make_up_for_the_last_public_one():
     health = {PUBLIC: True, BACKUP: False, OFFICE: True}
     after = Pool(CHECKED.members[1:], CHECKED.check)
-    assert find_dead_end(CHECKED, health, after, health, (PUBLIC, OFFICE)) == [BACKUP]
+    assert find_unproven_addresses(CHECKED, health, after, health, (PUBLIC, OFFICE)) == [BACKUP]

@@ -11,7 +11,7 @@ from dns_node.dns.zone.pool import Pool, PoolMember, compose_pool
 from dns_node.dns.zone.pool_checks import PoolCheck, Result
 from dns_node.features.pools.addresses import put_pool
 from dns_node.features.pools.alarms import find_alarms
-from dns_node.features.pools.checking import AT_ONCE_MAX, IN_TICK_MAX, TICK_S, Checking
+from dns_node.features.pools.checking import AT_ONCE_MAX, IN_TICK_MAX, TICK_S, CheckScheduler
 from dns_node.features.pools.own_ports import settle_owners
 from dns_node.features.pools.stored import StoredPool
 from dns_node.features.pools.votes import (
@@ -132,7 +132,9 @@ def test_a_silent_member_keeps_its_ports():
 def start_checks(reply, pool, owner=""):
     """Return a clock, checks that all end in *reply()*, and the addresses that were checked."""
     clock, made = Clock(), []
-    checking = Checking(clock, lambda address, _: made.append(address) or reply(), lambda: 1, {})
+    checking = CheckScheduler(
+        clock, lambda address, _: made.append(address) or reply(), lambda: 1, {}
+    )
     checking.follow([stored(pool=pool)])
     if owner is not None:
         checking.owners = {target_of(pool, each.address): owner for each in pool.members}

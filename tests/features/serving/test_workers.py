@@ -7,8 +7,8 @@ from types import SimpleNamespace
 import pytest
 
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS
-from dns_node.features.serving.worker_keeper import WorkerKeeper
-from dns_node.service.workers import SILENT_LOOKS, Workers
+from dns_node.features.serving.worker_keeper import WorkerManager
+from dns_node.service.workers import MISSED_CHECKS_MAX, Workers
 
 
 @pytest.fixture
@@ -49,7 +49,7 @@ def test_a_worker_that_ends_holds_nobody_up_unless_it_is_the_only_one(three):
 
 
 def test_settings_that_a_worker_can_not_apply_are_named_until_it_can(three):
-    keeper = WorkerKeeper(None, three, SimpleNamespace(send=lambda _: None))
+    keeper = WorkerManager(None, three, SimpleNamespace(send=lambda _: None))
     for number in range(3):
         ready(three, number, unapplied=["recursion"] * (number > 0))
     assert "recursion" in keeper.find_unapplied()
@@ -82,9 +82,9 @@ def look(workers, times):
 def test_a_worker_hangs_once_its_ping_has_been_open_for_some_looks(three):
     ready(three, 0)
     ready(three, 1)
-    assert look(three, SILENT_LOOKS) == [] and not three.has_open_pings()
+    assert look(three, MISSED_CHECKS_MAX) == [] and not three.has_open_pings()
     three.ping(missed_max=3)
-    assert look(three, SILENT_LOOKS - 1) == [] and three.is_any_answering()
+    assert look(three, MISSED_CHECKS_MAX - 1) == [] and three.is_any_answering()
     assert look(three, 1) == [0, 1] and not three.is_any_answering()
     ready(three, 0)
     assert look(three, 1) == [1] and three.is_any_answering()

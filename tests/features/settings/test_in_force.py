@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from dns_node.cluster.operations.settings import PutSetting
-from dns_node.features.settings.in_force import SettingsKeeper
+from dns_node.features.settings.in_force import SettingsManager
 from tests.interfaces.fake_node import FakeNode, ask, session_at
 from tests.interfaces.http.conftest import Client
 
@@ -25,7 +25,7 @@ def node(tmp_path):
 def keeper_of(node):
     """Return a keeper whose workers and policy process take everything."""
     workers = SimpleNamespace(apply=lambda launch: "")
-    return SettingsKeeper(node, SimpleNamespace(feed=lambda *_: None), workers, node.orders)
+    return SettingsManager(node, SimpleNamespace(feed=lambda *_: None), workers, node.orders)
 
 
 def test_a_value_that_was_stored_by_mistake_stops_no_other_and_raises_an_alarm(node):

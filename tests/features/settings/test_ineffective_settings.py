@@ -11,7 +11,7 @@ from dns_node.cluster.operations.needs import Need
 from dns_node.cluster.operations.secrets import PutAccount
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.ineffective import find_ineffective
-from dns_node.features.settings.in_force import SettingsKeeper
+from dns_node.features.settings.in_force import SettingsManager
 from dns_node.service.access.rules import parse_rule
 from dns_node.store.rows import AccountRow
 from tests.interfaces.fake_node import FakeNode, ask, session_at
@@ -31,7 +31,7 @@ def say(node, line):
 
 
 def keeper_of(node):
-    return SettingsKeeper(node, Mock(), Mock(**{"apply.return_value": ""}), node.orders)
+    return SettingsManager(node, Mock(), Mock(**{"apply.return_value": ""}), node.orders)
 
 
 def test_a_new_value_is_refused_with_what_to_write(node):

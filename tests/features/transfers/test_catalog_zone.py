@@ -14,7 +14,7 @@ CATALOG = parse_name("catalog.")
 zones = st.frozensets(st.integers(0, 20).map(lambda n: parse_name(f"z{n}.example.")))
 
 
-def carry_out(listed, edits):
+def execute(listed, edits):
     for edit in edits:
         match edit:
             case Add(owner, rdatas=(member,)):
@@ -26,8 +26,8 @@ def carry_out(listed, edits):
 
 @given(zones, zones)
 def test_the_edits_make_a_catalog_that_lists_exactly_the_zones(before, after):
-    listed = carry_out({}, find_edits(CATALOG, before, ()))
-    listed = carry_out(listed, find_edits(CATALOG, after, listed.items()))
+    listed = execute({}, find_edits(CATALOG, before, ()))
+    listed = execute(listed, find_edits(CATALOG, after, listed.items()))
     nodes = [(owner, {PTR: RRset(PTR, 0, (member,))}) for owner, member in listed.items()]
     nodes.append((VERSION + CATALOG, {TXT: RRset(TXT, 0, (VERSION_2,))}))
     assert read_members(CATALOG, nodes).keys() == after

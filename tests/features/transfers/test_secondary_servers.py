@@ -3,7 +3,7 @@
 from dns_node.diagnostics.metrics import LATENCY_BOUNDS_US
 from dns_node.features.statistics.readings import Readings, compose_readings, parse_readings
 from dns_node.features.transfers.notify import NotifiedServers
-from dns_node.transfers.notify_schedule import Notices, Secondary, TaskResult
+from dns_node.transfers.notify_schedule import NotifyScheduler, Secondary, TaskResult
 from dns_node.transfers.secondary_state import BEHIND_S_MAX, describe_delay, describe_states
 from dns_node.wire.names import parse_name
 from tests.interfaces.fake_node import FakeNode
@@ -14,7 +14,7 @@ SERVER = Secondary("2001:db8::53", 53)
 
 
 def test_the_list_says_which_serials_a_server_has(client: Client, node: FakeNode) -> None:
-    notices = Notices()
+    notices = NotifyScheduler()
     notices.want(SERVER, APEX, 7, 1000.0)
     (task,) = notices.take_due(1000.0, 9)
     notices.on_reply(task, TaskResult(6), 1001.0)

@@ -11,7 +11,7 @@ from dns_node.dns.zone.owner import Secondary, compose_owner
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.transfers import secondary_zone_changes as copy_log
 from dns_node.features.transfers.processes.handover import Handover, write_handover
-from dns_node.features.transfers.secondary_zone_changes import CopyLog
+from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
 from dns_node.service.changes.answer import Refused
 from dns_node.service.changes.request import Actor, Edits
 from dns_node.store.layout import STORE_SCHEMA
@@ -62,7 +62,10 @@ def take(log, path, rows, *, is_staged=False):
 @pytest.mark.parametrize("is_staged", [False, True])
 @pytest.mark.parametrize("kind", ODD)
 def test_odd_data_of_a_primary_server_are_stored(node, tmp_path, kind, is_staged):
-    assert take(CopyLog(node), tmp_path / "zone", BASE + ODD[kind], is_staged=is_staged) == ""
+    assert (
+        take(SecondaryZoneWriter(node), tmp_path / "zone", BASE + ODD[kind], is_staged=is_staged)
+        == ""
+    )
     with node.store.snapshot() as snapshot:
         zone_id = snapshot.zone(APEX).zone_id
         assert all(rrset.rrtype in snapshot.node(zone_id, owner) for owner, rrset in ODD[kind])
@@ -71,8 +74,8 @@ def test_odd_data_of_a_primary_server_are_stored(node, tmp_path, kind, is_staged
 @pytest.mark.parametrize("node", [3], indirect=True)
 @pytest.mark.parametrize("kind", ODD)
 def test_at_the_schema_of_an_earlier_release_they_are_refused_as_there(node, tmp_path, kind):
-    assert take(CopyLog(node), tmp_path / "zone", BASE + ODD[kind])
-    assert take(CopyLog(node), tmp_path / "zone", BASE) == ""
+    assert take(SecondaryZoneWriter(node), tmp_path / "zone", BASE + ODD[kind])
+    assert take(SecondaryZoneWriter(node), tmp_path / "zone", BASE) == ""
 
 
 @pytest.mark.parametrize("kind", ODD)

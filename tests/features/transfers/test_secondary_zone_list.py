@@ -6,12 +6,12 @@ import pytest
 
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.secondary_section import secondaries
-from dns_node.config.typed_values import Reading
+from dns_node.config.typed_values import ParseContext
 from dns_node.dns.zone.node_row import rows_digest
 from dns_node.dns.zone.owner import RELEASED, Secondary, compose_owner
 from dns_node.dns.zone.snapshot import SourceKey
-from dns_node.features.transfers.secondary_zone_changes import CopyLog
-from dns_node.features.transfers.secondary_zone_list import CopyLists
+from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
+from dns_node.features.transfers.secondary_zone_list import SecondaryZoneReconciler
 from dns_node.integrations.importing.configuration import ConfiguredZone, OtherServer
 from dns_node.integrations.importing.secondaries import ENTRIES_MAX, list_secondaries
 from dns_node.wire.names import parse_name
@@ -28,7 +28,7 @@ def test_only_a_copied_zone_becomes_the_clusters_own(tmp_path, origin):
     key = SourceKey("" if is_copy else "0", origin, APEX)
     change = whole(zone_file(9, "www A 192.0.2.1"), "copy" if is_copy else "new", key)
     asyncio.run(node.apply(change))
-    lists = CopyLists(node, CopyLog(node))
+    lists = SecondaryZoneReconciler(node, SecondaryZoneWriter(node))
     asyncio.run(lists._review((), 50, is_leading=True))
     with node.store.snapshot() as snapshot:
         assert snapshot.zone(APEX).origin == (compose_owner(RELEASED) if is_copy else origin)
@@ -43,7 +43,7 @@ def test_the_zones_in_a_catalog_of_the_cluster_itself_are_copied(tmp_path):
     ]
     entries, (catalog,) = list_secondaries(zones)
     node = FakeNode(tmp_path)
-    reading = Reading("/")
+    reading = ParseContext("/")
     section = secondaries().read(entries, "", reading)
     assert not reading.problems and len(section) == 1
     rows = tuple(
@@ -51,7 +51,7 @@ def test_the_zones_in_a_catalog_of_the_cluster_itself_are_copied(tmp_path):
     )  # fmt: skip
     key = SourceKey("0", "/catalog", catalog.origin)
     asyncio.run(node.apply(Import(key, "new", rows, (), rows_digest(catalog.nodes))))
-    lists = CopyLists(node, CopyLog(node))
+    lists = SecondaryZoneReconciler(node, SecondaryZoneWriter(node))
     asyncio.run(lists._review(section, 50, is_leading=True))
     assert {parse_name(one.zone) for one in lists.listed} == {zone.apex for zone in zones}
     assert {one.primaries for one in lists.listed} == {(("192.0.2.1", 53, None),)}

@@ -35,7 +35,7 @@ zones = st.dictionaries(st.sampled_from(NAMES), st.sampled_from(NODES)).map(
 def after(base, wanted, own):
     """Return the differences *own* once the view is *wanted*."""
     put = compare_view(APEX, "office", base.items(), wanted, own)
-    assert not put.find_fault()
+    assert not put.validation_error()
     found = {owner: dict(each) for owner, each in own.items()}
     for owner, rrtype, rrset in put.rrsets:
         found.setdefault(owner, {})[rrtype] = rrset

@@ -12,7 +12,7 @@ from dns_node.cluster.members.key_exchange import write_keys
 from dns_node.cluster.operations.overlays import Hide, InView
 from dns_node.cluster.operations.records import Remove
 from dns_node.cluster.operations.zones import DropZone
-from dns_node.dns.dnssec.signing import idle_signer
+from dns_node.dns.dnssec.signing import keyless_signer
 from dns_node.dns.zone.differences import merge
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.overlay import OverlayReader
@@ -281,7 +281,7 @@ def check_published(node):
 
 
 class _Marking:
-    apex = idle_signer(APEX).apex
+    apex = keyless_signer(APEX).apex
     sign = staticmethod(lambda owner, rrset, known: (b"signed",))
 
 

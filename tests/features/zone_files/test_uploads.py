@@ -12,7 +12,7 @@ from dns_node.cluster.operations.staging import PublishRows
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import Panel, owner_of
 from dns_node.features.accounts.accounts import make_account
-from dns_node.features.zone_files.load_run import Sending
+from dns_node.features.zone_files.load_run import ZonePush
 from dns_node.features.zone_files.loader import STAGED_NAMES_MIN
 from dns_node.features.zone_files.managed_files import UPLOADS_MAX, ManagedFiles
 from dns_node.interfaces.http.router import HttpRequest
@@ -72,7 +72,7 @@ class UploadTest(FileCase):
     def test_a_zone_that_a_server_sends_is_its_own(self):
         async def story() -> None:
             await deferLater(reactor, 0)
-            sending = Sending(Panel("da1", "da1.hoster.test", "alice"), None)
+            sending = ZonePush(Panel("da1", "da1.hoster.test", "alice"), None)
             report = await self.files.load_text(APEX, zone_text(2), NO_OPTIONS, ME, sending=sending)
             assert isinstance(report.answers[0], Done), report
             with self.node.store.snapshot() as snapshot:

@@ -10,7 +10,7 @@ import pymysql
 
 from dns_node.config.backends_section import BackendSection, BackendsSection
 from dns_node.config.section import read_section
-from dns_node.config.typed_values import Reading
+from dns_node.config.typed_values import ParseContext
 from dns_node.integrations.backends.served_serials import ask_serials
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
@@ -221,7 +221,7 @@ class Coredns(NameServerProcess):
 
 def section_of(backend: dict[str, Any]) -> BackendSection:
     """Return an entry of the setting as the configuration reads it."""
-    reading = Reading("/")
+    reading = ParseContext("/")
     found = read_section(BackendsSection, {"servers": [backend]}, "backends", reading)
     assert not reading.problems, reading.problems
     (section,) = found.servers

@@ -8,7 +8,7 @@ from dns_node.config.backends_section import BackendsSection
 from dns_node.config.schema import Settings
 from dns_node.config.section import read_section
 from dns_node.config.shared_settings import in_force
-from dns_node.config.typed_values import Reading
+from dns_node.config.typed_values import ParseContext
 from dns_node.integrations.backends.feeding import BackendFeeds, feeds, find_unowned
 from dns_node.service.changes.sealed_settings import find_password
 from dns_node.transfers.backend_state import BackendState, describe_delay
@@ -122,7 +122,7 @@ def test_the_list_has_the_progress_of_those_that_a_node_feeds(
 def test_a_wrong_backend_is_refused_without_its_password(
     wrong: dict[str, object], where: str
 ) -> None:
-    reading = Reading("/")
+    reading = ParseContext("/")
     read_section(BackendsSection, {"servers": [wrong]}, "backends", reading)
     (problem,) = reading.problems
     assert problem.where == where and "hush" not in str(problem)
@@ -142,13 +142,13 @@ def test_a_wrong_backend_is_refused_without_its_password(
 def test_two_backends_that_would_undo_each_others_work_are_refused(
     one: dict[str, object], other: dict[str, object], why: str
 ) -> None:
-    reading = Reading("/")
+    reading = ParseContext("/")
     read_section(BackendsSection, {"servers": [one, other]}, "backends", reading)
     assert [why in problem.what for problem in reading.problems] == ([True] if why else [])
 
 
 def test_the_leader_feeds_what_names_no_node() -> None:
-    reading = Reading("/")
+    reading = ParseContext("/")
     section = read_section(BackendsSection, {"servers": [BIND, DATABASE]}, "", reading)
     bind, database = section.servers
     assert feeds(bind, "1", is_leading=False) and not feeds(bind, "0", is_leading=True)
@@ -156,7 +156,7 @@ def test_the_leader_feeds_what_names_no_node() -> None:
 
 
 def test_a_backend_of_a_node_that_is_gone_is_an_alarm() -> None:
-    section = read_section(BackendsSection, {"servers": [BIND, DATABASE]}, "", Reading("/"))
+    section = read_section(BackendsSection, {"servers": [BIND, DATABASE]}, "", ParseContext("/"))
     assert not find_unowned(section.servers, {"0", "1"})
     (text,) = find_unowned(section.servers, {"0", "2"}).values()
     assert "no node 1" in text

@@ -98,10 +98,10 @@ def test_an_account_with_a_password_can_be_used_as_before(node, router):
 def test_a_password_that_is_known_waits_for_no_check_of_strangers(node):
     account(node, password="changeme")
     known, strange = ("panel", "changeme", "directadmin", FAR), ("x", "?", "directadmin", "::2")
-    asyncio.run(node.logins.find_program(*known))
+    asyncio.run(node.logins.authenticate_program(*known))
     node.logins.in_thread = lambda *_: Deferred()
-    assert not ensureDeferred(node.logins.find_program(*strange)).called
-    assert ensureDeferred(node.logins.find_program(*known)).result.name == "panel"
+    assert not ensureDeferred(node.logins.authenticate_program(*strange)).called
+    assert ensureDeferred(node.logins.authenticate_program(*known)).result.name == "panel"
 
 
 def test_guessing_passwords_takes_longer_and_longer(node, router):

@@ -14,9 +14,9 @@ from dns_node.integrations.importing.configuration import (
 from dns_node.integrations.importing.loading import Setting
 from dns_node.integrations.importing.rights import (
     RULE_OCTETS_MAX,
+    import_rights,
     notify_entries,
     rules_by_key,
-    take_rights,
 )
 from dns_node.service.access.rules import Need, parse_rule
 from dns_node.transfers.tsig_key import TsigKeyText
@@ -75,23 +75,23 @@ def test_many_zones_are_spread_over_rules_that_allow_each_of_them():
 ])  # fmt: skip
 def test_a_right_to_all_zones_does_not_reach_zones_that_were_there_before(there, rule):
     node = FakeNode("z0.example.", "z1.example.", *there)
-    assert list(take_rights(node, OtherConfiguration(), zones(2, OFFICE)))
+    assert list(import_rights(node, OtherConfiguration(), zones(2, OFFICE)))
     assert node.rules == [rule]
 
 
 def test_a_second_import_changes_nothing_even_if_there_are_more_zones():
     node = FakeNode("z0.example.", "z1.example.")
     found = OtherConfiguration(keys=(TsigKeyText("ns2", "hmac-sha256", "c2VjcmV0IG9mIA=="),))
-    said = list(take_rights(node, found, zones(2, OFFICE, SIGNED)))
+    said = list(import_rights(node, found, zones(2, OFFICE, SIGNED)))
     assert len(said) == len(node.changes) == 2
     node.names += ("new.example.",)
-    assert not list(take_rights(node, found, zones(2, OFFICE, SIGNED)))
+    assert not list(import_rights(node, found, zones(2, OFFICE, SIGNED)))
     assert len(node.changes) == 2
 
 
 def test_what_is_not_taken_over_is_said_and_a_dry_run_changes_nothing():
     node = FakeNode(is_dry_run=True)
-    said = list(take_rights(node, OtherConfiguration(), zones(1, OFFICE, UPDATE, SIGNED)))
+    said = list(import_rights(node, OtherConfiguration(), zones(1, OFFICE, UPDATE, SIGNED)))
     assert not node.changes
     assert sum(line.startswith(("Not taken over", "Key ns2 not taken over")) for line in said) == 2
 
@@ -108,7 +108,7 @@ def test_no_text_of_a_configuration_becomes_a_right_that_it_does_not_give(grant,
     node = FakeNode("a.example.", "victim.example.")
     found = ConfiguredZone(parse_name(zone), "conf:1", "file", grants=(grant,))
     keys = (TsigKeyText(grant.key, "hmac-sha256", secret),)
-    (told,) = take_rights(node, OtherConfiguration((found,), keys), [found])
+    (told,) = import_rights(node, OtherConfiguration((found,), keys), [found])
     assert "not taken over" in told
     assert not node.changes
 
@@ -121,7 +121,7 @@ def test_keys_with_any_domain_name_are_taken_over(key, account):
     node = FakeNode("z0.example.")
     found = OtherConfiguration(keys=(TsigKeyText(key, "hmac-sha256", "c2VjcmV0IG9mIA=="),))
     (zone,) = zones(1, Grant("transfer", key=key))
-    list(take_rights(node, found, [zone]))
+    list(import_rights(node, found, [zone]))
     assert (list(node.accounts()), node.rules) == ([account], [])
     (entry,) = notify_entries([replace(zone, notified=(OtherServer("192.0.2.53", 53, key),))])
     assert parse_secondary(entry).key == account
@@ -144,5 +144,5 @@ def test_the_same_servers_are_notified_of_the_same_zones():
 def test_a_key_that_can_not_be_taken_is_not_promised(secret, is_dry_run):
     node = FakeNode("z0.example.", is_dry_run=is_dry_run)
     found = OtherConfiguration(keys=(TsigKeyText("ns2", "hmac-sha256", secret),))
-    (line,) = take_rights(node, found, zones(1, SIGNED))
+    (line,) = import_rights(node, found, zones(1, SIGNED))
     assert "not taken over" in line and not node.changes

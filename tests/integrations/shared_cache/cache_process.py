@@ -11,7 +11,7 @@ import msgspec
 
 from dns_node.config.section import read_section
 from dns_node.config.shared_cache_section import SharedCacheSection
-from dns_node.config.typed_values import Reading
+from dns_node.config.typed_values import ParseContext
 from dns_node.resolver.service.shared_cache_messages import SOCKET
 from dns_node.system import pipe
 from dns_node.system.process import start_helper
@@ -22,7 +22,7 @@ KEY = bytes(range(32))
 
 def section_of(**keys: Any) -> dict[str, Any]:
     """Return `recursion.shared_cache` with *keys* as it is handed over."""
-    reading = Reading("/")
+    reading = ParseContext("/")
     found = read_section(SharedCacheSection, keys, "", reading)
     assert not reading.problems, reading.problems
     plain: dict[str, Any] = json.loads(msgspec.json.encode(found))

@@ -5,12 +5,12 @@ import asyncio
 import pytest
 
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.interfaces.http.searches import AT_ONCE, WAITING_MAX, Searches
+from dns_node.interfaces.http.searches import AT_ONCE, WAITING_MAX, RequestLimiter
 from dns_node.service.actions.errors import ActionError
 
 
 def test_an_account_searches_a_few_times_at_once_and_others_are_not_kept_waiting():
-    searches, running, ended = Searches(), [], []
+    searches, running, ended = RequestLimiter(), [], []
 
     def begin(account):
         search = searches.run(account, lambda: held(account))

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 import pytest
 
 from dns_node.diagnostics.logs import JsonFormatter, TextFormatter, begin_logging, set_level
-from dns_node.processes.supervisor.notes import Notes
+from dns_node.processes.supervisor.notes import SupervisorLog
 
 
 @pytest.fixture(autouse=True)
@@ -75,7 +75,7 @@ def test_every_line_has_its_time_in_utc() -> None:
 
 def test_the_supervisor_logs_in_the_same_form_from_its_level_up() -> None:
     out = io.StringIO()
-    notes = Notes(out, "text", "error")
+    notes = SupervisorLog(out, "text", "error")
     notes.say("warning", "worker 0 did not stop in time")
     notes.threshold = "warning"
     notes.say("warning", "worker 1 did not stop in time")

@@ -38,11 +38,11 @@ def set_quiet(node, value):
 
 
 def test_one_setting_begins_and_ends_it(node):
-    assert not node.find_silence()
+    assert not node.quiet_reason()
     set_quiet(node, "true")
-    assert "SETTINGS quiet false" in node.find_silence()
+    assert "SETTINGS quiet false" in node.quiet_reason()
     set_quiet(node, "false")
-    assert not node.find_silence()
+    assert not node.quiet_reason()
 
 
 def test_no_directadmin_server_is_asked(node):

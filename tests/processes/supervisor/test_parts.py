@@ -13,12 +13,12 @@ from dns_node.diagnostics.sd_notify import notify, watchdog_interval_s
 from dns_node.processes.supervisor.succession import Holdings
 from dns_node.processes.supervisor.supervisor import SupervisedNode, Supervisor
 from dns_node.system import data_directory, pipe, process
-from dns_node.system.restart_plan import DELAY_S_MAX, RestartPlan
+from dns_node.system.restart_plan import DELAY_S_MAX, RestartBackoff
 from dns_node.system.sockets import bind_worker, resolve_ports
 
 
 def test_the_first_death_restarts_at_once_the_second_within_ten_seconds_waits() -> None:
-    plan = RestartPlan()
+    plan = RestartBackoff()
     plan.on_start(0.0)
     assert plan.on_death(100.0) == 0.0 and not plan.is_failing
     plan.on_start(100.0)
@@ -29,7 +29,7 @@ def test_the_first_death_restarts_at_once_the_second_within_ten_seconds_waits() 
 
 @given(st.lists(st.floats(0, 100), max_size=2000))
 def test_no_row_of_deaths_waits_longer_than_the_longest_delay(lives_s: list[float]) -> None:
-    plan, now_s = RestartPlan(), 0.0
+    plan, now_s = RestartBackoff(), 0.0
     for life_s in lives_s:
         plan.on_start(now_s)
         now_s += life_s

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.resolver.policy.name_patterns import BadPattern, NamePatterns
+from dns_node.resolver.policy.name_patterns import NamePatterns, PatternError
 
 ATOMS = st.sampled_from(["a", "b", "-", r"\.", ".", "[ab]", "[^a]", "[a-c-]", r"\d", r"\w"])
 PARTS = st.recursive(
@@ -48,7 +48,7 @@ def test_the_number_is_that_of_the_expression():
      "(" * 60 + ")" * 60, "((a{99}){99}){99}", "\\"],
 )  # fmt: skip
 def test_what_is_not_understood_is_refused(text):
-    with pytest.raises(BadPattern):
+    with pytest.raises(PatternError):
         NamePatterns([text])
 
 

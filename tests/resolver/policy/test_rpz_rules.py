@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from dns_node.resolver.policy.rpz_rules import (
     Action,
     ActionKind,
-    BadRule,
+    RuleError,
     SkippedRules,
     Trigger,
     read_rules,
@@ -17,8 +17,8 @@ from dns_node.resolver.policy.rpz_rules import (
     redirect,
     rule_text,
 )
-from dns_node.resolver.policy.rpz_table import BadTable, Table, make_table
-from dns_node.wire.names import BadName, from_labels, parse_name
+from dns_node.resolver.policy.rpz_table import RuleTableError, Table, make_table
+from dns_node.wire.names import NameParseError, from_labels, parse_name
 from tests.resolver.policy.outcomes import owned
 from tests.resolver.policy.policy_zones import APEX, nodes_of, rules_of
 
@@ -50,7 +50,7 @@ def test_address_triggers_are_spelled_backwards_with_zz_for_the_zeros(text, trig
      "a.rpz-unknown.", "32.256.2.0.192.rpz-ip."],
 )  # fmt: skip
 def test_what_is_no_trigger_is_refused(text):
-    with pytest.raises(BadRule):
+    with pytest.raises(RuleError):
         read_trigger(parse_name(text))
 
 
@@ -132,7 +132,7 @@ def test_of_two_rules_with_one_trigger_the_first_counts_and_the_other_is_told():
 def test_a_wildcard_target_takes_the_name_in():
     target = parse_name("*.garden.example.")
     assert redirect(target, parse_name("www.bad.")) == parse_name("www.bad.garden.example.")
-    with pytest.raises(BadName):
+    with pytest.raises(NameParseError):
         redirect(target, from_labels([b"x" * 60] * 4))
 
 
@@ -155,7 +155,7 @@ def test_a_table_finds_what_was_put_into_it_and_nothing_else(rules, others):
 
 @given(st.binary(max_size=80))
 def test_octets_that_are_no_table_are_refused(octets):
-    with pytest.raises(BadTable):
+    with pytest.raises(RuleTableError):
         Table(octets)
 
 
@@ -163,7 +163,7 @@ def test_a_table_that_was_cut_short_is_refused():
     octets = make_table(APEX, SOA, rules_of("a 60 CNAME .").items())
     Table(octets)
     for size in range(len(octets)):
-        with pytest.raises(BadTable):
+        with pytest.raises(RuleTableError):
             Table(octets[:size])
 
 

@@ -43,7 +43,7 @@ def test_a_client_triggers_and_its_answers_are_its_own():
     decision, _ = play(policy, BAD, REAL, client=Client("198.51.100.1", 5))
     assert shown(decision)[0] == 0 and decision.is_shared
     assert policy.depends_on_client
-    assert policy.names_client("192.0.2.1") and not policy.names_client("192.0.3.1")
+    assert policy.has_client_rule("192.0.2.1") and not policy.has_client_rule("192.0.3.1")
     decision, _ = play(policy, BAD, REAL, client=None)
     assert shown(decision)[0] == 0, "a refresh is for nobody in particular"
 

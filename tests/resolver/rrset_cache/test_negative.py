@@ -46,7 +46,7 @@ def test_rfc8020_nothing_is_below_a_name_that_does_not_exist():
 
 
 def test_an_absence_that_is_not_proven_may_be_kept_from_hiding_names_below():
-    cache = RRsetCache(1 << 20, believes_unproven_nxdomain=False)
+    cache = RRsetCache(1 << 20, trusts_unproven_nxdomain=False)
     cache.put_negative(negative("example.com"), 60, Credibility.AUTHORITY, 0)
     assert owners_found(cache, "example.com", "www.example.com") == ["example.com"]
     cache.put_negative(negative("example.com", security=SECURE), 60, Credibility.AUTHORITY, 0)

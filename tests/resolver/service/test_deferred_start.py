@@ -5,7 +5,7 @@ import pytest
 from dns_node.diagnostics.metrics import Counters
 from dns_node.dns.answer.access import Networks
 from dns_node.resolver.service import worker_resolver
-from dns_node.resolver.service.deferred_start import DeferredResolving
+from dns_node.resolver.service.deferred_start import LazyResolver
 from dns_node.transports.answering import Answering
 
 HERE = ("127.0.0.1", 53)
@@ -28,7 +28,7 @@ class NotedResolving:
 def late(tmp_path, monkeypatch):
     monkeypatch.setattr(worker_resolver, "Resolving", NotedResolving)
     answering = Answering(Counters(), lambda *_: None)
-    made = DeferredResolving(answering, None, tmp_path, 0, [HERE])
+    made = LazyResolver(answering, None, tmp_path, 0, [HERE])
     made.apply(Networks(["127.0.0.1"]), {})
     assert answering.recursion is made
     return made

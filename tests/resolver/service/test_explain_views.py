@@ -7,7 +7,11 @@ import pytest
 from dns_node.cluster.operations.overlays import Hide, InView
 from dns_node.dns.answer.respond import AnswerSettings
 from dns_node.dns.answer.views import Place, Views
-from dns_node.resolver.service.explain_views import asking_from, asking_in, record_lines
+from dns_node.resolver.service.explain_views import (
+    record_lines,
+    simulate_client_at,
+    simulate_client_in,
+)
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import TXT, A
 from tests.cluster.operations.commands import add
@@ -29,7 +33,7 @@ def told(node, asking, name, qtype=A):
 
 
 def client(node, view_name):
-    return asking_in(AnswerSettings(views=Views(node.settings.views)), view_name)
+    return simulate_client_in(AnswerSettings(views=Views(node.settings.views)), view_name)
 
 
 def test_a_record_of_a_view_is_named_to_its_clients_and_for_its_type(node):
@@ -53,6 +57,6 @@ def test_a_pool_says_what_it_chooses_by(node):
     office = told(node, client(node, "office"), WWW)
     assert "2 of 3" in office and "office" in office
     views = Views(node.settings.views, lambda _: Place(location=(48.25, 16.5)))
-    assert "48.25" in told(node, asking_from(AnswerSettings(views=views), "192.0.2.99"), WWW)
+    assert "48.25" in told(node, simulate_client_at(AnswerSettings(views=views), "192.0.2.99"), WWW)
     node.make(InView("office", add(f"{WWW} A 10.0.0.7")))
     assert "pool" not in told(node, client(node, "office"), WWW)

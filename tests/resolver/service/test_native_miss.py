@@ -15,7 +15,7 @@ from dns_node.resolver.client_reply import compose_reply
 from dns_node.resolver.message_cache import MessageKey
 from dns_node.resolver.question import Question
 from dns_node.resolver.resolver import Resolver
-from dns_node.resolver.service.native_miss import give_back
+from dns_node.resolver.service.native_miss import import_native_reply
 from dns_node.resolver.settings import ResolverSettings
 from dns_node.wire.rrset import RRset
 from tests.needs import need
@@ -243,7 +243,7 @@ def define(query, server):
     asked = dns.message.from_wire(query)
     message = server.reply_to(dns.message.make_query(asked.question[0].name, "A")).to_wire()
     now_s = 1_000_000.0
-    give_back(resolver, question, message, now_s, now_s)
+    import_native_reply(resolver, question, message, now_s, now_s)
     [outcome] = resolver.resolve(question, now_s).begin(now_s)
     recurse = Recurse(parsed, parsed.qname, Sections(), Client("127.0.0.1", 4000))
     identity = AnswerSettings(config=WorkerSettings(identity=Identity(server_id="0")))
@@ -255,7 +255,7 @@ def test_what_was_kept_as_a_reply_the_resolver_knows_as_what_servers_said():
     key = MessageKey(b"\3web\7example\0", 1, 1)
     query = dns.message.make_query("web.example.", "A", use_edns=False)
     message = Upstream().reply_to(query).to_wire()
-    give_back(resolver, Question(key.qname, 1), message, 100.0, 130.0)
+    import_native_reply(resolver, Question(key.qname, 1), message, 100.0, 130.0)
     found = resolver.cache.find(key.qname, 1, 130.0)
     assert found.kept.rrset == RRset(1, 30, (bytes([192, 0, 2, 1]),))
     assert resolver.cache.find(key.qname, 1, 170.0) is None

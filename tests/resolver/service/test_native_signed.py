@@ -9,7 +9,7 @@ import pytest
 
 from dns_node.resolver.question import OwnedRRset, Question, Security
 from dns_node.resolver.resolver import Resolver
-from dns_node.resolver.service.native_miss import give_back
+from dns_node.resolver.service.native_miss import import_native_reply
 from dns_node.resolver.settings import ResolverSettings
 from dns_node.resolver.validator.claim import Claim
 from dns_node.wire.rrtypes import A
@@ -125,7 +125,7 @@ def test_the_resolver_is_only_given_back_what_clients_can_validate(name):
     resolver = Resolver(ResolverSettings(), lambda bits: 0)
     question = Question(bytes((len(name),)) + name.encode() + ZONE, A)
     for is_do in (False, True):
-        give_back(resolver, question, reply.to_wire(), 100.0, 130.0, is_do=is_do)
+        import_native_reply(resolver, question, reply.to_wire(), 100.0, 130.0, is_do=is_do)
         found = resolver.cache.find(question.qname, A, 130.0)
         if name == "n1" and is_do:
             assert found.kept.security is Security.SECURE and found.kept.rrset.signatures

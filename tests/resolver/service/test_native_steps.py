@@ -18,7 +18,9 @@ def told(monkeypatch):
     """The names of which the resolver has heard."""
     names: list[bytes] = []
     monkeypatch.setattr(
-        native_miss, "give_back", lambda _, question, *__, **___: names.append(question.qname)
+        native_miss,
+        "import_native_reply",
+        lambda _, question, *__, **___: names.append(question.qname),
     )
     return names
 
@@ -27,7 +29,7 @@ def told(monkeypatch):
 def miss():
     resolver = Resolver(ResolverSettings(), lambda bits: 0)
     core = SimpleNamespace(cache=lambda: SimpleNamespace(take_learnt=lambda: list(LEARNT)))
-    pipeline = SimpleNamespace(policy=SimpleNamespace(allows_shortcut=True), resolver=resolver)
+    pipeline = SimpleNamespace(policy=SimpleNamespace(allows_fast_path=True), resolver=resolver)
     made = NativeMiss(core, lambda _: SimpleNamespace(fileno=lambda: 0), pipeline, None)
     made.messages, made._clock = SimpleNamespace(flushes=0), Clock()
     return made

@@ -12,7 +12,7 @@ from twisted.internet.task import Clock
 from dns_node.resolver.message import compose_query, is_reply
 from dns_node.resolver.question import Ask, Failed, Fault, Question, Replied, Server
 from dns_node.resolver.service.datagrams import NEAR_MISSES_MAX, Datagrams
-from dns_node.resolver.service.outgoing_queries import Asks
+from dns_node.resolver.service.outgoing_queries import OutgoingQueries
 from dns_node.resolver.service.random_numbers import PORT_MIN, RandomBits
 from dns_node.resolver.service.streams import Streams
 from dns_node.wire.transport import UDP
@@ -26,7 +26,7 @@ class World:
     def __init__(self):
         self.clock = Clock()
         self.datagrams = Datagrams(rng)
-        self.asks = Asks(self.datagrams, Streams(self.clock), self.clock)
+        self.asks = OutgoingQueries(self.datagrams, Streams(self.clock), self.clock)
         self.server = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self.server.bind(("127.0.0.1", 0))
         self.server.settimeout(5)

@@ -7,12 +7,12 @@ from twisted.internet.task import Clock
 
 from dns_node.resolver.message import compose_query
 from dns_node.resolver.question import Ask, Event, Failed, Question, Replied, Server
-from dns_node.resolver.service.datagrams import Inquiry
+from dns_node.resolver.service.datagrams import DatagramQuery
 from dns_node.resolver.service.outgoing_queries import (
     LINGER_S,
     RESEND_S,
     SERVER_DATAGRAMS_MAX,
-    Asks,
+    OutgoingQueries,
 )
 from dns_node.wire.transport import UDP
 
@@ -24,16 +24,16 @@ class Wire:
     """In place of the sockets: what was sent and not forgotten, oldest first."""
 
     def __init__(self) -> None:
-        self.open: list[tuple[Server, Inquiry]] = []
+        self.open: list[tuple[Server, DatagramQuery]] = []
         self.sent = 0
 
-    def send(self, server: Server, query: bytes, on_reply: Any, on_failure: Any) -> Inquiry:
-        inquiry = Inquiry(query, on_reply, on_failure)
+    def send(self, server: Server, query: bytes, on_reply: Any, on_failure: Any) -> DatagramQuery:
+        inquiry = DatagramQuery(query, on_reply, on_failure)
         self.open.append((server, inquiry))
         self.sent += 1
         return inquiry
 
-    def forget(self, inquiry: Inquiry) -> None:
+    def forget(self, inquiry: DatagramQuery) -> None:
         self.open = [one for one in self.open if one[1] is not inquiry]
 
     def reply(self, number: int = 0) -> None:
@@ -47,7 +47,7 @@ class Wire:
 class World:
     def __init__(self) -> None:
         self.clock, self.wire = Clock(), Wire()
-        self.asks = Asks(self.wire, None, self.clock)  # type: ignore[arg-type]
+        self.asks = OutgoingQueries(self.wire, None, self.clock)  # type: ignore[arg-type]
         self.events: list[Event] = []
         self._number = 0
 

@@ -8,7 +8,7 @@ from twisted.internet.testing import MemoryReactorClock
 from dns_node.config.recursion import RecursionSection
 from dns_node.config.section import read_section
 from dns_node.config.shared_settings import read_shared
-from dns_node.config.typed_values import Reading
+from dns_node.config.typed_values import ParseContext
 from dns_node.config.views_section import ViewSection
 from dns_node.config.worker_settings import Access, WorkerSettings
 from dns_node.diagnostics.metrics import Counters
@@ -29,7 +29,7 @@ def sections(**views):
             ViewSection,
             {"name": name, "networks": [f"10.{number}.0.0/16"], **keys},
             "",
-            Reading("/"),
+            ParseContext("/"),
         )
         for number, (name, keys) in enumerate(views.items())
     )

@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from dns_node.dns.dnssec import denial
 from dns_node.dns.dnssec.denial import Absence, Proof
-from dns_node.dns.dnssec.records import BadRecord, Nsec, has_type, parse_nsec3
+from dns_node.dns.dnssec.records import MalformedRdataError, Nsec, has_type, parse_nsec3
 from dns_node.resolver.budget import Budget, BudgetExceeded
 from dns_node.resolver.question import OwnedRRset
 from dns_node.resolver.settings import Limits
@@ -286,7 +286,7 @@ def test_nsec3_of_other_parameters_than_the_first_are_ignored():
     ],
 )
 def test_an_nsec3_out_of_form_is_none(rdata):
-    with pytest.raises(BadRecord):
+    with pytest.raises(MalformedRdataError):
         parse_nsec3(b"\x20" + b"0" * 32 + b"\4zone\0", rdata)
 
 

@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from dns_node.dns.dnssec.keys import RSA_BITS_MAX, ZoneKey
-from dns_node.dns.dnssec.records import BadRecord, key_tag, parse_signature
+from dns_node.dns.dnssec.records import MalformedRdataError, key_tag, parse_signature
 from dns_node.resolver.budget import Budget, BudgetExceeded
 from dns_node.resolver.question import OwnedRRset, Security
 from dns_node.resolver.settings import Limits
@@ -199,7 +199,7 @@ def test_times_wrap_around_in_2106():
 @pytest.mark.parametrize("size", [0, 1, 17, 18, 19, 30])
 def test_a_signature_that_is_cut_short_is_none(size):
     whole = WWW.rrset.signatures[0]
-    with pytest.raises(BadRecord):
+    with pytest.raises(MalformedRdataError):
         parse_signature(whole[:18] + b"\x3f" * (size - 18) if size > 18 else whole[:size])
     assert check(with_signatures(WWW, whole[:size])).owned is None
 

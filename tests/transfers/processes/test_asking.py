@@ -5,7 +5,7 @@ import asyncio
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.features.transfers.processes.asking import Asker, read_reply
+from dns_node.features.transfers.processes.asking import NotifyClient, read_reply
 from dns_node.transfers.notify_schedule import Secondary, Task, TaskResult
 from dns_node.wire import tsig
 from dns_node.wire.codes import AA, BADKEY, NOTAUTH, NOTIFY, QR, REFUSED
@@ -48,7 +48,7 @@ def ask(server, *kinds):
         loop = asyncio.get_running_loop()
         transport, _ = await loop.create_datagram_endpoint(lambda: server, ("127.0.0.1", 0))
         target = Secondary("127.0.0.1", transport.get_extra_info("sockname")[1], KEY.name)
-        asker = Asker()
+        asker = NotifyClient()
         tasks = [asker.ask(Task(kind, target, APEX, 7), {KEY.name: KEY}) for kind in kinds]
         found = await asyncio.gather(*tasks)
         asker.stop()

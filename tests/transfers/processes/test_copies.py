@@ -5,8 +5,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dns_node.dns.zone.owner import Secondary
-from dns_node.features.transfers.processes.copies import FAILURES_MIN, STALE_MAX, Copies
-from dns_node.features.transfers.processes.incoming import CopiedZone
+from dns_node.features.transfers.processes.copies import FAILURES_MIN, STALE_MAX, RefreshSchedule
+from dns_node.features.transfers.processes.incoming import ConfiguredSecondaryZone
 from dns_node.transfers.client import Primary
 from dns_node.transfers.refresh import WAIT_S_MAX, WAIT_S_MIN, Version, compare_serials, wait_s
 from dns_node.wire.names import parse_name
@@ -15,11 +15,11 @@ from dns_node.wire.soa import SoaTimers
 ZONE = parse_name("example.")
 TIMERS = SoaTimers(refresh_s=100, retry_s=10, expire_s=1000)
 ONE, OTHER = Primary("192.0.2.1"), Primary("192.0.2.2")
-ENTRY = CopiedZone(ZONE, Secondary(), None), (ONE, OTHER)
+ENTRY = ConfiguredSecondaryZone(ZONE, Secondary(), None), (ONE, OTHER)
 
 
 def copying(*, is_leading=True, now_s=0.0, ages_s=None):
-    copies = Copies()
+    copies = RefreshSchedule()
     copies.lead(is_leading, now_s)
     copies.follow([ENTRY], ages_s or {}, now_s)
     copies.see(copies.zones[ZONE], 1, TIMERS, now_s)
@@ -136,7 +136,8 @@ def test_the_leader_tells_which_checks_were_not_good():
     check(copies, 5)
     assert copies.stale(6) == {}
     many = [
-        (CopiedZone(parse_name(f"z{n}."), Secondary(), None), (ONE,)) for n in range(STALE_MAX + 1)
+        (ConfiguredSecondaryZone(parse_name(f"z{n}."), Secondary(), None), (ONE,))
+        for n in range(STALE_MAX + 1)
     ]
     copies.follow(many, {}, 6)
     assert copies.stale(6) is None

@@ -17,7 +17,11 @@ from dns_node.dns.zone.owner import Secondary
 from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.transfers.processes.handover import read_handover
-from dns_node.features.transfers.processes.incoming import CopiedZone, Fetcher, ForeignZone
+from dns_node.features.transfers.processes.incoming import (
+    ConfiguredSecondaryZone,
+    Fetcher,
+    ForeignZone,
+)
 from dns_node.transfers.client import Primary, TransferError, TransferLimits
 from dns_node.transfers.refresh import Version
 from dns_node.wire.names import parse_name
@@ -25,7 +29,7 @@ from tests.cli.query.servers import serve
 from tests.cluster.operations.commands import Store, add, candidates
 
 APEX = parse_name("example.com.")
-WANTED = CopiedZone(APEX, Secondary(), None)
+WANTED = ConfiguredSecondaryZone(APEX, Secondary(), None)
 NS = "example.com. 60 NS ns.example.com."
 
 

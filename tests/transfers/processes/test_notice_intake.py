@@ -5,9 +5,13 @@ import asyncio
 import pytest
 
 from dns_node.dns.zone.owner import Secondary, compose_owner
-from dns_node.features.transfers.processes.copy_list import CopyList, ListedCopy, write_list
+from dns_node.features.transfers.processes.copy_list import (
+    ListedSecondaryZone,
+    SecondaryZoneList,
+    write_list,
+)
 from dns_node.features.transfers.processes.handover import DIRECTORY
-from dns_node.features.transfers.processes.incoming_notify import GATHER_S, NoticeIntake
+from dns_node.features.transfers.processes.incoming_notify import GATHER_S, NotifyReceiver
 from dns_node.service.access.rules import parse_rule
 from dns_node.service.changes.request import Actor
 from dns_node.wire.codes import NOERROR, NOTAUTH, REFUSED
@@ -21,10 +25,12 @@ RULE = parse_rule("allow notify on example from 192.0.2.9")
 @pytest.fixture
 def intake(tmp_path):
     """A desk, and the list of what it has told the node."""
-    listed = ListedCopy("example.", compose_owner(Secondary()), ((PRIMARY, 53, None),), "ns1")
-    write_list(tmp_path / DIRECTORY, CopyList((listed,), 1, 1))
+    listed = ListedSecondaryZone(
+        "example.", compose_owner(Secondary()), ((PRIMARY, 53, None),), "ns1"
+    )
+    write_list(tmp_path / DIRECTORY, SecondaryZoneList((listed,), 1, 1))
     told = []
-    return NoticeIntake(tmp_path, told.append), told
+    return NotifyReceiver(tmp_path, told.append), told
 
 
 @pytest.mark.parametrize(

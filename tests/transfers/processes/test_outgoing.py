@@ -12,7 +12,7 @@ from dns_node.features.transfers.processes import outgoing
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.messages import FramedPart, RelayedRequest
 from dns_node.features.transfers.processes.outgoing import OutgoingTransfers, evaluate_request
-from dns_node.features.transfers.processes.places import NoPlaceError, Places
+from dns_node.features.transfers.processes.places import ConcurrencyLimiter, TooManyRequestsError
 from dns_node.transfers import response
 from dns_node.transfers.response import TransferResponse
 from dns_node.transports.framing import frame, take_message
@@ -158,9 +158,9 @@ def test_transfers_leave_most_of_the_disk_free(transfers, monkeypatch):
 
 def test_a_client_has_no_more_places_with_all_addresses_of_its_network():
     async def run():
-        places = Places(10, 1, 1)
+        places = ConcurrencyLimiter(10, 1, 1)
         async with places.take("2001:db8::1"):
-            with pytest.raises(NoPlaceError):
+            with pytest.raises(TooManyRequestsError):
                 await places.take("2001:db8::2").__aenter__()
             async with places.take("2001:db8:0:1::1"), places.take("192.0.2.1"):
                 pass

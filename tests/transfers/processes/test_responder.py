@@ -12,7 +12,7 @@ import pytest
 from dns_node.cluster.operations.records import Add
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones
-from dns_node.features.transfers.processes.incoming_notify import NoticeIntake
+from dns_node.features.transfers.processes.incoming_notify import NotifyReceiver
 from dns_node.features.transfers.processes.messages import ExchangeOutcome, RelayedRequest
 from dns_node.features.transfers.processes.responder import KeysAndRules, Responder
 from dns_node.service.changes.request import Edits
@@ -29,7 +29,7 @@ class Asking:
         self.node, self.passed = FakeNode(folder), []
         change = Add(parse_name("www.example.com"), A, 60, (bytes(4),))
         asyncio.run(self.node.store.change(ME, Edits((change,))))
-        intake = NoticeIntake(folder, self.passed.append)
+        intake = NotifyReceiver(folder, self.passed.append)
         files = ExpiredZones(folder), CurrentViews(folder)
         self.responder = Responder(self.node.store, None, self._take, intake, *files)
 

@@ -21,9 +21,9 @@ from dns_node.features.dnssec import signed_by_us
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.renewal import SignatureRenewer
 from dns_node.features.dnssec.signed_by_us import plan_renewal
-from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyWish
+from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyOptions
 from dns_node.features.transfers.processes.handover import read_handover
-from dns_node.features.transfers.processes.incoming import CopiedZone, Fetcher
+from dns_node.features.transfers.processes.incoming import ConfiguredSecondaryZone, Fetcher
 from dns_node.features.transfers.secondary_zone_changes import change_of
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import Actor, Edits, Options
@@ -40,7 +40,7 @@ from tests.resolver.signed_zone import SignedZone
 from tests.resolver.signing import key
 from tests.transfers.processes.test_incoming import APEX, NS, OwnStore, a, reply, soa
 
-WANTED = CopiedZone(APEX, Secondary(), None)
+WANTED = ConfiguredSecondaryZone(APEX, Secondary(), None)
 FORCE = Options(is_forced=True)
 
 
@@ -95,7 +95,7 @@ class SigningSite:
 
     def order(self, what, secret=b""):
         """Begin or end to sign."""
-        wish = KeyWish(given=(read_key(P256, secret),)) if secret else ANY_KEYS
+        wish = KeyOptions(given=(read_key(P256, secret),)) if secret else ANY_KEYS
         answer = asyncio.run(change_signing(self.node, ME, APEX, what, wish, FORCE))
         assert isinstance(answer, Done), answer
 

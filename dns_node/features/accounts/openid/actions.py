@@ -7,7 +7,7 @@ from msgspec import Meta, Struct
 
 from dns_node.config.openid_section import Provider
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.features.accounts.logins import NoLogin
+from dns_node.features.accounts.logins import LoginRefusal
 from dns_node.features.accounts.openid.flow import ProviderLogins
 from dns_node.features.accounts.sessions import Me, reply_with_session
 from dns_node.service.actions.action import Access, action
@@ -76,7 +76,7 @@ class ProviderActions:
         found = await self._openid.finish(
             _provider(call), asked.ticket, asked.state, asked.code, call.origin()
         )
-        if isinstance(found, NoLogin):
+        if isinstance(found, LoginRefusal):
             raise ActionError(Code.FORBIDDEN, ProblemItem(found.why), who=found.name)
         return reply_with_session(call, found)
 

@@ -25,7 +25,7 @@ from dns_node.diagnostics.logs import LineLimit
 from dns_node.features.accounts.accounts import ADMINISTRATOR, change_account, check_account
 from dns_node.features.accounts.login_limits import network_of
 from dns_node.features.accounts.login_queue import LoginQueue
-from dns_node.features.accounts.logins import Logins, NoLogin, OpenSession
+from dns_node.features.accounts.logins import LoginRefusal, Logins, OpenSession
 from dns_node.features.accounts.openid.errors import ProviderError, SetupError, StaleCodeError
 from dns_node.features.accounts.openid.people import Person, explain_no_rights, rules_of
 from dns_node.features.accounts.openid.provider import (
@@ -85,16 +85,16 @@ class ProviderLogins:
 
     async def finish(
         self, provider: Provider, ticket: str, state: str, code: str, address: str
-    ) -> OpenSession | NoLogin:
+    ) -> OpenSession | LoginRefusal:
         """Complete the login that `begin` issued *ticket* for, and begin a session. *state* and
         *code* come from the provider's redirect back to the web page."""
         key, now_ms = await self._ticket_key(), self._store.now_ms()
         plain = unseal(ticket, _ticket_name(provider), {key_id(key): key})
         attempt = None if plain is None else msgspec.json.decode(plain, type=Attempt)
         if attempt is None or attempt.until_ms <= now_ms:
-            return NoLogin(_STALE_LOGIN)
+            return LoginRefusal(_STALE_LOGIN)
         if not hmac.compare_digest(attempt.state.encode(), state.encode(errors="replace")):
-            return NoLogin(_STALE_LOGIN)
+            return LoginRefusal(_STALE_LOGIN)
         if (secret := self._read_secret(provider)) is None:
             raise StoreError("This node can't read the client secret; try again in a moment.")
         try:
@@ -102,7 +102,7 @@ class ProviderLogins:
                 provider, address, find_person, secret, attempt, code, now_ms // 1000
             )
         except StaleCodeError as error:
-            return NoLogin(f"The identity provider refuses this login: {error}. Log in again.")
+            return LoginRefusal(f"The identity provider refuses this login: {error}. Log in again.")
         self._wrong_setup = None
         return await self._admit(provider, person)
 
@@ -183,13 +183,13 @@ class ProviderLogins:
 
     # The account
 
-    async def _admit(self, provider: Provider, person: Person) -> OpenSession | NoLogin:
+    async def _admit(self, provider: Provider, person: Person) -> OpenSession | LoginRefusal:
         """Update the rules of *person*'s account from their current groups, and begin a session."""
         with self._store.snapshot() as snapshot:
             own = (each for each in snapshot.accounts() if each[1].identity == person.identity)
             name, row = next(own, (person.name, None))
         if not name:
-            return NoLogin(
+            return LoginRefusal(
                 f"The identity provider sent no usable name in the claim {provider.name_claim}; it "
                 f"sent {person.claim_names}. Ask an administrator to check name_claim and scopes."
             )
@@ -205,9 +205,9 @@ class ProviderLogins:
             except _NameTakenError:
                 why = f"The name {name} belongs to another account here."
                 hint = "Ask an administrator to delete that account, or to rename you."
-                return NoLogin(f"{why} {hint}", name=name)
+                return LoginRefusal(f"{why} {hint}", name=name)
         if refusal:
-            return NoLogin(refusal, name=name)
+            return LoginRefusal(refusal, name=name)
         return await self._logins.admit(name, person.identity)
 
     async def _put(

@@ -26,7 +26,7 @@ SILENT: Final = TaskResult(error="it does not answer")
 _Place = tuple[str, int]
 
 
-class Asker(asyncio.DatagramProtocol):
+class NotifyClient(asyncio.DatagramProtocol):
     """A UDP client with one socket for each source address and IP version."""
 
     def __init__(self) -> None:

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
-from dns_node.features.transfers.processes.incoming import CopiedZone
+from dns_node.features.transfers.processes.incoming import ConfiguredSecondaryZone
 from dns_node.transfers.client import Primary
 from dns_node.transfers.refresh import wait_s
 from dns_node.transfers.secondary_zone_state import CopyState
@@ -36,7 +36,7 @@ class ZoneProgress:
     has not been transferred yet.
     """
 
-    wanted: CopiedZone
+    wanted: ConfiguredSecondaryZone
     primaries: tuple[Primary, ...]
     good_s: float
     next_s: float = NEVER_S
@@ -69,7 +69,7 @@ class ZoneProgress:
 
 
 @dataclass
-class Copies:
+class RefreshSchedule:
     """The refresh state of all secondary zones, by apex."""
 
     zones: dict[WireName, ZoneProgress] = field(default_factory=dict)
@@ -77,7 +77,7 @@ class Copies:
 
     def follow(
         self,
-        wanted: Iterable[tuple[CopiedZone, tuple[Primary, ...]]],
+        wanted: Iterable[tuple[ConfiguredSecondaryZone, tuple[Primary, ...]]],
         ages_s: Mapping[WireName, float],
         now_s: float,
     ) -> None:

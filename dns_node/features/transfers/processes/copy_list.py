@@ -9,7 +9,7 @@ from typing import Final
 import msgspec
 
 from dns_node.dns.zone.owner import Secondary, parse_owner
-from dns_node.features.transfers.processes.incoming import CopiedZone
+from dns_node.features.transfers.processes.incoming import ConfiguredSecondaryZone
 from dns_node.store.private_files import make_directory, new_file
 from dns_node.transfers.client import Primary, TransferLimits
 from dns_node.transports.source_addresses import Sources
@@ -20,7 +20,7 @@ from dns_node.wire.tsig import TsigKey
 FILE: Final = "zones.json"
 
 
-class ListedCopy(msgspec.Struct, frozen=True, array_like=True):
+class ListedSecondaryZone(msgspec.Struct, frozen=True, array_like=True):
     """One secondary zone to transfer. *origin* is the serialized `Secondary` that records where the
     zone is configured (see `owner`). *primaries* are (address, port, certificate), and *key* is the
     name of the TSIG key, or '' for none."""
@@ -38,17 +38,17 @@ class ListedCopy(msgspec.Struct, frozen=True, array_like=True):
         return owner
 
 
-class CopyList(msgspec.Struct, frozen=True):
+class SecondaryZoneList(msgspec.Struct, frozen=True):
     """All secondary zones, and the per-zone size limits in *records* and *octets*. *sources* are
     the local addresses from which to contact the primaries (see `Sources.addresses`)."""
 
-    zones: tuple[ListedCopy, ...]
+    zones: tuple[ListedSecondaryZone, ...]
     records: int
     octets: int
     sources: tuple[tuple[str, ...], ...] = ()
 
 
-def write_list(directory: Path, copies: CopyList) -> None:
+def write_list(directory: Path, copies: SecondaryZoneList) -> None:
     """Atomically write the list of secondary zones to a file in *directory*. Raises OSError."""
     make_directory(directory)
     fresh = directory / f"{FILE}.new"
@@ -59,15 +59,15 @@ def write_list(directory: Path, copies: CopyList) -> None:
 
 def read_list(
     directory: Path, keys: Mapping[str, TsigKey]
-) -> tuple[list[tuple[CopiedZone, tuple[Primary, ...]]], TransferLimits]:
+) -> tuple[list[tuple[ConfiguredSecondaryZone, tuple[Primary, ...]]], TransferLimits]:
     """Return the zones, each with its primaries, and the transfer limits.  A zone whose TSIG key is
     not in *keys* gets no primaries, because this node can't query them.  Raises OSError and
     ValueError."""
-    found = msgspec.json.decode((directory / FILE).read_bytes(), type=CopyList)
+    found = msgspec.json.decode((directory / FILE).read_bytes(), type=SecondaryZoneList)
     sources = Sources(*found.sources)
     wanted = [
         (
-            CopiedZone(parse_name(one.zone), one.owner, keys.get(one.key)),
+            ConfiguredSecondaryZone(parse_name(one.zone), one.owner, keys.get(one.key)),
             tuple(
                 Primary(*each, sources) for each in one.primaries if not one.key or one.key in keys
             ),
@@ -126,7 +126,7 @@ class Taken(msgspec.Struct, frozen=True, tag_field="do", tag="taken"):
     why: str
 
 
-CopyCommand = Follow | CheckZone | StaleZones | Taken
+RefreshCommand = Follow | CheckZone | StaleZones | Taken
 
 
 class Transferred(msgspec.Struct, frozen=True):

@@ -9,7 +9,7 @@ Its startup parameters are passed in the environment (see `system.process`)::
      "log_level": "info", "log_format": "text"}
 
 The list of zones is passed in a file (`copy_list`), because control messages are limited in size;
-TSIG keys are sent only over the control channel.  The node sends a `CopyCommand`, and receives
+TSIG keys are sent only over the control channel.  The node sends a `RefreshCommand`, and receives
 a `CopyReport`.  The names of expired zones are written to a file (`expired_zones`).
 """
 
@@ -30,12 +30,12 @@ import msgspec
 from dns_node.diagnostics import logs
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.dns.zone.owner import is_listed_as, primary_serial
-from dns_node.features.transfers.processes.copies import Copies, ZoneProgress
+from dns_node.features.transfers.processes.copies import RefreshSchedule, ZoneProgress
 from dns_node.features.transfers.processes.copy_list import (
     CheckEnded,
     CheckZone,
-    CopyCommand,
     Follow,
+    RefreshCommand,
     RefreshStatus,
     StaleZones,
     Taken,
@@ -81,7 +81,7 @@ ALARMS_MAX: Final = 20
 _log = logging.getLogger("dns_node.copies")
 
 
-class Copying:
+class ZoneRefresher:
     """The main loop of the transfer process, which refreshes secondary zones from their
     primaries."""
 
@@ -91,7 +91,7 @@ class Copying:
         self._data_directory = Path(data_directory)
         self._store = SharedStore(self._data_directory)
         self._fetcher = Fetcher(self._store, self._directory)
-        self._copies = Copies()
+        self._copies = RefreshSchedule()
         self._channel, self._numbers = channel, count(1)
         self._committing: dict[int, asyncio.Future[str]] = {}
         self._checks = ThreadPoolExecutor(CHECKS, "check")
@@ -281,7 +281,7 @@ class Copying:
                 _log.exception("invalid message from the node")
 
     def _run_command(self, message: dict[str, Any], now_s: float) -> None:
-        match parse_message(message, CopyCommand):
+        match parse_message(message, RefreshCommand):
             case Follow(keys, is_leading):
                 wanted, self._fetcher.limits = read_list(self._directory, parse_keys(keys))
                 self._copies.lead(is_leading, now_s)
@@ -310,7 +310,7 @@ def main() -> int:
     logs.begin_logging(start["log_level"], start["log_format"], f"node {start['node']} copies")
 
     async def copy() -> None:
-        await Copying(start["data_dir"], socket.socket(fileno=start["channel"])).run()
+        await ZoneRefresher(start["data_dir"], socket.socket(fileno=start["channel"])).run()
 
     try:
         asyncio.run(copy())

@@ -19,7 +19,7 @@ from dns_node.config.shared_settings import is_in_file, read_shared
 from dns_node.config.stored_views import listed_zones
 from dns_node.config.views_section import ViewSection
 from dns_node.dns.answer.views import NO_VIEWS, Views
-from dns_node.dns.answer.visibility import sections_in_force
+from dns_node.dns.answer.visibility import effective_views
 from dns_node.store.geo_copy import GeoCopy, Stamp, stamp_of
 from dns_node.store.private_files import replace_file
 
@@ -92,7 +92,7 @@ def views_in_force(snapshot: HasSettings, settings: Settings) -> Views:
     """Return the views in effect for *snapshot*, even if the node's *settings* lag slightly behind
     it. The result has no geo database, so it can't assign clients to views by country."""
     stored = snapshot.setting(VIEWS)
-    return _views_of(tuple(sections_in_force(stored, settings)), stored)
+    return _views_of(tuple(effective_views(stored, settings)), stored)
 
 
 @lru_cache(maxsize=1)

@@ -28,7 +28,7 @@ from dns_node.features.transfers.processes.handover import Handover, write_hando
 from dns_node.features.transfers.processes.signed_copies import (
     compare_whole,
     is_signed_here,
-    node_there,
+    node_from_primary,
     number,
     without_signer,
 )
@@ -70,7 +70,7 @@ class ForeignZone(Exception):
 
 
 @dataclass(frozen=True, slots=True)
-class CopiedZone:
+class ConfiguredSecondaryZone:
     """A configured secondary zone, its intended *owner*, and the TSIG key for its primaries."""
 
     apex: WireName
@@ -93,7 +93,7 @@ class Known:
         return self.header.zone_id, self.header.serial
 
 
-def find_known(snapshot: LmdbReader, wanted: CopiedZone) -> Known | None:
+def find_known(snapshot: LmdbReader, wanted: ConfiguredSecondaryZone) -> Known | None:
     """Return the stored version of the zone, or None if it does not exist or has a different
     owner."""
     header = snapshot.zone(wanted.apex)
@@ -113,7 +113,7 @@ class Fetcher:
         self._store, self._directory = store, directory
         self.limits = TransferLimits()
 
-    def check(self, wanted: CopiedZone, primary: Primary) -> tuple[Version, int]:
+    def check(self, wanted: ConfiguredSecondaryZone, primary: Primary) -> tuple[Version, int]:
         """Query the SOA at *primary*; return how its serial compares with the stored one, and that
         serial.  Raises TransferError if the query fails, and ForeignZone if the stored zone has a
         different owner."""
@@ -126,7 +126,9 @@ class Fetcher:
         serial = soa_serial(fetch_soa(wanted.apex, primary, wanted.key, CHECK_LIMITS).rdata)
         return compare_serials(serial, None if header is None else primary_serial(header)), serial
 
-    def fetch(self, wanted: CopiedZone, primary: Primary, *, is_forced: bool) -> tuple[Path, int]:
+    def fetch(
+        self, wanted: ConfiguredSecondaryZone, primary: Primary, *, is_forced: bool
+    ) -> tuple[Path, int]:
         """Transfer the zone, and return the handover file and the serial.  With *is_forced*, the
         whole stored zone is replaced regardless of the serials.  Raises TransferError, Outdated,
         InputError for an invalid zone, and OSError."""
@@ -143,7 +145,7 @@ class Fetcher:
         return self._take(wanted, known, primary, parts, is_forced=is_forced)
 
     def _take(
-        self, wanted: CopiedZone, known: Known | None, primary: Primary, parts: Iterator[Part], *,
+        self, wanted: ConfiguredSecondaryZone, known: Known | None, primary: Primary, parts: Iterator[Part], *,
         is_forced: bool,
     ) -> tuple[Path, int]:  # fmt: skip
         first = next(parts)
@@ -159,7 +161,8 @@ class Fetcher:
         with self._store.snapshot() as snapshot:
             self._require_unchanged(snapshot, wanted, known)
             removes, adds = find_changes(
-                lambda owner: node_there(snapshot, known.header, wanted.apex, owner), differences
+                lambda owner: node_from_primary(snapshot, known.header, wanted.apex, owner),
+                differences,
             )
             self._verify(snapshot, known, wanted.apex, removes, adds)
         return self._write_changes(wanted, known, removes, adds)
@@ -184,7 +187,7 @@ class Fetcher:
             raise BadTransfer(why)
 
     def _require_unchanged(
-        self, snapshot: LmdbReader, wanted: CopiedZone, known: Known | None
+        self, snapshot: LmdbReader, wanted: ConfiguredSecondaryZone, known: Known | None
     ) -> None:
         now = find_known(snapshot, wanted)
         if (now and now.version) != (known and known.version):
@@ -211,7 +214,12 @@ class Fetcher:
         return contents.nodes
 
     def _write_whole(
-        self, wanted: CopiedZone, known: Known | None, nodes: ZoneNodes, *, is_forced: bool
+        self,
+        wanted: ConfiguredSecondaryZone,
+        known: Known | None,
+        nodes: ZoneNodes,
+        *,
+        is_forced: bool,
     ) -> tuple[Path, int]:
         """Write the handover file for a full transfer.
 
@@ -247,7 +255,7 @@ class Fetcher:
         )
 
     def _write_changes(
-        self, wanted: CopiedZone, known: Known, removes: tuple[tuple[WireName, RRset], ...],
+        self, wanted: ConfiguredSecondaryZone, known: Known, removes: tuple[tuple[WireName, RRset], ...],
         adds: tuple[tuple[WireName, RRset], ...],
     ) -> tuple[Path, int]:  # fmt: skip
         there = next(rrset for owner, rrset in adds if rrset.rrtype == SOA)

@@ -12,7 +12,11 @@ from typing import Final
 import msgspec
 
 from dns_node.cluster.operations.needs import plain
-from dns_node.features.transfers.processes.copy_list import FILE, CopyList, ListedCopy
+from dns_node.features.transfers.processes.copy_list import (
+    FILE,
+    ListedSecondaryZone,
+    SecondaryZoneList,
+)
 from dns_node.features.transfers.processes.handover import DIRECTORY
 from dns_node.features.transfers.processes.messages import ExchangeOutcome
 from dns_node.service.access.rules import Need
@@ -33,13 +37,13 @@ Tell = Callable[[dict[str, str]], None]
 address."""
 
 
-class NoticeIntake:
+class NotifyReceiver:
     """Accepts NOTIFY messages for the secondary zones of the node in *data_directory*."""
 
     def __init__(self, data_directory: Path, tell: Tell):
         self._path, self._tell = data_directory / DIRECTORY / FILE, tell
         self._stamp = 0
-        self._zones: dict[WireName, ListedCopy] = {}
+        self._zones: dict[WireName, ListedSecondaryZone] = {}
         self._waiting: dict[str, str] = {}
 
     def take(self, apex: WireName, actor: Actor) -> ExchangeOutcome:
@@ -55,7 +59,7 @@ class NoticeIntake:
         self._waiting[name_text(apex)] = actor.address
         return ExchangeOutcome(NOERROR)
 
-    def _may(self, copy: ListedCopy, actor: Actor, apex: WireName) -> bool:
+    def _may(self, copy: ListedSecondaryZone, actor: Actor, apex: WireName) -> bool:
         if any(host == actor.address for host, _, _ in copy.primaries):
             return True
         if actor.account is not None and actor.name == copy.key:
@@ -71,7 +75,7 @@ class NoticeIntake:
         try:
             stamp = self._path.stat().st_mtime_ns
             if stamp != self._stamp:
-                found = msgspec.json.decode(self._path.read_bytes(), type=CopyList)
+                found = msgspec.json.decode(self._path.read_bytes(), type=SecondaryZoneList)
                 self._zones = {parse_name(one.zone): one for one in found.zones}
                 self._stamp = stamp
         except (OSError, ValueError):

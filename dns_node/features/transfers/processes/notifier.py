@@ -16,7 +16,7 @@ from dns_node.config.secondary_servers import parse_secondary
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.views import NO_VIEWS
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
-from dns_node.features.transfers.processes.asking import Asker
+from dns_node.features.transfers.processes.asking import NotifyClient
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.exchange_control import NotifyOrders
 from dns_node.features.transfers.processes.name_servers import NameServerAddresses
@@ -25,7 +25,7 @@ from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import compose_u64
 from dns_node.store.shared_store import SharedStore
 from dns_node.system.sockets import is_local_address
-from dns_node.transfers.notify_schedule import Notices, Secondary, Task
+from dns_node.transfers.notify_schedule import NotifyScheduler, Secondary, Task
 from dns_node.transfers.secondary_state import SecondaryState, describe_states
 from dns_node.transports.source_addresses import Sources
 from dns_node.wire.names import end_of_name, name_text, parse_name
@@ -62,19 +62,19 @@ class Notifier:
         self._store, self._node, self._keys, self._report = store, node, keys, report
         self._current_views, self._views = views, NO_VIEWS
         self._orders = NotifyOrders()
-        self._notices = Notices()
+        self._notices = NotifyScheduler()
         self._revision = -1
         self._addresses = NameServerAddresses(self._on_address)
         self._waiting: defaultdict[WireName, set[WireName]] = defaultdict(set)
         """Zones waiting for a name server's addresses, keyed by that server's name."""
         self._again: set[WireName] = set()
-        self._asker = Asker()
+        self._asker = NotifyClient()
         self._tasks: set[asyncio.Task[None]] = set()
 
     def obey(self, orders: NotifyOrders) -> None:
         """Apply the configuration *orders*; if it has changed, start over."""
         if orders != self._orders:
-            self._orders, self._notices, self._revision = orders, Notices(), -1
+            self._orders, self._notices, self._revision = orders, NotifyScheduler(), -1
             self._asker.sources = Sources(*orders.sources)
 
     async def run(self) -> None:
@@ -102,7 +102,7 @@ class Notifier:
         with self._store.snapshot() as snapshot:
             revision = snapshot.revision()
             if (views := self._current_views.read(snapshot)) is not self._views:
-                self._views, self._notices, self._revision = views, Notices(), -1
+                self._views, self._notices, self._revision = views, NotifyScheduler(), -1
             if revision == self._revision and not self._again:
                 return
             changed = _find_changed(snapshot, self._revision, revision)
@@ -199,7 +199,7 @@ class Notifier:
             self._tasks.add(sending)
             sending.add_done_callback(self._tasks.discard)
 
-    async def _run_task(self, notices: Notices, task: Task) -> None:
+    async def _run_task(self, notices: NotifyScheduler, task: Task) -> None:
         reply = await self._asker.ask(task, self._keys())
         notices.on_reply(task, reply, time.time())
 

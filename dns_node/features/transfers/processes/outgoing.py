@@ -19,10 +19,10 @@ from dns_node.features.transfers.processes.messages import (
     FramedPart,
     RelayedRequest,
 )
-from dns_node.features.transfers.processes.places import NoPlaceError, Places
+from dns_node.features.transfers.processes.places import ConcurrencyLimiter, TooManyRequestsError
 from dns_node.store.reader import LmdbReader
 from dns_node.store.shared_store import SharedStore
-from dns_node.transfers.response import TransferRequest, TransferResponse, datagram_room
+from dns_node.transfers.response import TransferRequest, TransferResponse, datagram_size_max
 from dns_node.wire.codes import FORMERR, QR, REFUSED, SERVFAIL
 from dns_node.wire.messages import Message, compose
 from dns_node.wire.names import name_text
@@ -77,7 +77,7 @@ class OutgoingTransfers:
     def __init__(self, store: SharedStore, directory: str, views: CurrentViews):
         self._store, self._directory, self._views = store, directory, views
         self._threads = ThreadPoolExecutor(COPIERS, "transfer")
-        self._places = Places(AT_ONCE_MAX, PER_CLIENT_MAX, REQUESTS_MAX)
+        self._places = ConcurrencyLimiter(AT_ONCE_MAX, PER_CLIENT_MAX, REQUESTS_MAX)
         self._files: set[GrowingFile] = set()
         self.counts: Counter[str] = Counter()
 
@@ -102,7 +102,7 @@ class OutgoingTransfers:
                 async for reply in replies:
                     yield reply
             self.counts["transfers"] += 1
-        except NoPlaceError:
+        except TooManyRequestsError:
             reply = compose(Message(message.message_id, 0, QR, SERVFAIL, message.question))
             yield reply
 
@@ -141,7 +141,7 @@ class OutgoingTransfers:
     ) -> None:
         octets_max = None
         if request.transport == UDP.name:
-            octets_max = datagram_room(message, SIGNATURE_OCTETS_MAX)
+            octets_max = datagram_size_max(message, SIGNATURE_OCTETS_MAX)
         try:
             with self._store.snapshot() as snapshot:
                 view_name = self._find_view(snapshot, request, message, may_update)

@@ -9,7 +9,7 @@ from dns_node.transports.connection_limits import CLIENT
 from dns_node.wire.netblock import netblock
 
 
-class NoPlaceError(Exception):
+class TooManyRequestsError(Exception):
     """The client already has the maximum number of running and waiting requests."""
 
 
@@ -19,7 +19,7 @@ class _Client:
     requests: int = field(default=0)
 
 
-class Places:
+class ConcurrencyLimiter:
     """Allows *at_once* concurrent requests in total and *per_client* for each client.  A client may
     have at most *requests_max* requests running or waiting."""
 
@@ -31,13 +31,13 @@ class Places:
     @asynccontextmanager
     async def take(self, address: str) -> AsyncIterator[None]:
         """Wait for a free slot for the client at *address*, and hold it while the context is
-        active.  Raises NoPlaceError."""
+        active.  Raises TooManyRequestsError."""
         place = netblock(address, *CLIENT)
         client = self._clients.get(place)
         if client is None:
             client = self._clients[place] = _Client(asyncio.Semaphore(self._per_client))
         if client.requests >= self._requests_max:
-            raise NoPlaceError
+            raise TooManyRequestsError
         client.requests += 1
         try:
             async with client.slots, self._slots:

@@ -38,7 +38,7 @@ from dns_node.features.transfers.processes.exchange_control import (
     UpdateResult,
 )
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones
-from dns_node.features.transfers.processes.incoming_notify import NoticeIntake
+from dns_node.features.transfers.processes.incoming_notify import NotifyReceiver
 from dns_node.features.transfers.processes.messages import (
     END,
     REQUEST_OCTETS_MAX,
@@ -84,7 +84,7 @@ class Exchange:
         views = CurrentViews(Path(data_directory))
         transfers = OutgoingTransfers(store, data_directory, views)
         expired = ExpiredZones(Path(data_directory))
-        notices = NoticeIntake(Path(data_directory), self._report_notifies)
+        notices = NotifyReceiver(Path(data_directory), self._report_notifies)
         self._transfers = transfers
         self._responder = Responder(store, transfers, self._forward_update, notices, expired, views)
         self._channel, self._numbers = channel, count(1)

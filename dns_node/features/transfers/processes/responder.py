@@ -19,7 +19,7 @@ from dns_node.dns.answer.views import Views
 from dns_node.features.transfers.processes.clients import find_actor
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones
-from dns_node.features.transfers.processes.incoming_notify import NOT_COPIED, NoticeIntake
+from dns_node.features.transfers.processes.incoming_notify import NOT_COPIED, NotifyReceiver
 from dns_node.features.transfers.processes.messages import ExchangeOutcome, RelayedRequest
 from dns_node.features.transfers.processes.outgoing import OutgoingTransfers, evaluate_request
 from dns_node.service.access.rules import Need
@@ -110,7 +110,7 @@ class Responder:
         store: SharedStore,
         transfers: OutgoingTransfers,
         pass_on: Callable[[Asked, str], Awaitable[ExchangeOutcome]],
-        notices: NoticeIntake,
+        notices: NotifyReceiver,
         expired: ExpiredZones,
         views: CurrentViews,
     ):

@@ -33,7 +33,7 @@ def is_signed_here(header: ZoneHeader, apex_node: Node) -> bool:
     return has_own_serials(owner_of(header)) and is_signed(apex_node)
 
 
-def node_there(
+def node_from_primary(
     snapshot: LmdbReader, header: ZoneHeader, apex: WireName, owner: WireName
 ) -> Node | None:
     """Return the RRsets at *owner* in the zone at *apex* as the primary sent them, without this
