@@ -136,7 +136,7 @@ class _Version(argparse.Action):
 
 def _supervise(launch: Launch, environment: dict[str, str]) -> int:
     from dns_node.config.address import places
-    from dns_node.config.handover import node_arguments, worker_settings
+    from dns_node.config.child_arguments import node_arguments, worker_settings
     from dns_node.processes.supervisor import supervisor
     from dns_node.system.sockets import without_unavailable_ipv6
 

@@ -15,7 +15,7 @@ from dns_node.diagnostics.printable import (
     say,
     tolerate_encoding,
 )
-from dns_node.processes.supervisor.notes import SupervisorLog
+from dns_node.processes.supervisor.log import SupervisorLog
 
 EVIL = "\x1b]0;owned\x07\x1b[2J\x9b1A\rOK\u202e"
 

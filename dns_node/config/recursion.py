@@ -7,7 +7,7 @@ from typing import Any
 
 from dns_node.config.recursion_policy import PolicySection, policy_shape
 from dns_node.config.section import section_shape
-from dns_node.config.server_spellings import route_hint
+from dns_node.config.server_hints import route_hint
 from dns_node.config.shared_cache_section import SharedCacheSection
 from dns_node.config.spellings import reverse_zones
 from dns_node.config.typed_values import (

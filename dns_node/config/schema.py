@@ -12,7 +12,7 @@ from typing import Any
 from dns_node.config.alarms_section import AlarmsSection
 from dns_node.config.backends_section import BackendsSection
 from dns_node.config.backups_section import BackupsSection
-from dns_node.config.cluster_links import Cluster
+from dns_node.config.cluster_section import Cluster
 from dns_node.config.directadmin_section import DirectAdminSection
 from dns_node.config.encrypted_dns_section import EncryptedDns
 from dns_node.config.http_section import Http

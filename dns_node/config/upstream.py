@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from dns_node.config.address import canonical_host, lacks_interface, parse_address
-from dns_node.config.server_spellings import server_hint
+from dns_node.config.server_hints import server_hint
 from dns_node.config.typed_values import ParseContext, Shape, file_path, shown_json
 from dns_node.diagnostics.utf8 import decode_text_file
 from dns_node.wire.names import NAME_OCTETS_MAX, ROOT, name_text, parse_name

@@ -1,8 +1,8 @@
 """A caching snapshot for callers that read the same revision; it reads each row only once."""
 
 from dns_node.dns.zone.snapshot import ZoneHeader
-from dns_node.store.known_rows import RowCache
 from dns_node.store.reader import LmdbReader
+from dns_node.store.row_cache import RowCache
 from dns_node.store.rows import AccountRow, Meta, StageHeader
 from dns_node.wire.rrset import Node, WireName
 

@@ -9,8 +9,8 @@ import msgspec
 
 from dns_node.diagnostics.errors import StoreError
 from dns_node.store.key_history import KeyHistory
-from dns_node.store.known_rows import ROW_OCTETS, RowCache
 from dns_node.store.lmdb_snapshot import Tables
+from dns_node.store.row_cache import ROW_OCTETS, RowCache
 from dns_node.store.rows import Meta
 from dns_node.store.zone_totals import ZoneTotals
 

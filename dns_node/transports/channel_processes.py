@@ -10,7 +10,7 @@ from typing import Any
 
 from dns_node.system.pipe import make_pair
 from dns_node.system.process import exit_reason, start_helper
-from dns_node.system.restart_plan import RestartBackoff
+from dns_node.system.restart_backoff import RestartBackoff
 from dns_node.transports.control_channel import Channel
 
 _log = logging.getLogger("dns_node.processes")

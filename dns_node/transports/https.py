@@ -18,10 +18,10 @@ from dns_node.transports.doh import (
     read_query,
     respond_with,
 )
+from dns_node.transports.doh_fast_path import Asked, FastPathDoh
 from dns_node.transports.http.http2 import Http2
 from dns_node.transports.http.messages import Field, HttpResponse, refuse
 from dns_node.transports.http.server import Server, begin_server
-from dns_node.transports.plain_doh import Asked, FastPathDoh
 from dns_node.transports.proxy_log import log_problem
 from dns_node.transports.tcp import PENDING_MAX, TcpConnection, TcpFactory
 from dns_node.transports.whole_queries import answer_all

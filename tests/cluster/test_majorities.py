@@ -9,7 +9,7 @@ from dns_node.cluster.replication.guard import Guard, RaftState
 from dns_node.cluster.replication.log_compaction import Progress, find_visible
 from dns_node.cluster.replication.raft import ELECTION_MAX_S, RaftCore
 from dns_node.cluster.replication.raft_messages import Ack
-from dns_node.cluster.replication.reach import Reachability
+from dns_node.cluster.replication.reachability import Reachability
 from dns_node.cluster.replication.read_index import ReadIndex
 from dns_node.cluster.replication.status import ReplicaStatus
 from dns_node.features.members.health_rules import ClusterState

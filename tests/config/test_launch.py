@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from dns_node.config.handover import launch_from, node_arguments, worker_settings
+from dns_node.config.child_arguments import launch_from, node_arguments, worker_settings
 from dns_node.config.launch import Arguments, data_dir_of, prepare
 from dns_node.diagnostics.errors import InputError
 from dns_node.system.pipe import LONG_MESSAGE_OCTETS_MAX

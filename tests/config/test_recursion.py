@@ -5,7 +5,7 @@ import json
 import msgspec
 import pytest
 
-from dns_node.config.handover import worker_settings
+from dns_node.config.child_arguments import worker_settings
 from dns_node.config.launch import Arguments, prepare
 from dns_node.config.load import parse_settings
 from dns_node.config.worker_settings import WorkerSettings

@@ -11,11 +11,11 @@ from hypothesis import strategies as st
 
 from dns_node.native_module import find_module
 from dns_node.transports.doh import HttpRequest, read_query, respond_with
+from dns_node.transports.doh_fast_path import FastPathDoh
 from dns_node.transports.framing import frame as with_length
 from dns_node.transports.framing import take_message
 from dns_node.transports.http.http2 import PREFACE, STREAMS_MAX, Http2
 from dns_node.transports.http.messages import HttpResponse
-from dns_node.transports.plain_doh import FastPathDoh
 from tests.transports.http.test_http2 import ATTACKS, POST, frame
 
 pytestmark = pytest.mark.needs("native")

@@ -12,9 +12,9 @@ from dns_node.cluster.operations.records import Add, Remove
 from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.dns.dnssec.signing import pair_of
-from dns_node.features.dnssec import signed_by_us
+from dns_node.features.dnssec import signing_plans
 from dns_node.features.dnssec.commands import change_signing
-from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyOptions
+from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
 from dns_node.service.access.rules import parse_rule
 from dns_node.service.changes import large_signing, large_zones, zone_signing
 from dns_node.service.changes.answer import Done, Refused
@@ -48,12 +48,12 @@ def large(tmp_path, monkeypatch):
     """A node with a signed zone that counts as large."""
     for made in make_node(tmp_path, monkeypatch, 5000):
         order(made, "on")
-        monkeypatch.setattr(signed_by_us, "SIGNED_AT_ONCE", 0)
+        monkeypatch.setattr(signing_plans, "SIGNED_AT_ONCE", 0)
         yield made
 
 
 def make_node(folder, monkeypatch, at_once):
-    monkeypatch.setattr(signed_by_us, "SIGNED_AT_ONCE", at_once)
+    monkeypatch.setattr(signing_plans, "SIGNED_AT_ONCE", at_once)
     monkeypatch.setattr(large_zones, "CAUGHT_UP", 3)
     made = FakeNode(folder)
     made.store.keys = lambda: first_keyring()[1]

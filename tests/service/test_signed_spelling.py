@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from dns_node.features.dnssec import signed_by_us
+from dns_node.features.dnssec import signing_plans
 from tests.service.signed_node import DAY_S, VERIFIERS, SignedNode
 
 ZONE = "Mixed.Example"
@@ -41,7 +41,7 @@ def written(node):
 @pytest.mark.parametrize("size", ["small", pytest.param("large", marks=pytest.mark.long)])
 def test_every_order_keeps_the_spelling_and_a_valid_zone(node, monkeypatch, size):
     if size == "large":
-        monkeypatch.setattr(signed_by_us, "SIGNED_AT_ONCE", 0)
+        monkeypatch.setattr(signing_plans, "SIGNED_AT_ONCE", 0)
     before = written(node)
     assert "HostMaster" in "".join(before) and "Office\\032Printer" in "".join(before)
     for order in ("on", "zonemd", "nsec3", "roll", "nsec"):

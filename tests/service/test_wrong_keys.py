@@ -19,10 +19,10 @@ from dns_node.dns.dnssec.signing import (
     SigningKey,
     make_key,
 )
-from dns_node.features.dnssec import wanted_keys
+from dns_node.features.dnssec import key_options
 from dns_node.features.dnssec.commands import change_signing
+from dns_node.features.dnssec.key_options import KeyOptions, make_keys
 from dns_node.features.dnssec.renewal import SignatureRenewer
-from dns_node.features.dnssec.wanted_keys import KeyOptions, make_keys
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import NO_OPTIONS, Edits
 from dns_node.service.changes.sealed_settings import seal_for_voters
@@ -72,7 +72,7 @@ def records(node):
 
 def test_a_new_key_with_the_tag_of_another_is_discarded(twins, monkeypatch):
     coming = [twins[1], make_key(ED25519)]
-    monkeypatch.setattr(wanted_keys, "make_key", lambda *_: coming.pop(0))
+    monkeypatch.setattr(key_options, "make_key", lambda *_: coming.pop(0))
     [made] = make_keys(ED25519, [CSK], [twins[0].dnskey])
     assert made not in twins and not coming
 

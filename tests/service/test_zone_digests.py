@@ -9,8 +9,8 @@ from dns_node.cluster.operations.zones import DropZone
 from dns_node.dns.dnssec.records import has_type, name_end
 from dns_node.dns.zone.zone_digest import check_zone_digest, parse_digests
 from dns_node.features.dnssec.commands import change_signing
-from dns_node.features.dnssec.signed_by_us import plan_renewal
-from dns_node.features.dnssec.wanted_keys import ANY_KEYS
+from dns_node.features.dnssec.key_options import ANY_KEYS
+from dns_node.features.dnssec.signing_plans import plan_renewal
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.preparation import is_quick
 from dns_node.service.changes.request import Edits, Options, Undo

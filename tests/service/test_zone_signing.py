@@ -16,7 +16,7 @@ from dns_node.dns.dnssec.signing import make_key
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.dnssec import commands as signing_orders
 from dns_node.features.dnssec.commands import change_signing
-from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyOptions
+from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.preparation import is_quick
 from dns_node.service.changes.request import Edits, Options, Undo

@@ -11,7 +11,7 @@ import dns.rcode
 import dns.rrset
 import pytest
 
-from dns_node.features.transfers.processes.asking import NotifyClient
+from dns_node.features.transfers.processes.notify_client import NotifyClient
 from dns_node.integrations.backends.served_serials import ask_serials
 from dns_node.transfers.client import Primary, TransferError, fetch_soa
 from dns_node.transfers.notify_schedule import Secondary, Task

@@ -7,7 +7,7 @@ import socket
 import dns.message
 import pytest
 
-from dns_node.config.handover import worker_settings
+from dns_node.config.child_arguments import worker_settings
 from dns_node.config.launch import Arguments, prepare
 from dns_node.wire.transport import TCP, UDP
 from tests.transports.conftest import WITH_CORE

@@ -32,7 +32,7 @@ from dns_node.cluster.operations.command import (
 from dns_node.cluster.operations.evaluate import TOO_OLD, too_new
 from dns_node.cluster.operations.operation import UnknownSchemaError
 from dns_node.cluster.replication.fair_queue import ACTORS_PART, FairQueue
-from dns_node.cluster.replication.reach import Reachability
+from dns_node.cluster.replication.reachability import Reachability
 from dns_node.cluster.replication.staging import propose_staged
 from dns_node.store.layout import OLDEST_SCHEMA
 

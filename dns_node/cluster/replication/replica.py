@@ -28,7 +28,7 @@ from dns_node.cluster.replication.executor import Executor, ThreadExecutor
 from dns_node.cluster.replication.housekeeping import Housekeeping, ReplicaSettings
 from dns_node.cluster.replication.incoming import Incoming
 from dns_node.cluster.replication.journal import Journal
-from dns_node.cluster.replication.journal_fit import reconcile_journal
+from dns_node.cluster.replication.journal_reconciliation import reconcile_journal
 from dns_node.cluster.replication.leader_access import LeaderAccess
 from dns_node.cluster.replication.leadership import Leadership
 from dns_node.cluster.replication.log_compaction import REACH_S
@@ -46,7 +46,7 @@ from dns_node.cluster.replication.raft_messages import (
     RaftMessage,
     compose_raft_frame,
 )
-from dns_node.cluster.replication.reach import Reachability
+from dns_node.cluster.replication.reachability import Reachability
 from dns_node.cluster.replication.reports import Reports
 from dns_node.cluster.replication.status import ReplicaStatus, describe
 from dns_node.cluster.replication.steps import Steps

@@ -2,10 +2,10 @@
 
 from collections.abc import Callable
 
+from dns_node.cluster.replication.batch_policy import BatchPolicy
 from dns_node.cluster.replication.consensus import QUORUM_CONTACT_S
-from dns_node.cluster.replication.hand_over import LeadershipTransfer
 from dns_node.cluster.replication.leader_access import LeaderAccess
-from dns_node.cluster.replication.pace import BatchPolicy
+from dns_node.cluster.replication.leadership_transfer import LeadershipTransfer
 from dns_node.cluster.replication.participants import Participants
 from dns_node.cluster.replication.parts import Parts
 from dns_node.cluster.replication.proposer import Proposer

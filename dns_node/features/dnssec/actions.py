@@ -14,8 +14,8 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.signing import ALGORITHMS, KSK, ZSK, SigningKey, read_key
 from dns_node.features.dnssec.commands import change_signing
+from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
 from dns_node.features.dnssec.signing_state import SigningState, describe_signing
-from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyOptions
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call

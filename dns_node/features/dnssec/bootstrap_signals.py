@@ -20,7 +20,7 @@ from dns_node.cluster.operations.needs import secret_name
 from dns_node.config.schema import Settings
 from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
 from dns_node.dns.zone.nsec_chain import signals_of
-from dns_node.features.dnssec.signed_by_us import find_zone, keep_primary_serial
+from dns_node.features.dnssec.signing_plans import find_zone, keep_primary_serial
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.zone_signing import (
     find_keys,

@@ -12,7 +12,8 @@ from twisted.internet.threads import deferToThread
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.dnssec.delegation_steps import plan_off
-from dns_node.features.dnssec.signed_by_us import (
+from dns_node.features.dnssec.key_options import KeyOptions
+from dns_node.features.dnssec.signing_plans import (
     plan_denial,
     plan_digest,
     plan_mode,
@@ -21,7 +22,6 @@ from dns_node.features.dnssec.signed_by_us import (
     plan_signing,
     plan_unsigning,
 )
-from dns_node.features.dnssec.wanted_keys import KeyOptions
 from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits, Options

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dns_node.cluster.operations.conditions import SecretIs
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.features.dnssec.signed_by_us import plan_keys, plan_unsigning, require_zone_keys
+from dns_node.features.dnssec.signing_plans import plan_keys, plan_unsigning, require_zone_keys
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.zone_signing import find_keys, knows_delegations, put_keys
 from dns_node.service.signing.delegation import begin_ending, follow_parent, may_end

@@ -17,7 +17,7 @@ from dns_node.features.dnssec.bootstrap_signals import find_places
 from dns_node.features.dnssec.commands import change_zone
 from dns_node.features.dnssec.delegation_steps import plan_delegation
 from dns_node.features.dnssec.signal_updates import SignalPublisher
-from dns_node.features.dnssec.signed_by_us import plan_arrived, plan_renewal, plan_step
+from dns_node.features.dnssec.signing_plans import plan_arrived, plan_renewal, plan_step
 from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.changes.zone_signing import (

@@ -7,7 +7,7 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.dns.dnssec.signing import SigningKey
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.dnssec.awaited_zones import is_awaited
-from dns_node.features.dnssec.signed_by_us import find_zone
+from dns_node.features.dnssec.signing_plans import find_zone
 from dns_node.service.changes.zone_signing import find_keys, is_ours, open_keys
 from dns_node.service.signing.delegation import describe_ending
 from dns_node.service.signing.signature_life import find_expiry_warning

@@ -8,8 +8,8 @@ from twisted.internet.threads import deferToThread
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.pools.state import PoolStates
 from dns_node.service.access.rules import Need
-from dns_node.service.actions.accepted import prefers_openmetrics
 from dns_node.service.actions.action import Access, action
+from dns_node.service.actions.content_negotiation import prefers_openmetrics
 from dns_node.service.actions.endpoint import Call, Text, WithHeaders
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.single_flight import SingleFlight

@@ -23,10 +23,10 @@ from dns_node.features.pools.addresses import (
     view_of,
 )
 from dns_node.features.pools.alarms import find_alarms
-from dns_node.features.pools.asking import PoolQuestions
-from dns_node.features.pools.checking import CheckScheduler
+from dns_node.features.pools.check_scheduler import CheckScheduler
 from dns_node.features.pools.limits import describe_full_load
 from dns_node.features.pools.own_ports import find_known_owners, find_own, settle_owners
+from dns_node.features.pools.report_client import PoolQuestions
 from dns_node.features.pools.state import PoolStates, Reports
 from dns_node.features.pools.stored import PoolIndex, StoredPool
 from dns_node.features.pools.votes import (

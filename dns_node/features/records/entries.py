@@ -27,7 +27,7 @@ from dns_node.dns.zone.pasted_records import read_pasted
 from dns_node.dns.zone.reading_limits import FileLimits, ReadBudget, TooLongError
 from dns_node.dns.zone.replacement import replace_value
 from dns_node.features.records.display import RecordValue, describe_value
-from dns_node.features.records.entry_places import EntryLookup, ReverseRecord
+from dns_node.features.records.entry_lookup import EntryLookup, ReverseRecord
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError

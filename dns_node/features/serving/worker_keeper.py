@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from dns_node.config.handover import node_arguments, worker_settings
+from dns_node.config.child_arguments import node_arguments, worker_settings
 from dns_node.config.launch import Launch, worker_count
 from dns_node.diagnostics import sd_notify
 from dns_node.diagnostics.alarm_text import AlarmText

@@ -25,7 +25,7 @@ from dns_node.integrations.importing.configuration import (
     read_apex,
 )
 from dns_node.integrations.importing.import_run import ImportRun
-from dns_node.integrations.importing.loading import RunningNode
+from dns_node.integrations.importing.node_client import RunningNode
 from dns_node.integrations.importing.other_server import open_server
 from dns_node.integrations.importing.powerdns import open_powerdns
 from dns_node.integrations.importing.printed import in_groups, node_words, with_node

@@ -16,7 +16,7 @@ from dns_node.integrations.importing.configuration import (
     OtherConfiguration,
     OtherServer,
 )
-from dns_node.integrations.importing.loading import RunningNode
+from dns_node.integrations.importing.node_client import RunningNode
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.key_names import canonical_key_name, is_key_text
 from dns_node.wire.names import name_text

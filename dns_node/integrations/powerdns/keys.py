@@ -13,7 +13,7 @@ from dns_node.dns.dnssec.records import key_tag
 from dns_node.dns.dnssec.signing import ALGORITHMS, CSK, FLAGS, KSK, ZSK
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.dnssec.commands import change_signing
-from dns_node.features.dnssec.wanted_keys import KeyOptions
+from dns_node.features.dnssec.key_options import KeyOptions
 from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.changes import REASON, answered
 from dns_node.integrations.powerdns.lookup import AnyQuery, find_variant, find_zone, refuse_signing

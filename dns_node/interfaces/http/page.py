@@ -12,8 +12,8 @@ import msgspec
 
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.openid.actions import RETURN_PATH
-from dns_node.service.actions.accepted import prefers_gzip
 from dns_node.service.actions.action import Access, action
+from dns_node.service.actions.content_negotiation import prefers_gzip
 from dns_node.service.actions.endpoint import Call, Text, WithHeaders
 from dns_node.service.actions.errors import ActionError
 

@@ -17,7 +17,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.accounts import find_account, find_actor, is_token_of
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.accounts.session_cookies import KEY_HEADER, find_secrets, refuse_other_sites
-from dns_node.interfaces.http import jobs, repetition
+from dns_node.interfaces.http import idempotency, jobs
 from dns_node.interfaces.http.host_name import check_host
 from dns_node.interfaces.http.json_body import parse_body
 from dns_node.interfaces.http.openapi import ONCE, STALE_HEADER, UPLOADED
@@ -212,13 +212,13 @@ class Router:
     ) -> tuple[bytes, Any]:
         """Return the operation id for the Idempotency-Key *key*, and the reply to repeat if the
         request has already been executed (otherwise None)."""
-        digest = await repetition.digest_request(
+        digest = await idempotency.digest_request(
             endpoint, request.method, request.target, request.body, request.file
         )
         with self._api.store.snapshot() as snapshot:
-            operation = repetition.find_operation(snapshot, actor.name, key, digest)
+            operation = idempotency.find_operation(snapshot, actor.name, key, digest)
             outcome = resolve_id(snapshot, operation)
-        again = None if isinstance(outcome, bytes) else repetition.repeat_reply(endpoint, outcome)
+        again = None if isinstance(outcome, bytes) else idempotency.repeat_reply(endpoint, outcome)
         return operation, again
 
     def _begin_job(

@@ -29,7 +29,7 @@ from dns_node.cluster.members.any_address import ShufflingResolver
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.replication.executor import ThreadExecutor
 from dns_node.cluster.replication.housekeeping import ReplicaSettings
-from dns_node.config.handover import launch_from
+from dns_node.config.child_arguments import launch_from
 from dns_node.config.launch import Launch
 from dns_node.diagnostics import logs, sd_notify
 from dns_node.diagnostics.errors import DnsNodeError

@@ -8,7 +8,7 @@ from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS
 from dns_node.dns.answer.block_layout import HASH_KEY_SIZE_OCTETS, block_size_octets, compose_head
 from dns_node.processes.supervisor.listener_sockets import ListenerSockets
 from dns_node.system.pipe import Pair, make_pair
-from dns_node.system.restart_plan import RestartBackoff
+from dns_node.system.restart_backoff import RestartBackoff
 from dns_node.system.sockets import WorkerSockets
 
 

@@ -17,7 +17,7 @@ from typing import Any, Final, NoReturn
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.processes.supervisor.listener_sockets import ListenerSockets
-from dns_node.processes.supervisor.notes import SupervisorLog
+from dns_node.processes.supervisor.log import SupervisorLog
 from dns_node.processes.supervisor.readdressing import readdress
 from dns_node.processes.supervisor.slots import WorkerSlot
 from dns_node.system import data_directory, pipe

@@ -16,7 +16,7 @@ from typing import Any
 
 from dns_node.processes.supervisor import succession
 from dns_node.processes.supervisor.listener_sockets import ListenerSockets
-from dns_node.processes.supervisor.notes import SupervisorLog
+from dns_node.processes.supervisor.log import SupervisorLog
 from dns_node.processes.supervisor.slots import NodeSlot, WorkerSlot, make_block
 from dns_node.processes.supervisor.terminal import Terminal
 from dns_node.processes.supervisor.worker_pool import WorkerPool

@@ -3,10 +3,10 @@
 from collections.abc import Iterable, Iterator
 
 from dns_node.processes.supervisor import steering
-from dns_node.processes.supervisor.notes import SupervisorLog
+from dns_node.processes.supervisor.log import SupervisorLog
 from dns_node.processes.supervisor.slots import WorkerSlot
 from dns_node.system import pipe
-from dns_node.system.restart_plan import RestartBackoff
+from dns_node.system.restart_backoff import RestartBackoff
 from dns_node.system.sockets import WorkerSockets
 
 

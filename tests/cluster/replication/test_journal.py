@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 import dns_node.cluster.replication.raft  # noqa: F401
 from dns_node.cluster.replication.executor import SynchronousExecutor, ThreadExecutor
 from dns_node.cluster.replication.journal import Journal
-from dns_node.cluster.replication.journal_fit import reconcile_journal
+from dns_node.cluster.replication.journal_reconciliation import reconcile_journal
 from dns_node.diagnostics.errors import StoreError
 from tests.cluster.replication.manual_executor import ManualExecutor
 from tests.examples import examples

@@ -25,7 +25,7 @@ from dns_node.cluster.operations.records import Add
 from dns_node.cluster.operations.staging import RunStaged, StageSlice
 from dns_node.cluster.replication import fair_queue, proposer
 from dns_node.cluster.replication.proposer import COMMAND_OCTETS_MAX, Forward, Refusal
-from dns_node.cluster.replication.reach import Reachability
+from dns_node.cluster.replication.reachability import Reachability
 from dns_node.cluster.replication.staging import slice_command
 from dns_node.wire.names import end_of_name
 from tests.cluster.replication.store_queries import PLAIN_STORE

@@ -7,7 +7,7 @@ from dns_node.cluster.members.key_exchange import write_keys
 from dns_node.cluster.members.key_file import compose_key_file
 from dns_node.cluster.members.node_key import open_key
 from dns_node.cluster.operations.members import FormCluster
-from dns_node.cluster.replication.journal_fit import reconcile_journal
+from dns_node.cluster.replication.journal_reconciliation import reconcile_journal
 from dns_node.cluster.replication.recovery_journal import begin_journal
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.features.backups import backup

@@ -3,7 +3,7 @@
 import pytest
 
 from dns_node.dns.zone.nsec_chain import without_signing
-from dns_node.features.dnssec import signed_by_us
+from dns_node.features.dnssec import signing_plans
 from dns_node.service.signing.parent_ds import ParentDs
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrtypes import CDS, DNSKEY, A
@@ -111,7 +111,7 @@ def test_a_name_that_would_be_too_long_gets_no_signal(node):
 
 @pytest.mark.needs(*VERIFIERS)
 def test_signals_come_back_after_a_large_zone_was_signed_as_a_whole(node, monkeypatch):
-    monkeypatch.setattr(signed_by_us, "SIGNED_AT_ONCE", 0)
+    monkeypatch.setattr(signing_plans, "SIGNED_AT_ONCE", 0)
     node.do(f"DNSSEC {HOST} roll")
     node.verify(HOST, VERIFIERS)
     node.wait()

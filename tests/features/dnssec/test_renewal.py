@@ -9,8 +9,8 @@ from dns_node.cluster.operations.records import Add
 from dns_node.diagnostics.errors import StoreError
 from dns_node.features.dnssec import renewal as signing_task
 from dns_node.features.dnssec.commands import change_signing
+from dns_node.features.dnssec.key_options import ANY_KEYS
 from dns_node.features.dnssec.renewal import SignatureRenewer
-from dns_node.features.dnssec.wanted_keys import ANY_KEYS
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.request import NO_OPTIONS, Edits
 from dns_node.service.changes.zone_signing import find_due

@@ -12,9 +12,9 @@ from dns_node.dns.dnssec.signing import CSK, KSK, ZSK, make_key
 from dns_node.dns.zone.zone_text import zone_file_lines
 from dns_node.features.dnssec import commands as signing_orders
 from dns_node.features.dnssec.commands import change_signing
+from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
 from dns_node.features.dnssec.renewal import SignatureRenewer
 from dns_node.features.dnssec.signing_state import describe_signing
-from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyOptions
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import NO_OPTIONS, Edits, Options
 from dns_node.service.changes.zone_signing import open_keys

@@ -10,7 +10,7 @@ from dns_node.cluster.operations.command import new_operation_id
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.features.dnssec.commands import change_signing
-from dns_node.features.dnssec.wanted_keys import KeyOptions
+from dns_node.features.dnssec.key_options import KeyOptions
 from dns_node.features.pools.commands import change_pool, pausing
 from dns_node.features.transfers.dynamic_update import update
 from dns_node.service.changes.answer import Done, Refused

@@ -8,8 +8,8 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.dns.dnssec.keys import ED25519, P256, RSASHA256
 from dns_node.dns.dnssec.signing import ZSK, make_key
 from dns_node.features.dnssec.actions import key_options_of
+from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
 from dns_node.features.dnssec.verbs import read_dnssec
-from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyOptions
 
 KEY = make_key(P256)
 TEXT = base64.b64encode(KEY.private).decode()

@@ -11,7 +11,7 @@ from dns_node.dns.zone.pool import Pool, PoolMember, compose_pool
 from dns_node.dns.zone.pool_checks import PoolCheck, Result
 from dns_node.features.pools.addresses import put_pool
 from dns_node.features.pools.alarms import find_alarms
-from dns_node.features.pools.checking import AT_ONCE_MAX, IN_TICK_MAX, TICK_S, CheckScheduler
+from dns_node.features.pools.check_scheduler import AT_ONCE_MAX, IN_TICK_MAX, TICK_S, CheckScheduler
 from dns_node.features.pools.own_ports import settle_owners
 from dns_node.features.pools.stored import StoredPool
 from dns_node.features.pools.votes import (

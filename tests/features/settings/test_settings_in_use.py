@@ -10,8 +10,8 @@ import pytest
 from twisted.internet.testing import MemoryReactorClock
 from twisted.web.client import URI
 
+from dns_node.config.child_arguments import node_arguments, worker_settings
 from dns_node.config.cluster_settings import parse_setting
-from dns_node.config.handover import node_arguments, worker_settings
 from dns_node.config.launch import Arguments, prepare, with_shared
 from dns_node.config.secondary_servers import parse_secondary
 from dns_node.config.shared_settings import LIVE, find_unreadable

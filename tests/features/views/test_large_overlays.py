@@ -6,7 +6,7 @@ import pytest
 
 from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.dns.zone.nsec_chain import without_signing
-from dns_node.features.dnssec import signed_by_us
+from dns_node.features.dnssec import signing_plans
 from dns_node.service.changes import zone_signing
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.request import Edits, Undo
@@ -21,7 +21,7 @@ from tests.service.test_large_signing import make_all, meanwhile
 @pytest.fixture
 def node(tmp_path, monkeypatch):
     """A node whose zone, which has a view and a pool, counts as large."""
-    monkeypatch.setattr(signed_by_us, "SIGNED_AT_ONCE", 0)
+    monkeypatch.setattr(signing_plans, "SIGNED_AT_ONCE", 0)
     with closing(OverlayNode(tmp_path, monkeypatch)) as made:
         made.make(*(add(f"{name}.{ZONE} A 192.0.2.1") for name in ("a", "m", "n", "www")))
         members = [{"address": f"192.0.2.{n}", "weight": n} for n in (1, 2)]

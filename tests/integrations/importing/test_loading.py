@@ -9,7 +9,7 @@ from dns_node.diagnostics.errors import NeedsForce, NeedsReplace, Problem
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.zone_files.report import LoadReport
 from dns_node.features.zone_files.verbs import LoadResult
-from dns_node.integrations.importing.loading import parse_problem, parse_refusal
+from dns_node.integrations.importing.node_client import parse_problem, parse_refusal
 from dns_node.integrations.importing.plan_lines import difference_digest
 from dns_node.service.actions.errors import from_answer
 from dns_node.service.changes.answer import Done, Refused

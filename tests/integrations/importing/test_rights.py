@@ -11,7 +11,7 @@ from dns_node.integrations.importing.configuration import (
     OtherConfiguration,
     OtherServer,
 )
-from dns_node.integrations.importing.loading import Setting
+from dns_node.integrations.importing.node_client import Setting
 from dns_node.integrations.importing.rights import (
     RULE_OCTETS_MAX,
     import_rights,

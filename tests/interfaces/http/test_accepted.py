@@ -2,7 +2,7 @@
 
 import pytest
 
-from dns_node.service.actions.accepted import prefers_gzip, prefers_openmetrics
+from dns_node.service.actions.content_negotiation import prefers_gzip, prefers_openmetrics
 
 TELEGRAF = (
     "application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=delimited;"

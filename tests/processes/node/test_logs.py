@@ -9,7 +9,7 @@ from collections.abc import Iterator
 import pytest
 
 from dns_node.diagnostics.logs import JsonFormatter, TextFormatter, begin_logging, set_level
-from dns_node.processes.supervisor.notes import SupervisorLog
+from dns_node.processes.supervisor.log import SupervisorLog
 
 
 @pytest.fixture(autouse=True)

@@ -8,8 +8,8 @@ from twisted.internet.task import Clock
 from dns_node.cluster.operations.records import Add
 from dns_node.dns.zone.owner import Secondary
 from dns_node.features.dnssec.commands import change_signing
+from dns_node.features.dnssec.key_options import ANY_KEYS
 from dns_node.features.dnssec.renewal import SignatureRenewer
-from dns_node.features.dnssec.wanted_keys import ANY_KEYS
 from dns_node.features.transfers.secondary_zone_list import plan
 from dns_node.integrations.directadmin.comparison import PanelComparison
 from dns_node.service.changes.request import NO_OPTIONS, Edits

@@ -13,7 +13,7 @@ from dns_node.diagnostics.sd_notify import notify, watchdog_interval_s
 from dns_node.processes.supervisor.succession import Holdings
 from dns_node.processes.supervisor.supervisor import SupervisedNode, Supervisor
 from dns_node.system import data_directory, pipe, process
-from dns_node.system.restart_plan import DELAY_S_MAX, RestartBackoff
+from dns_node.system.restart_backoff import DELAY_S_MAX, RestartBackoff
 from dns_node.system.sockets import bind_worker, resolve_ports
 
 

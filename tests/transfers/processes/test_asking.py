@@ -5,7 +5,7 @@ import asyncio
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.features.transfers.processes.asking import NotifyClient, read_reply
+from dns_node.features.transfers.processes.notify_client import NotifyClient, read_reply
 from dns_node.transfers.notify_schedule import Secondary, Task, TaskResult
 from dns_node.wire import tsig
 from dns_node.wire.codes import AA, BADKEY, NOTAUTH, NOTIFY, QR, REFUSED

@@ -5,8 +5,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dns_node.dns.zone.owner import Secondary
-from dns_node.features.transfers.processes.copies import FAILURES_MIN, STALE_MAX, RefreshSchedule
 from dns_node.features.transfers.processes.incoming import ConfiguredSecondaryZone
+from dns_node.features.transfers.processes.refresh_schedule import (
+    FAILURES_MIN,
+    STALE_MAX,
+    RefreshSchedule,
+)
 from dns_node.transfers.client import Primary
 from dns_node.transfers.refresh import WAIT_S_MAX, WAIT_S_MIN, Version, compare_serials, wait_s
 from dns_node.wire.names import parse_name

@@ -17,11 +17,11 @@ from dns_node.dns.dnssec.signing import read_key
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.owner import RELEASED, Secondary, owner_of, primary_serial
 from dns_node.dns.zone.signed import is_signed
-from dns_node.features.dnssec import signed_by_us
+from dns_node.features.dnssec import signing_plans
 from dns_node.features.dnssec.commands import change_signing
+from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
 from dns_node.features.dnssec.renewal import SignatureRenewer
-from dns_node.features.dnssec.signed_by_us import plan_renewal
-from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyOptions
+from dns_node.features.dnssec.signing_plans import plan_renewal
 from dns_node.features.transfers.processes.handover import read_handover
 from dns_node.features.transfers.processes.incoming import ConfiguredSecondaryZone, Fetcher
 from dns_node.features.transfers.secondary_zone_changes import change_of
@@ -146,7 +146,7 @@ def test_every_version_is_signed_and_has_a_later_serial(site, tmp_path):
 
 @pytest.mark.needs("ldns-verify-zone")
 def test_a_large_zone_is_signed_on_its_way_too(site, tmp_path, monkeypatch):
-    monkeypatch.setattr(signed_by_us, "SIGNED_AT_ONCE", 1)
+    monkeypatch.setattr(signing_plans, "SIGNED_AT_ONCE", 1)
     site.order("on")
     for number in range(3):
         site.change({"ns": 1, "www": number, f"a{number}": 7})

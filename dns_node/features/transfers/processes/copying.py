@@ -30,7 +30,6 @@ import msgspec
 from dns_node.diagnostics import logs
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.dns.zone.owner import is_listed_as, primary_serial
-from dns_node.features.transfers.processes.copies import RefreshSchedule, ZoneProgress
 from dns_node.features.transfers.processes.copy_list import (
     CheckEnded,
     CheckZone,
@@ -51,6 +50,7 @@ from dns_node.features.transfers.processes.incoming import (
     Outdated,
     find_known,
 )
+from dns_node.features.transfers.processes.refresh_schedule import RefreshSchedule, ZoneProgress
 from dns_node.store.private_files import make_directory
 from dns_node.store.reader import LmdbReader
 from dns_node.store.shared_store import SharedStore

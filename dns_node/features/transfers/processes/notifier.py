@@ -16,10 +16,10 @@ from dns_node.config.secondary_servers import parse_secondary
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.views import NO_VIEWS
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
-from dns_node.features.transfers.processes.asking import NotifyClient
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.exchange_control import NotifyOrders
 from dns_node.features.transfers.processes.name_servers import NameServerAddresses
+from dns_node.features.transfers.processes.notify_client import NotifyClient
 from dns_node.store.history import parse_outline
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import compose_u64

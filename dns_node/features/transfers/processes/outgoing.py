@@ -12,6 +12,10 @@ from contextlib import aclosing
 from typing import Final
 
 from dns_node.diagnostics.errors import StoreError
+from dns_node.features.transfers.processes.concurrency_limits import (
+    ConcurrencyLimiter,
+    TooManyRequestsError,
+)
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.growing_file import GrowingFile, StoppedError
 from dns_node.features.transfers.processes.messages import (
@@ -19,7 +23,6 @@ from dns_node.features.transfers.processes.messages import (
     FramedPart,
     RelayedRequest,
 )
-from dns_node.features.transfers.processes.places import ConcurrencyLimiter, TooManyRequestsError
 from dns_node.store.reader import LmdbReader
 from dns_node.store.shared_store import SharedStore
 from dns_node.transfers.response import TransferRequest, TransferResponse, datagram_size_max

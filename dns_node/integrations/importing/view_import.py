@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted
 from dns_node.integrations.importing.groups import Group, compose_entries
-from dns_node.integrations.importing.loading import RunningNode
-from dns_node.integrations.importing.remembered import Remembered
+from dns_node.integrations.importing.import_state import Remembered
+from dns_node.integrations.importing.node_client import RunningNode
 from dns_node.integrations.importing.views_setting import (
     Entry,
     Listing,

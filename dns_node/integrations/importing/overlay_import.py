@@ -9,12 +9,12 @@ from msgspec.structs import replace
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted
 from dns_node.dns.zone.pool import Pool
-from dns_node.integrations.importing.loading import RunningNode
+from dns_node.integrations.importing.import_state import RememberedZone
+from dns_node.integrations.importing.node_client import RunningNode
 from dns_node.integrations.importing.plan_lines import (
     difference_digest,
     pool_digest,
 )
-from dns_node.integrations.importing.remembered import RememberedZone
 from dns_node.integrations.importing.zone_plan import ZonePlan
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import Node, RRset

@@ -26,7 +26,7 @@ from dns_node.features.dnssec.awaited_zones import (
     is_awaited,
     plan_awaiting,
 )
-from dns_node.features.dnssec.wanted_keys import ANY_KEYS, KeyOptions, make_keys
+from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions, make_keys
 from dns_node.service.changes.request import Edits, LargeZone
 from dns_node.service.changes.zone_signing import (
     NAME_CHARACTERS_MAX,
