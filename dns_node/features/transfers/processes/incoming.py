@@ -145,9 +145,14 @@ class Fetcher:
         return self._take(wanted, known, primary, parts, is_forced=is_forced)
 
     def _take(
-        self, wanted: ConfiguredSecondaryZone, known: Known | None, primary: Primary, parts: Iterator[Part], *,
+        self,
+        wanted: ConfiguredSecondaryZone,
+        known: Known | None,
+        primary: Primary,
+        parts: Iterator[Part],
+        *,
         is_forced: bool,
-    ) -> tuple[Path, int]:  # fmt: skip
+    ) -> tuple[Path, int]:
         first = next(parts)
         if isinstance(first, ZonePart):
             whole = chain([first], parts)
@@ -255,9 +260,12 @@ class Fetcher:
         )
 
     def _write_changes(
-        self, wanted: ConfiguredSecondaryZone, known: Known, removes: tuple[tuple[WireName, RRset], ...],
+        self,
+        wanted: ConfiguredSecondaryZone,
+        known: Known,
+        removes: tuple[tuple[WireName, RRset], ...],
         adds: tuple[tuple[WireName, RRset], ...],
-    ) -> tuple[Path, int]:  # fmt: skip
+    ) -> tuple[Path, int]:
         there = next(rrset for owner, rrset in adds if rrset.rrtype == SOA)
         zone_owner, soa = number(known.header, there, is_signed_here=known.is_signed_here)
         adds = tuple((owner, soa if rrset is there else rrset) for owner, rrset in adds)
