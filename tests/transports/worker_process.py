@@ -106,7 +106,11 @@ class WorkerProcess:
         self.child = start_child(WORKER_COMMAND, start, descriptors, is_foreground=False)
         self.pair.far.settimeout(DEADLINE_S)
         if before_start is None:
-            self.await_ready()
+            try:
+                self.await_ready()
+            except BaseException:
+                self.__exit__()
+                raise
 
     def await_ready(self) -> None:
         """Wait until the worker has loaded everything."""
