@@ -4,7 +4,7 @@ import msgspec
 import pytest
 
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.interfaces.problems import problem_document
+from dns_node.interfaces.refusal_statuses import problem_document
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.changes.answer import OverrideHint, Refused
 from dns_node.service.changes.leader_messages import Denied, encode, parse_decision

@@ -41,7 +41,7 @@ from dns_node.integrations.directadmin.requests import (
     parse_request,
 )
 from dns_node.interfaces.http.router import HttpReply, HttpRequest
-from dns_node.interfaces.problems import STATUSES
+from dns_node.interfaces.refusal_statuses import STATUSES
 from dns_node.service.access.rules import PLAIN_HTTP, Need
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.alarms import REMOVAL

@@ -29,7 +29,7 @@ from dns_node.integrations.external_dns.endpoints import (
 )
 from dns_node.integrations.powerdns.lookup import edited_records
 from dns_node.interfaces.http.router import HttpReply
-from dns_node.interfaces.problems import CONTENT_TYPE
+from dns_node.interfaces.refusal_statuses import CONTENT_TYPE
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.errors import ActionError

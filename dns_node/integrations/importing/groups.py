@@ -8,8 +8,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from dns_node.integrations.importing.clients import EVERYBODY, NOBODY, Addresses, Clients
-from dns_node.integrations.importing.configuration import OtherView, view_name
+from dns_node.integrations.importing.model.clients import EVERYBODY, NOBODY, Addresses, Clients
+from dns_node.integrations.importing.model.configuration import OtherView, view_name
 
 Split = tuple[str | None, Clients]
 """A view of the old server (None for any view), and a set of its clients that get different answers

@@ -17,22 +17,22 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted, say
 from dns_node.dns.zone.contents import read_text
 from dns_node.integrations.directadmin import import_command as directadmin
-from dns_node.integrations.importing.comparison import compare
-from dns_node.integrations.importing.configuration import (
+from dns_node.integrations.importing.import_run import ImportRun
+from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     OtherConfiguration,
     ZoneProblem,
     read_apex,
 )
-from dns_node.integrations.importing.import_run import ImportRun
 from dns_node.integrations.importing.node_client import RunningNode
 from dns_node.integrations.importing.other_server import open_server
-from dns_node.integrations.importing.powerdns import open_powerdns
+from dns_node.integrations.importing.powerdns.api import open_powerdns
 from dns_node.integrations.importing.printed import in_groups, node_words, with_node
 from dns_node.integrations.importing.rights import import_rights, notify_entries
 from dns_node.integrations.importing.secondaries import list_secondaries, with_others
 from dns_node.integrations.importing.settings import in_file, with_valid_settings
 from dns_node.integrations.importing.source import Source, open_configuration
+from dns_node.integrations.importing.verify.comparison import compare
 from dns_node.system.privileges import service_user
 from dns_node.transfers.client import Primary
 from dns_node.transfers.tsig_key import BadKey, read_key

@@ -10,8 +10,6 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted
 from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.signed import is_signed
-from dns_node.integrations.importing.comparison import find_signed, questions_about
-from dns_node.integrations.importing.configuration import ConfiguredZone
 from dns_node.integrations.importing.groups import Group, find_groups
 from dns_node.integrations.importing.import_state import (
     Remembered,
@@ -20,9 +18,11 @@ from dns_node.integrations.importing.import_state import (
     read_remembered,
     save_remembered,
 )
+from dns_node.integrations.importing.model.configuration import ConfiguredZone
 from dns_node.integrations.importing.node_client import RunningNode
 from dns_node.integrations.importing.overlay_import import Overlays
 from dns_node.integrations.importing.source import Source
+from dns_node.integrations.importing.verify.comparison import find_signed, questions_about
 from dns_node.integrations.importing.view_import import ViewsSetting
 from dns_node.integrations.importing.views_setting import Listing
 from dns_node.integrations.importing.zone_plan import (

@@ -11,7 +11,7 @@ from typing import Any, Final
 import msgspec
 
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.integrations.importing.clients import Addresses, Clients
+from dns_node.integrations.importing.model.clients import Addresses, Clients
 from dns_node.store.private_files import new_file
 
 FILE: Final = "imported-views.json"

@@ -6,12 +6,12 @@ from collections.abc import Iterable, Mapping
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.nodes import PlainNodes
-from dns_node.integrations.importing.configuration import (
+from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     OtherConfiguration,
     read_apex,
 )
-from dns_node.integrations.importing.lua_records import without_lua
+from dns_node.integrations.importing.powerdns.lua_records import without_lua
 from dns_node.integrations.importing.source import Source
 from dns_node.transfers.catalog import CatalogError, read_members
 from dns_node.transfers.client import Primary, TransferError, transfer

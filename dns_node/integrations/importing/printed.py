@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.printable import counted
-from dns_node.integrations.importing.configuration import ZoneProblem
+from dns_node.integrations.importing.model.configuration import ZoneProblem
 from dns_node.wire.names import name_text
 
 SHOWN: Final = 3

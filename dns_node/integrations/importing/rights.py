@@ -10,7 +10,7 @@ from typing import Final
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.accounts.accounts import RULES_OCTETS_MAX, check_account
 from dns_node.features.accounts.tsig_keys import parse_secret
-from dns_node.integrations.importing.configuration import (
+from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     Grant,
     OtherConfiguration,

@@ -5,7 +5,8 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.integrations.importing.configuration import (
+from dns_node.integrations.importing.keyed_values import Rows, convert_settings, place, put
+from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     Grant,
     OtherConfiguration,
@@ -15,7 +16,6 @@ from dns_node.integrations.importing.configuration import (
     read_server,
     zone_problem,
 )
-from dns_node.integrations.importing.keyed_values import Rows, convert_settings, place, put
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import name_text
 

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.master_file import read_master_file
-from dns_node.integrations.importing.configuration import ConfiguredZone, OtherServer
+from dns_node.integrations.importing.model.configuration import ConfiguredZone, OtherServer
 from dns_node.transfers.catalog import member_owner
 from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import name_text, parse_name

@@ -8,7 +8,7 @@ from typing import Any, Final
 from dns_node.config.load import merged, parse_settings
 from dns_node.config.nodes import NodeEntry
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.integrations.importing.configuration import OtherConfiguration
+from dns_node.integrations.importing.model.configuration import OtherConfiguration
 
 _OF_NODE: Final = frozenset(field.name for field in fields(NodeEntry))
 _NEEDED: Final = {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:53"}

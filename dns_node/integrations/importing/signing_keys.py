@@ -17,7 +17,7 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import say
 from dns_node.diagnostics.utf8 import decode_text_file
 from dns_node.dns.dnssec.signing import ALGORITHMS
-from dns_node.integrations.importing.key_files import FoundKey, parse_key_files
+from dns_node.integrations.importing.model.key_files import FoundKey, parse_key_files
 from dns_node.interfaces.console.ctl import run_ctl
 
 _NAME_OF_BIND: Final = re.compile(r"K(.+)\.\+\d{3}\+\d{5}\.\w+")

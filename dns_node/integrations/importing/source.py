@@ -21,12 +21,12 @@ from dns_node.config.other_programs import (
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.contents import ZoneContents, read_text
 from dns_node.dns.zone.master_file import read_master_file
-from dns_node.integrations.importing.configuration import ConfiguredZone, OtherConfiguration
+from dns_node.integrations.importing.bind.interfaces import list_interfaces
+from dns_node.integrations.importing.bind.named_conf import read_named_conf
 from dns_node.integrations.importing.dns_go import read_dns_go
-from dns_node.integrations.importing.interfaces import list_interfaces
-from dns_node.integrations.importing.knot_conf import read_knot_conf
-from dns_node.integrations.importing.named_conf import read_named_conf
-from dns_node.integrations.importing.nsd_conf import read_nsd_conf
+from dns_node.integrations.importing.knot.knot_conf import read_knot_conf
+from dns_node.integrations.importing.model.configuration import ConfiguredZone, OtherConfiguration
+from dns_node.integrations.importing.nsd.nsd_conf import read_nsd_conf
 from dns_node.integrations.importing.scloud_dns import read_scloud_dns
 from dns_node.native_module import find_module
 

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from dns_node.integrations.importing.clients import Addresses
+from dns_node.integrations.importing.model.clients import Addresses
 from dns_node.wire.names import name_text, parse_name
 
 Entry = dict[str, Any]

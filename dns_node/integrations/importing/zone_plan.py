@@ -11,11 +11,11 @@ from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.pool import Pool
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.views.contents import compare_view
-from dns_node.integrations.importing.clients import Clients
-from dns_node.integrations.importing.configuration import ConfiguredZone
-from dns_node.integrations.importing.geo_records import DynamicAnswers
 from dns_node.integrations.importing.groups import Group, Split
-from dns_node.integrations.importing.lua_records import read_lua_records
+from dns_node.integrations.importing.model.clients import Clients
+from dns_node.integrations.importing.model.configuration import ConfiguredZone
+from dns_node.integrations.importing.model.geo_records import DynamicAnswers
+from dns_node.integrations.importing.powerdns.lua_records import read_lua_records
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import spell_master_rdata
 from dns_node.wire.rrset import Node, RRset, WireName

@@ -10,7 +10,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.interfaces.console.conversation import Conversation
 from dns_node.interfaces.console.session import Session
 from dns_node.interfaces.console.verb_table import Request
-from dns_node.interfaces.problems import problem_document
+from dns_node.interfaces.refusal_statuses import problem_document
 from dns_node.service.actions.errors import ActionError, from_exception
 from dns_node.service.actions.replies import DONE, REFUSED, UNKNOWN, VerbReply
 from dns_node.service.actions.results import document_of

@@ -15,7 +15,7 @@ from dns_node.features.accounts.login_limits import network_of
 from dns_node.features.accounts.session_cookies import KEY_HEADER, has_rewritten_host
 from dns_node.interfaces.http.openapi import UPLOADED
 from dns_node.interfaces.http.shares import SharedLimit
-from dns_node.interfaces.problems import CONTENT_TYPE, problem_document
+from dns_node.interfaces.refusal_statuses import CONTENT_TYPE, problem_document
 from dns_node.service.actions.errors import ActionError
 from dns_node.transports.clients import HttpClient, has_forwarding_fields, is_http_1_0
 from dns_node.transports.http.messages import HttpResponse, Refusal

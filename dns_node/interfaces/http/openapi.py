@@ -9,7 +9,7 @@ import msgspec
 
 from dns_node import __version__
 from dns_node.interfaces.http.jobs import Job
-from dns_node.interfaces.problems import TITLES
+from dns_node.interfaces.refusal_statuses import TITLES
 from dns_node.service.actions.action import Access, Action, action
 from dns_node.service.actions.endpoint import Call, Endpoint, Stream, Text, Upload
 from dns_node.service.actions.messages import Changed, Credentials, JoinToken, ProblemDocument

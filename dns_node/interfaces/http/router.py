@@ -22,7 +22,7 @@ from dns_node.interfaces.http.host_name import check_host
 from dns_node.interfaces.http.json_body import parse_body
 from dns_node.interfaces.http.openapi import ONCE, STALE_HEADER, UPLOADED
 from dns_node.interfaces.http.searches import RequestLimiter
-from dns_node.interfaces.problems import CONTENT_TYPE, problem_document
+from dns_node.interfaces.refusal_statuses import CONTENT_TYPE, problem_document
 from dns_node.service.access.local_user import Place
 from dns_node.service.actions.action import Action
 from dns_node.service.actions.endpoint import (

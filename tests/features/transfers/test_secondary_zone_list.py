@@ -12,7 +12,7 @@ from dns_node.dns.zone.owner import RELEASED, Secondary, compose_owner
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
 from dns_node.features.transfers.secondary_zone_list import SecondaryZoneReconciler
-from dns_node.integrations.importing.configuration import ConfiguredZone, OtherServer
+from dns_node.integrations.importing.model.configuration import ConfiguredZone, OtherServer
 from dns_node.integrations.importing.secondaries import ENTRIES_MAX, list_secondaries
 from dns_node.wire.names import parse_name
 from tests.cluster.operations.test_zone_files import whole, zone_file

@@ -8,9 +8,9 @@ import pytest
 from dns_node.config.address import Address
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone.master_file import read_master_file
-from dns_node.integrations.importing import answers
-from dns_node.integrations.importing.comparison import compare, questions_about
 from dns_node.integrations.importing.other_server import find_members
+from dns_node.integrations.importing.verify import answers
+from dns_node.integrations.importing.verify.comparison import compare, questions_about
 from dns_node.wire.names import name_text, parse_name
 from tests.cli.query.servers import serve
 from tests.end_to_end.ports import free_ports

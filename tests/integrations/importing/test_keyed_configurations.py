@@ -5,10 +5,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dns_node.diagnostics.errors import InputError
-from dns_node.integrations.importing.configuration import Grant, OtherServer
-from dns_node.integrations.importing.keyed_lines import read_blocks
-from dns_node.integrations.importing.knot_conf import read_knot_conf
-from dns_node.integrations.importing.nsd_conf import SECTIONS, read_nsd_conf
+from dns_node.integrations.importing.knot.knot_conf import read_knot_conf
+from dns_node.integrations.importing.model.configuration import Grant, OtherServer
+from dns_node.integrations.importing.model.keyed_lines import read_blocks
+from dns_node.integrations.importing.nsd.nsd_conf import SECTIONS, read_nsd_conf
 from dns_node.transfers.tsig_key import TsigKeyText
 from tests.integrations.importing.test_named_conf import read as read_file
 from tests.integrations.importing.test_named_conf import texts, zones_of

@@ -8,9 +8,9 @@ from hypothesis import strategies as st
 
 from dns_node.config.load import parse_settings
 from dns_node.diagnostics.errors import InputError
-from dns_node.integrations.importing.configuration import Grant, OtherServer
-from dns_node.integrations.importing.named_conf import read_named_conf
-from dns_node.integrations.importing.named_syntax import parse_statements
+from dns_node.integrations.importing.bind.named_conf import read_named_conf
+from dns_node.integrations.importing.bind.named_syntax import parse_statements
+from dns_node.integrations.importing.model.configuration import Grant, OtherServer
 from dns_node.integrations.importing.rights import rules_by_key
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import name_text

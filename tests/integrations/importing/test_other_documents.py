@@ -6,7 +6,7 @@ import pytest
 
 from dns_node.config.load import load, merged, parse_settings
 from dns_node.diagnostics.errors import InputError
-from dns_node.integrations.importing.configuration import Grant, OtherServer
+from dns_node.integrations.importing.model.configuration import Grant, OtherServer
 from dns_node.integrations.importing.rights import rules_by_key
 from dns_node.integrations.importing.settings import in_file, with_valid_settings
 from dns_node.integrations.importing.source import open_configuration

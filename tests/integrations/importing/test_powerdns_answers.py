@@ -8,12 +8,12 @@ from dns_node.dns.zone.master_file import read_master_file
 from dns_node.dns.zone.pool import Pool, PoolMember
 from dns_node.dns.zone.pool_checks import PoolCheck
 from dns_node.features.pools.pool_line import edit_pool, read_pool
-from dns_node.integrations.importing.clients import Addresses, Clients
-from dns_node.integrations.importing.configuration import ConfiguredZone, OtherView, Version
 from dns_node.integrations.importing.groups import find_groups
-from dns_node.integrations.importing.lua_records import read_lua_records
+from dns_node.integrations.importing.model.clients import Addresses, Clients
+from dns_node.integrations.importing.model.configuration import ConfiguredZone, OtherView, Version
 from dns_node.integrations.importing.plan_lines import pool_line
-from dns_node.integrations.importing.powerdns_views import join_variants
+from dns_node.integrations.importing.powerdns.lua_records import read_lua_records
+from dns_node.integrations.importing.powerdns.views import join_variants
 from dns_node.integrations.importing.zone_plan import find_files, plan_zone, read_zone
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A

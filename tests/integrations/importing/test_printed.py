@@ -2,7 +2,7 @@
 
 import argparse
 
-from dns_node.integrations.importing.configuration import zone_problem
+from dns_node.integrations.importing.model.configuration import zone_problem
 from dns_node.integrations.importing.printed import in_groups, node_words, with_node
 from dns_node.wire.names import parse_name
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from dns_node.config.secondary_servers import parse_secondary
-from dns_node.integrations.importing.configuration import (
+from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     Grant,
     OtherConfiguration,

@@ -3,7 +3,7 @@
 import json
 
 from dns_node.cluster.operations.settings import SHARED_OCTETS_MAX
-from dns_node.integrations.importing.configuration import ConfiguredZone, OtherServer
+from dns_node.integrations.importing.model.configuration import ConfiguredZone, OtherServer
 from dns_node.integrations.importing.secondaries import list_secondaries, with_others
 from dns_node.transfers.catalog import read_members
 from dns_node.wire.names import parse_name

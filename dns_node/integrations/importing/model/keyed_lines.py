@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.integrations.importing.configuration import FILES_MAX, ReadFiles
+from dns_node.integrations.importing.model.configuration import FILES_MAX, ReadFiles
 
 DEPTH_MAX: Final = 16
 

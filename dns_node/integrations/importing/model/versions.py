@@ -3,8 +3,8 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from dns_node.integrations.importing.clients import EVERYBODY, Addresses, Clients
-from dns_node.integrations.importing.configuration import (
+from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses, Clients
+from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     Grant,
     ProblemReporter,

@@ -10,19 +10,19 @@ from dataclasses import dataclass, field, replace
 from itertools import groupby
 from typing import Final
 
-from dns_node.integrations.importing.clients import (
+from dns_node.integrations.importing.bind.named_access import LOCAL
+from dns_node.integrations.importing.bind.named_syntax import Statement
+from dns_node.integrations.importing.model.clients import (
     EVERYBODY,
     NOBODY,
     Addresses,
     Clients,
     first_matches,
 )
-from dns_node.integrations.importing.configuration import (
+from dns_node.integrations.importing.model.configuration import (
     ProblemReporter,
     read_network,
 )
-from dns_node.integrations.importing.named_access import LOCAL
-from dns_node.integrations.importing.named_syntax import Statement
 from dns_node.wire.key_names import canonical_key_name
 
 Elements = tuple[Statement, ...]

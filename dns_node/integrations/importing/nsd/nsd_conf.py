@@ -7,8 +7,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.integrations.importing.clients import EVERYBODY, Addresses
-from dns_node.integrations.importing.configuration import (
+from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses
+from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     Grant,
     OtherConfiguration,
@@ -22,8 +22,8 @@ from dns_node.integrations.importing.configuration import (
     report_into,
     zone_problem,
 )
-from dns_node.integrations.importing.keyed_lines import Block, read_blocks
-from dns_node.integrations.importing.versions import join_versions
+from dns_node.integrations.importing.model.keyed_lines import Block, read_blocks
+from dns_node.integrations.importing.model.versions import join_versions
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName

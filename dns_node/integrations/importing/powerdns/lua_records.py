@@ -13,9 +13,13 @@ from dns_node.dns.zone.nodes import PlainNodes
 from dns_node.dns.zone.pool import Pool, PoolMember, validate_pool
 from dns_node.dns.zone.pool_checks import PoolCheck
 from dns_node.dns.zone.signed import is_signed
-from dns_node.integrations.importing.clients import Addresses, Clients, first_matches
-from dns_node.integrations.importing.geo_records import DynamicAnswers, GeoRecords, scale_weights
-from dns_node.integrations.importing.lua_syntax import (
+from dns_node.integrations.importing.model.clients import Addresses, Clients, first_matches
+from dns_node.integrations.importing.model.geo_records import (
+    DynamicAnswers,
+    GeoRecords,
+    scale_weights,
+)
+from dns_node.integrations.importing.powerdns.lua_syntax import (
     Call,
     UnsupportedLuaError,
     Value,

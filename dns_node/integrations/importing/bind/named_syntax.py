@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.integrations.importing.configuration import FILES_MAX, ReadFiles
+from dns_node.integrations.importing.model.configuration import FILES_MAX, ReadFiles
 
 DEPTH_MAX: Final = 64
 """Maximum nesting depth of blocks and of includes."""

@@ -10,7 +10,7 @@ from dns_node.config.address import Address, parse_address
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.master_file import read_master_file
-from dns_node.integrations.importing.configuration import (
+from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     Grant,
     OtherConfiguration,
@@ -20,7 +20,7 @@ from dns_node.integrations.importing.configuration import (
     read_server,
     signing_problem,
 )
-from dns_node.integrations.importing.powerdns_views import join_variants, split_variant
+from dns_node.integrations.importing.powerdns.views import join_variants, split_variant
 from dns_node.integrations.importing.source import Source
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.transports.http.client import FetchError, fetch

@@ -8,8 +8,8 @@ from itertools import count
 from typing import Any, Final, Protocol
 
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.integrations.importing.clients import Addresses, Clients
-from dns_node.integrations.importing.geo_records import DynamicAnswers
+from dns_node.integrations.importing.model.clients import Addresses, Clients
+from dns_node.integrations.importing.model.geo_records import DynamicAnswers
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName

@@ -9,8 +9,13 @@ from typing import Any, Final
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted
-from dns_node.integrations.importing.clients import EVERYBODY, NOBODY, Clients
-from dns_node.integrations.importing.configuration import (
+from dns_node.integrations.importing.bind.named_access import read_match_list, read_update_policy
+from dns_node.integrations.importing.bind.named_clients import MatchLists, find_clients
+from dns_node.integrations.importing.bind.named_settings import NamedSettings
+from dns_node.integrations.importing.bind.named_syntax import Statement, read_statements
+from dns_node.integrations.importing.bind.named_views import NamedView, join_views
+from dns_node.integrations.importing.model.clients import EVERYBODY, NOBODY, Clients
+from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     OtherConfiguration,
     OtherServer,
@@ -23,11 +28,6 @@ from dns_node.integrations.importing.configuration import (
     view_name,
     zone_problem,
 )
-from dns_node.integrations.importing.named_access import read_match_list, read_update_policy
-from dns_node.integrations.importing.named_clients import MatchLists, find_clients
-from dns_node.integrations.importing.named_settings import NamedSettings
-from dns_node.integrations.importing.named_syntax import Statement, read_statements
-from dns_node.integrations.importing.named_views import NamedView, join_views
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName

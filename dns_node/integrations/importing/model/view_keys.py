@@ -8,7 +8,7 @@ base zone.
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from dns_node.integrations.importing.configuration import Grant, ProblemReporter, Version
+from dns_node.integrations.importing.model.configuration import Grant, ProblemReporter, Version
 from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.rrset import WireName
 

@@ -7,7 +7,8 @@ from dataclasses import dataclass
 from typing import Final
 
 from dns_node.diagnostics.errors import Problem
-from dns_node.integrations.importing.configuration import (
+from dns_node.integrations.importing.knot.knot_geoip import GEOIP, read_modules
+from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     Grant,
     OtherConfiguration,
@@ -20,9 +21,8 @@ from dns_node.integrations.importing.configuration import (
     signing_problem,
     zone_problem,
 )
-from dns_node.integrations.importing.geo_records import DynamicAnswers
-from dns_node.integrations.importing.keyed_lines import Block, read_blocks
-from dns_node.integrations.importing.knot_geoip import GEOIP, read_modules
+from dns_node.integrations.importing.model.geo_records import DynamicAnswers
+from dns_node.integrations.importing.model.keyed_lines import Block, read_blocks
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import name_text
 

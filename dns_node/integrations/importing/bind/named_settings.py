@@ -4,9 +4,9 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from dns_node.integrations.importing.configuration import OtherServer
-from dns_node.integrations.importing.named_access import ANY, LOCAL, MatchList, read_match_list
-from dns_node.integrations.importing.named_syntax import Statement
+from dns_node.integrations.importing.bind.named_access import ANY, LOCAL, MatchList, read_match_list
+from dns_node.integrations.importing.bind.named_syntax import Statement
+from dns_node.integrations.importing.model.configuration import OtherServer
 
 _NO: Final = ("no", "false", "0")
 _PRIMARIES: Final = ("primaries", "masters", "server-addresses")

@@ -10,10 +10,14 @@ from typing import Final
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.pool import Pool, PoolMember, validate_pool
 from dns_node.dns.zone.record_line import parse_ttl
-from dns_node.integrations.importing.clients import NOBODY, Addresses, Clients, first_matches
-from dns_node.integrations.importing.configuration import ReadFiles
-from dns_node.integrations.importing.geo_records import DynamicAnswers, GeoRecords, scale_weights
-from dns_node.integrations.importing.keyed_lines import Block
+from dns_node.integrations.importing.model.clients import NOBODY, Addresses, Clients, first_matches
+from dns_node.integrations.importing.model.configuration import ReadFiles
+from dns_node.integrations.importing.model.geo_records import (
+    DynamicAnswers,
+    GeoRecords,
+    scale_weights,
+)
+from dns_node.integrations.importing.model.keyed_lines import Block
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import parse_type, rdata_text, spell_master_rdata, type_text
 from dns_node.wire.rrset import Node, WireName

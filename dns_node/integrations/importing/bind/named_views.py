@@ -6,18 +6,18 @@ from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from dns_node.diagnostics.printable import counted
-from dns_node.integrations.importing.clients import EVERYBODY, NOBODY, Addresses, Clients
-from dns_node.integrations.importing.configuration import (
+from dns_node.integrations.importing.bind.named_clients import MatchLists
+from dns_node.integrations.importing.bind.named_syntax import Statement
+from dns_node.integrations.importing.model.clients import EVERYBODY, NOBODY, Addresses, Clients
+from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     OtherConfiguration,
     OtherView,
     ProblemReporter,
     Version,
 )
-from dns_node.integrations.importing.named_clients import MatchLists
-from dns_node.integrations.importing.named_syntax import Statement
-from dns_node.integrations.importing.versions import join_versions, within
-from dns_node.integrations.importing.view_keys import place_keys
+from dns_node.integrations.importing.model.versions import join_versions, within
+from dns_node.integrations.importing.model.view_keys import place_keys
 from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName

@@ -6,8 +6,8 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from dns_node.diagnostics.errors import Problem
-from dns_node.integrations.importing.configuration import Grant, read_network
-from dns_node.integrations.importing.named_syntax import Statement
+from dns_node.integrations.importing.bind.named_syntax import Statement
+from dns_node.integrations.importing.model.configuration import Grant, read_network
 
 ANY: Final = ("0.0.0.0/0", "::/0")
 LOCAL: Final = ("127.0.0.0/8", "::1")

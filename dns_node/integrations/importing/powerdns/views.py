@@ -4,22 +4,22 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from dns_node.diagnostics.errors import Problem
-from dns_node.integrations.importing.clients import (
+from dns_node.integrations.importing.model.clients import (
     EVERYBODY,
     NOBODY,
     Addresses,
     Clients,
     first_matches,
 )
-from dns_node.integrations.importing.configuration import (
+from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     OtherView,
     Version,
     report_into,
     view_name,
 )
-from dns_node.integrations.importing.versions import join_versions, within
-from dns_node.integrations.importing.view_keys import place_keys
+from dns_node.integrations.importing.model.versions import join_versions, within
+from dns_node.integrations.importing.model.view_keys import place_keys
 from dns_node.wire.rrset import WireName
 
 

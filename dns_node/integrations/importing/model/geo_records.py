@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from dns_node.dns.zone.pool import Pool
-from dns_node.integrations.importing.clients import Clients
+from dns_node.integrations.importing.model.clients import Clients
 from dns_node.wire.names import is_subdomain
 from dns_node.wire.rrset import Node, WireName
 

@@ -7,7 +7,7 @@ import dns.rcode
 import msgspec
 
 from dns_node.config.address import Address
-from dns_node.integrations.importing.answers import IN_FLIGHT_MAX, ask_all
+from dns_node.integrations.importing.verify.answers import IN_FLIGHT_MAX, ask_all
 from dns_node.wire.codes import NOERROR
 from dns_node.wire.messages import Message, Question
 from dns_node.wire.names import name_text

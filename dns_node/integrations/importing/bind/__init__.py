@@ -1,0 +1,1 @@
+"""Reads BIND's configuration and data."""

@@ -1,0 +1,1 @@
+"""Reads Knot DNS's configuration and data."""

@@ -1,0 +1,1 @@
+"""A description of another nameserver that does not depend on its software."""

@@ -1,0 +1,1 @@
+"""Reads NSD's configuration."""

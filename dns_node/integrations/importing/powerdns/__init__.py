@@ -1,0 +1,1 @@
+"""Reads PowerDNS's settings and data."""

@@ -1,0 +1,1 @@
+"""``dns-node import --verify``: compares the old server with the cluster."""
