@@ -26,13 +26,20 @@ can't be read, or if a path without wildcards does not exist."""
 class Grant:
     """Permission for the operation *verb* (transfer, update or notify), for clients that are in
     *networks* and sign with *key*. *names* and *types* restrict updates. An empty field means no
-    restriction."""
+    restriction.
+
+    A zone's grants are ordered: of those with the client's key ('' if it has none), the first that
+    matches decides. It refuses the request if it *is_denial*. *needs_tls* restricts a grant to
+    encrypted connections.
+    """
 
     verb: str
     networks: tuple[str, ...] = ()
     key: str = ""
     names: tuple[str, ...] = ()
     types: tuple[str, ...] = ()
+    is_denial: bool = False
+    needs_tls: bool = False
 
 
 @dataclass(frozen=True, slots=True)
