@@ -15,7 +15,7 @@ from dns_node.cluster.operations.note_values import RecordNote
 from dns_node.cluster.operations.record_notes import disabled_records
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.integrations.powerdns.notes import ZoneNote
-from dns_node.interfaces import problems
+from dns_node.interfaces import refusal_statuses
 from dns_node.interfaces.http.router import JSON, HttpReply
 from dns_node.service.actions.messages import ProblemDocument
 from dns_node.wire.names import name_text
@@ -101,7 +101,7 @@ def describe_rrset(
 
 def translate(answer: HttpReply) -> HttpReply:
     """Convert an error *answer* to the format of PowerDNS; return other replies unchanged."""
-    if answer.content_type != problems.CONTENT_TYPE or not isinstance(answer.octets, bytes):
+    if answer.content_type != refusal_statuses.CONTENT_TYPE or not isinstance(answer.octets, bytes):
         return answer
     if text := _PLAIN_ERRORS.get(answer.status):
         headers = (_CHALLENGE,) if answer.status == 401 else ()
