@@ -203,7 +203,8 @@ class _Connector(HTTPHandler, HTTPSHandler):
         if self._tls.check_hostname:
             self._tls.load_default_certs()
         # HTTPSConnection starts TLS on the socket that its next base class connects.
-        secure = type("SecureConnection", (HTTPSConnection, self._connection_class(req)), {})
+        bases = (HTTPSConnection, self._connection_class(req))
+        secure: Any = type("SecureConnection", bases, {})
         return self.do_open(secure, req, context=self._tls)
 
     def _connection_class(self, request: Request) -> type[HTTPConnection]:
