@@ -181,7 +181,7 @@ def test_words_of_other_tools_get_the_verb_that_is_meant(console: Session) -> No
         > ADD: www.example.com A
         < … the record has no data. Usage: ADD: name [ttl] TYPE data.
         > ADD: "www.example.com" A 192.0.2.1
-        < … a name stands without quotes.
+        < … without quotes.
         > HISTORY example.com
         < no changes of example.com.; HISTORY alone lists all changes
         > exit

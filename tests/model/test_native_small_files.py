@@ -17,7 +17,7 @@ from dns_node.dns.zone.reading_limits import FileLimits
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.zone_files import found_files
 from dns_node.features.zone_files.found_files import WaitingFile, _expand
-from dns_node.features.zone_files.reader import _find_cause
+from dns_node.features.zone_files.reader import _input_hash
 from dns_node.features.zone_files.small_files import read_small_files
 from dns_node.native_module import CHOICE_VARIABLE, PYTHON
 from dns_node.wire.names import parse_name
@@ -62,7 +62,7 @@ def test_a_small_file_comes_to_what_the_definition_reads(
         file.path, parse_name(origin) if origin else None, text=text, limits=LIMITS
     )
     assert expected.warnings == [] and expected.has_serial
-    assert found.cause == _find_cause(file, text)
+    assert found.cause == _input_hash(file, text)
     assert found.contents.origin == expected.origin
     assert dict(found.contents.nodes.items()) == dict(expected.nodes.items())
     assert found.contents.nodes.digest() == rows_digest(dict(expected.nodes.items()))

@@ -29,7 +29,7 @@ def test_a_trace_goes_from_the_root_down_and_names_who_said_what(hierarchy: Hier
 def test_a_trace_follows_aliases_into_other_zones(hierarchy: Hierarchy) -> None:
     root = f"@{hierarchy.place.address(plan.ROOT_B)}"
     out = query(hierarchy, root, "+trace", "+dnssec", "to-nsec3.signed.north")
-    assert "on with www.nsec3.north." in out
+    assert "to www.nsec3.north." in out
     assert " RRSIG " in out and " DS " in out
 
 

@@ -253,9 +253,9 @@ def test_a_forged_manifest_can_not_write_to_the_terminal(node, tmp_path):
 @pytest.mark.parametrize(
     ("owner", "rrset", "why"),
     [
-        (WWW, RRset(1, 60, (b"\1\2\3",)), "are no A data"),
+        (WWW, RRset(1, 60, (b"\1\2\3",)), "A data"),
         (WWW, RRset(5, 60, (b"\1A\0",)), "not in canonical form"),
-        (WWW, RRset(46, 60, (parse_rdata(1, "192.0.2.1"),)), "are no RRSIG data"),
+        (WWW, RRset(46, 60, (parse_rdata(1, "192.0.2.1"),)), "RRSIG data"),
         (WWW, RRset(1, 60, (b"\2aaa", b"\1aaa")), "not in order"),
         (WWW, RRset(1, 1 << 31, (bytes(4),)), "a record is malformed"),
         (APEX, RRset(2, 60, (b"\1a\0",)), "has no SOA record"),

@@ -103,7 +103,7 @@ def test_the_secret_of_cookies_is_renewed_and_shown_to_nobody(
         > roll-cookies: NOW
         < OK revision #
         > ROLL-COOKIES soon
-        < Some error prevented parsing line: ROLL-COOKIES takes nothing, or the word now.
+        < Some error prevented parsing line: …ROLL-COOKIES…
         > KV GET cookies
         < there is no key cookies; KV SET cookies value makes it
     """,

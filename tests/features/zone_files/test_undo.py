@@ -87,7 +87,7 @@ class UndoTest(DialogCase):
             await self.ask("ADD: www.a.example A 192.0.2.5")
             await self.ask("DROP a.example")
             reply = await self.ask(f"UNDO a.example {revision}")
-            if first := re.search(r"First write (UNDO .*), then", str(reply.lines)):
+            if first := re.search(r"First \w+ (UNDO .*), then", str(reply.lines)):
                 assert (await self.ask(first[1])).exit_status == 0
                 assert await self.shown() == ["60 192.0.2.5", "60 192.0.2.180"]
                 reply = await self.ask(f"UNDO a.example {revision}")

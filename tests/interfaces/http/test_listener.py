@@ -17,7 +17,7 @@ from dns_node.interfaces.http.client_request import (
     BODIES,
     REPLIES,
     REQUESTS,
-    Shared,
+    SharedLimit,
 )
 from dns_node.interfaces.http.connections import CONNECTIONS_MAX, IDLE_S
 from dns_node.interfaces.http.listener import LATE_S, HttpListener
@@ -99,7 +99,7 @@ def test_replies_that_nobody_takes_are_given_up_when_there_are_too_many(
     served, clock, client, monkeypatch
 ):
     size_octets = len(client.raw("GET", DOCUMENT).octets)
-    replies = Shared(size_octets * 10, client_request._call_soon)
+    replies = SharedLimit(size_octets * 10, client_request._call_soon)
     monkeypatch.setattr(client_request, "REPLIES", replies)
     modest = Http2Client(served, clock, "192.0.2.2", 1)
     modest.ask(1, DOCUMENT)
@@ -135,7 +135,7 @@ def test_strangers_can_not_displace_an_upload(served, clock, client):
 def test_the_greediest_account_gives_way_when_bodies_fill_the_disk(
     served, clock, client, monkeypatch
 ):
-    bodies = Shared(1 << 20, client_request._call_soon)
+    bodies = SharedLimit(1 << 20, client_request._call_soon)
     monkeypatch.setattr(client_request, "BODIES", bodies)
     greedy = type(client)(client.node, "allow read", name="viewer")
     held = [Wire(served, clock, OWN) for _ in range(3)]
