@@ -58,19 +58,19 @@ def _add(
     """Add the networks and keys of the address match list *items* to *found*. The first match
     decides, so elements after ``any`` or ``none`` are ignored."""
     for item in items:
-        word = item.words[0] if item.words else ""
+        word = item.name
         if word.startswith("!"):
             found.problem = "it has exceptions (!), which rules can't express"
-        elif word.lower() == "key" and item.value:
+        elif word == "key" and item.value:
             found.keys.append(item.value)
         elif not word and item.blocks:
             _add(item.items, lists, found, depth_left)
-        elif word.lower() == "any":
+        elif word == "any":
             found.networks += ANY
             return
-        elif word.lower() == "none":
+        elif word == "none":
             return
-        elif word.lower() == "localhost":
+        elif word == "localhost":
             found.networks += LOCAL
         elif word in lists and depth_left:
             if word not in found.read:
@@ -80,7 +80,7 @@ def _add(
             found.networks.append(network)
         else:
             found.problem = f"{word or 'an element'} is not an address, network or known acl"
-            if word.lower() == "localnets":
+            if word == "localnets":
                 found.problem = "localnets is a different list on each machine; name the networks"
 
 

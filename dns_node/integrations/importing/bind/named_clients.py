@@ -78,7 +78,7 @@ class MatchLists:
         return self._local(Statement(("localnets",), (), where), label)
 
     def _matched(self, element: Statement, mark: Mark, depth: int) -> Addresses:
-        word = element.words[0] if element.words else ""
+        word = element.name
         if found := _mark_of(element):
             self.marks[found] = None
             return EVERYBODY if found == mark else NOBODY

@@ -76,11 +76,14 @@ def read_named_conf(
     old server's addresses with their prefix lengths, or None if they are unknown.
     """
     statements, directory = read_statements(path, read)
+    if not statements:
+        hint = "Name the main configuration file of the old server."
+        raise InputError([Problem(path, "this file has no statements.", hint)])
     views = [one for one in statements if one.name == "view" and _is_internet(one)]
     general = [one for one in statements if one.name != "view"]
     whole = _NamedConf(general, views, directory or os.path.dirname(path), [])
     inner = chain.from_iterable(one.items for one in views)
-    acls = {one.value: one.items for one in chain(general, inner) if one.name == "acl"}
+    acls = {one.value.lower(): one.items for one in chain(general, inner) if one.name == "acl"}
     lists = MatchLists(acls, interfaces, whole.leave)
     if view is None and views:
         found = join_views(*whole.read_views(lists), lists)
@@ -266,6 +269,8 @@ class _Reader:
         for option, verb in _RIGHTS.items():
             if option in parts:
                 found = read_match_list(parts[option].items, self.acls)
+                if parts[option].value:
+                    found.problem = "port and transport are not imported, so nobody gets this right"
                 if found.problem:
                     self._report_once(parts[option].where, f"{option}: {found.problem}.")
                 yield from found.grants(verb)

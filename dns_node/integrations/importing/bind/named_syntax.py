@@ -60,6 +60,7 @@ class _Token:
 
 
 def _tokens(path: str, text: str) -> Iterator[_Token]:
+    text = re.sub(r"\r\n?", "\n", text)
     at, line = 0, 1
     while at < len(text):
         match = _TOKEN.match(text, at)
