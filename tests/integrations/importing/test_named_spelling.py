@@ -30,3 +30,10 @@ def test_acl_names_ignore_case() -> None:
 def test_transfer_over_tls_is_not_opened_to_tcp() -> None:
     (zone,) = read("options { allow-transfer transport tls { any; }; };" + ZONE).zones
     assert all(grant.needs_tls for grant in zone.grants)
+
+
+@pytest.mark.parametrize(
+    "element", ["!undefined", "!{ undefined; }", "!{ !{ !undefined; any; }; any; }"]
+)
+def test_unknown_exception_admits_nobody(element: str) -> None:
+    assert not read(f"view v {{ match-clients {{ {element}; any; }}; {ZONE} }};").zones

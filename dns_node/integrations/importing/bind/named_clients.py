@@ -44,7 +44,7 @@ class MatchLists:
     """Evaluates address match lists, which may refer to *acls*. *interfaces* are the old server's
     addresses with their prefix lengths, or None if unknown. *leave* records problems.
 
-    An unsupported element matches nobody.
+    An unsupported element matches nobody, or everybody where a match excludes the client.
     """
 
     acls: Mapping[str, Elements]
@@ -52,11 +52,13 @@ class MatchLists:
     leave: ProblemReporter
     marks: dict[Mark, None] = field(default_factory=dict)
     """The keys, countries and continents seen in the lists so far."""
-    _known: dict[tuple[str, Mark], Addresses] = field(default_factory=dict)
+    _known: dict[tuple[str, Mark, bool], Addresses] = field(default_factory=dict)
 
-    def allowed(self, elements: Elements, mark: Mark = _NO_MARK, depth: int = 0) -> Addresses:
+    def allowed(
+        self, elements: Elements, mark: Mark = _NO_MARK, depth: int = 0, *, is_negated: bool = False
+    ) -> Addresses:
         """Return the addresses from which the list *elements* accepts a client that has the
-        attribute *mark*."""
+        attribute *mark*. The list *is_negated* if an outer list excludes those clients."""
         allowed, undecided = NOBODY, EVERYBODY
         for is_denied, run in groupby(map(_without_sign, elements), key=lambda each: each[0]):
             plain, matched = [], NOBODY
@@ -64,7 +66,9 @@ class MatchLists:
                 if network := read_network(element.name):
                     plain.append(network)
                 else:
-                    matched |= self._matched(element, mark, depth)
+                    matched |= self._matched(
+                        element, mark, depth, is_negated=is_negated != is_denied
+                    )
             matched |= Addresses.of(*plain)
             if not is_denied:
                 allowed |= matched & undecided
@@ -77,8 +81,11 @@ class MatchLists:
         label = "allow-recursion is not set, and BIND's default is localnets"
         return self._local(Statement(("localnets",), (), where), label)
 
-    def _matched(self, element: Statement, mark: Mark, depth: int) -> Addresses:
+    def _matched(
+        self, element: Statement, mark: Mark, depth: int, *, is_negated: bool
+    ) -> Addresses:
         word = element.name
+        unsupported = EVERYBODY if is_negated else NOBODY
         if found := _mark_of(element):
             self.marks[found] = None
             return EVERYBODY if found == mark else NOBODY
@@ -87,15 +94,18 @@ class MatchLists:
         if element.name in ("localhost", "localnets"):
             return self._local(element, element.name)
         if not word and depth < _DEPTH_MAX:
-            return self.allowed(element.items, mark, depth + 1)
+            return self.allowed(element.items, mark, depth + 1, is_negated=is_negated)
         if word in self.acls and depth < _DEPTH_MAX:
-            if (word, mark) not in self._known:
-                self._known[word, mark] = NOBODY  # It may name itself.
-                self._known[word, mark] = self.allowed(self.acls[word], mark, depth + 1)
-            return self._known[word, mark]
-        what = f"{' '.join(element.words)} has no counterpart, so it matches no client here."
+            if (word, mark, is_negated) not in self._known:
+                self._known[word, mark, is_negated] = unsupported  # It may name itself.
+                self._known[word, mark, is_negated] = self.allowed(
+                    self.acls[word], mark, depth + 1, is_negated=is_negated
+                )
+            return self._known[word, mark, is_negated]
+        effect = "excludes every client" if is_negated else "matches no client"
+        what = f"{' '.join(element.words)} has no counterpart, so it {effect} here."
         self.leave(element.where, what)
-        return NOBODY
+        return unsupported
 
     def _local(self, element: Statement, label: str) -> Addresses:
         if self.interfaces is None:
