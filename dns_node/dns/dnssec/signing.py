@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import msgspec
 from cryptography.hazmat.primitives import hashes
-from cryptography.hazmat.primitives.asymmetric import ec, ed25519, padding, rsa
+from cryptography.hazmat.primitives.asymmetric import ec, ed448, ed25519, padding, rsa
 from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
 from cryptography.hazmat.primitives.serialization import (
     Encoding,
@@ -19,16 +19,27 @@ from cryptography.hazmat.primitives.serialization import (
 )
 
 from dns_node.diagnostics.errors import DnsNodeError
-from dns_node.dns.dnssec.keys import ED25519, P256, RSA_BITS_MAX, RSASHA256, ZoneKey
+from dns_node.dns.dnssec.keys import RSA_BITS_MAX, ZoneKey
 from dns_node.dns.dnssec.records import key_tag
 from dns_node.native_module import find_module
 from dns_node.wire.codes import IN
+from dns_node.wire.dnssec_codes import ED448, ED25519, P256, P384, RSASHA256, RSASHA512
 from dns_node.wire.names import is_wildcard, labels, name_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import CDNSKEY, CDS, DNSKEY
 
-ALGORITHMS: Final = {"ECDSAP256SHA256": P256, "ED25519": ED25519, "RSASHA256": RSASHA256}
+ALGORITHMS: Final = {
+    "ECDSAP256SHA256": P256,
+    "ED25519": ED25519,
+    "RSASHA256": RSASHA256,
+    "ECDSAP384SHA384": P384,
+    "ED448": ED448,
+    "RSASHA512": RSASHA512,
+}
 """The algorithms that zones can be signed with, by their mnemonics (RFC 9904)."""
+RSA_HASHES: Final = {RSASHA256: hashes.SHA256(), RSASHA512: hashes.SHA512()}
+_CURVES: Final = {P256: ec.SECP256R1(), P384: ec.SECP384R1()}
+_ECDSA: Final = {P256: ec.ECDSA(hashes.SHA256()), P384: ec.ECDSA(hashes.SHA384())}
 
 CSK, KSK, ZSK = "csk", "ksk", "zsk"
 """Key roles (RFC 9499 section 10): a CSK signs everything, a KSK the key RRsets, a ZSK the rest."""
@@ -39,10 +50,10 @@ KEY_RRTYPES: Final = frozenset((DNSKEY, CDNSKEY, CDS))
 7344 section 4.1)."""
 RSA_BITS: Final = 2048
 EXPONENT: Final = 65_537
-P256_OCTETS, ED25519_OCTETS = 32, 32
+P256_OCTETS, ED25519_OCTETS, ED448_OCTETS = 32, 32, 57
 ECDSA_CHECKED_EVERY: Final = 64
 """Interval at which new ECDSA signatures are verified, starting with each key's first.  Sampling is
-enough to detect a wrong key, and verifying takes twice as long as signing.  RSA and Ed25519
+enough to detect a wrong key, and verifying takes twice as long as signing.  RSA and EdDSA
 signatures are all verified, because a faulty one can reveal the private key."""
 
 
@@ -82,12 +93,14 @@ class BadSignatureError(DnsNodeError):
 
 def make_key(algorithm: int, role: str = CSK) -> SigningKey:
     """Return a new random key of *algorithm*, one of `ALGORITHMS`."""
-    if algorithm == P256:
-        return pair_of(ec.generate_private_key(ec.SECP256R1()), role)
+    if algorithm in _CURVES:
+        return pair_of(ec.generate_private_key(_CURVES[algorithm]), role)
+    if algorithm == ED448:
+        return pair_of(ed448.Ed448PrivateKey.generate(), role)
     if algorithm == ED25519:
         return pair_of(ed25519.Ed25519PrivateKey.generate(), role)
-    assert algorithm == RSASHA256, "one of ALGORITHMS"
-    return pair_of(rsa.generate_private_key(EXPONENT, RSA_BITS), role)
+    assert algorithm in RSA_HASHES, "one of ALGORITHMS"
+    return pair_of(rsa.generate_private_key(EXPONENT, RSA_BITS), role, rsa_algorithm=algorithm)
 
 
 def read_key(algorithm: int, secret: bytes) -> SigningKey:
@@ -97,28 +110,42 @@ def read_key(algorithm: int, secret: bytes) -> SigningKey:
     field.  Raises ValueError for anything else.
     """
     key: Any
-    if algorithm == P256 and len(secret) <= P256_OCTETS:
-        key = ec.derive_private_key(int.from_bytes(secret, "big"), ec.SECP256R1())
+    if algorithm in _CURVES and len(secret) <= _CURVES[algorithm].key_size // 8:
+        key = ec.derive_private_key(int.from_bytes(secret, "big"), _CURVES[algorithm])
+    elif algorithm == ED448 and len(secret) == ED448_OCTETS:
+        key = ed448.Ed448PrivateKey.from_private_bytes(secret)
     elif algorithm == ED25519 and len(secret) == ED25519_OCTETS:
         key = ed25519.Ed25519PrivateKey.from_private_bytes(secret)
     else:
         key = load_der_private_key(secret, None)
-    pair = pair_of(key)
+    pair = pair_of(key, rsa_algorithm=algorithm if algorithm in RSA_HASHES else RSASHA256)
     if pair.algorithm != algorithm:
         raise ValueError("the key uses a different algorithm")
     return pair
 
 
-def pair_of(key: Any, role: str = CSK) -> SigningKey:
+def as_published(pair: SigningKey, published: Iterable[bytes]) -> SigningKey:
+    """Return the RSA key *pair* with the algorithm that it has among the DNSKEY rdatas *published*,
+    because a PEM file does not name the hash function.  Other keys are returned unchanged."""
+    algorithms = {dnskey[3] for dnskey in published if dnskey[4:] == pair.dnskey[4:]}
+    algorithms.intersection_update(RSA_HASHES)
+    if pair.algorithm not in RSA_HASHES or pair.algorithm in algorithms or not algorithms:
+        return pair
+    dnskey = pair.dnskey[:3] + bytes((min(algorithms),)) + pair.dnskey[4:]
+    return msgspec.structs.replace(pair, dnskey=dnskey)
+
+
+def pair_of(key: Any, role: str = CSK, *, rsa_algorithm: int = RSASHA256) -> SigningKey:
     """Build a `SigningKey` from the private *key*; raises ValueError if its type is unsupported."""
-    if isinstance(key, ec.EllipticCurvePrivateKey) and isinstance(key.curve, ec.SECP256R1):
-        algorithm = P256
+    by_curve = {curve.name: number for number, curve in _CURVES.items()}
+    if isinstance(key, ec.EllipticCurvePrivateKey) and key.curve.name in by_curve:
+        algorithm = by_curve[key.curve.name]
         public = key.public_key().public_bytes(Encoding.X962, PublicFormat.UncompressedPoint)[1:]
-    elif isinstance(key, ed25519.Ed25519PrivateKey):
-        algorithm = ED25519
+    elif isinstance(key, ed25519.Ed25519PrivateKey | ed448.Ed448PrivateKey):
+        algorithm = ED448 if isinstance(key, ed448.Ed448PrivateKey) else ED25519
         public = key.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw)
     elif isinstance(key, rsa.RSAPrivateKey) and key.key_size <= RSA_BITS_MAX:
-        algorithm, numbers = RSASHA256, key.public_key().public_numbers()
+        algorithm, numbers = rsa_algorithm, key.public_key().public_numbers()
         exponent, modulus = _octets(numbers.e), _octets(numbers.n)
         public = bytes((len(exponent),)) + exponent + modulus  # RFC 3110 section 2.
     else:
@@ -219,7 +246,6 @@ def keyless_signer(apex: WireName) -> Signer:
 
 _HEAD: Final = struct.Struct("!HBBIIIH")
 """The fixed RRSIG fields that precede the signer's name."""
-_ECDSA: Final = ec.ECDSA(hashes.SHA256())
 
 
 def _signed(head: bytes, owner: WireName, rrset: RRset) -> bytes:
@@ -236,7 +262,7 @@ class LoadedKey:
 
     def __init__(self, pair: SigningKey):
         self.pair, self.name = pair, pair.name
-        self._make = _signing_function(load_der_private_key(pair.private, None))
+        self._make = _signing_function(load_der_private_key(pair.private, None), pair.algorithm)
         self.public = ZoneKey(pair.dnskey)
         self._is_usable = self.public.is_usable  # This loads it, before threads share it.
         self._unchecked_left = 0
@@ -255,28 +281,33 @@ class LoadedKey:
                 f"{name_text(apex)} can't be signed: the private key does not match its DNSKEY "
                 f"record with the tag {self.public.tag}. Nothing was changed."
             )
-        elif self.public.algorithm == P256:
+        elif self.public.algorithm in _CURVES:
             self._unchecked_left = ECDSA_CHECKED_EVERY - 1
         return signature
 
 
-def _signing_function(key: Any) -> Callable[[bytes], bytes]:
+def _signing_function(key: Any, algorithm: int) -> Callable[[bytes], bytes]:
     """Return the function that signs with the private *key*."""
-    if isinstance(key, ed25519.Ed25519PrivateKey):
+    if isinstance(key, ed25519.Ed25519PrivateKey | ed448.Ed448PrivateKey):
         return key.sign
     if isinstance(key, rsa.RSAPrivateKey):
-        return partial(key.sign, padding=padding.PKCS1v15(), algorithm=hashes.SHA256())
+        # If the DNSKEY is not an RSA key, `LoadedKey.sign` reports the mismatch.
+        digest = RSA_HASHES.get(algorithm, hashes.SHA256())
+        return partial(key.sign, padding=padding.PKCS1v15(), algorithm=digest)
+    if isinstance(key.curve, ec.SECP384R1):
+        return partial(_sign_with_ecdsa, key, _ECDSA[P384])
     if (native := find_module()) is None:
-        return partial(_sign_with_ecdsa, key)
+        return partial(_sign_with_ecdsa, key, _ECDSA[P256])
     private = key.private_numbers().private_value.to_bytes(P256_OCTETS, "big")
     public = key.public_key().public_bytes(Encoding.X962, PublicFormat.UncompressedPoint)
     make: Callable[[bytes], bytes] = native.EcdsaKey(private, public).sign
     return make
 
 
-def _sign_with_ecdsa(key: ec.EllipticCurvePrivateKey, data: bytes) -> bytes:
-    r, s = decode_dss_signature(key.sign(data, _ECDSA))
-    return (r << 256 | s).to_bytes(64, "big")
+def _sign_with_ecdsa(key: ec.EllipticCurvePrivateKey, scheme: ec.ECDSA, data: bytes) -> bytes:
+    r, s = decode_dss_signature(key.sign(data, scheme))
+    size_octets = key.curve.key_size // 8
+    return r.to_bytes(size_octets, "big") + s.to_bytes(size_octets, "big")
 
 
 load_key: Final = lru_cache(maxsize=256)(LoadedKey)

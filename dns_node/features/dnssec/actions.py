@@ -92,7 +92,10 @@ class SigningOrder(Struct, forbid_unknown_fields=True):
         "no-zonemd",
         "off",
     ]
-    algorithm: Literal["ECDSAP256SHA256", "ED25519", "RSASHA256"] | None = None
+    algorithm: (
+        Literal["ECDSAP256SHA256", "ED25519", "RSASHA256", "ECDSAP384SHA384", "ED448", "RSASHA512"]
+        | None
+    ) = None
     keys: Literal["combined", "separate"] | None = None
     only: Literal["ksk", "zsk"] | None = None
     private_keys: list[str] = []

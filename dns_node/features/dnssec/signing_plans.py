@@ -15,7 +15,7 @@ from dns_node.cluster.operations.overlays import PutPublished
 from dns_node.cluster.operations.zone_files import Import, hand_over
 from dns_node.cluster.operations.zones import PutSigned
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.dns.dnssec.signing import ALGORITHMS
+from dns_node.dns.dnssec.signing import ALGORITHMS, as_published
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.owner import Secondary, is_secondary, owner_of, primary_serial
 from dns_node.dns.zone.signed import is_signed
@@ -59,6 +59,7 @@ from dns_node.service.signing.zone_keys import (
     take_over,
 )
 from dns_node.store.reader import LmdbReader
+from dns_node.wire.dnssec_codes import ED448, P384, RSASHA512
 from dns_node.wire.names import labels, name_text
 from dns_node.wire.rrset import Node, WireName
 from dns_node.wire.rrtypes import DNSKEY, NSEC3PARAM, SOA
@@ -68,6 +69,8 @@ RENEWED_MAX: Final = 500
 """Maximum number of names whose signatures are renewed in one change."""
 SCANNED_MAX: Final = 20_000
 """Maximum number of names scanned for one renewal change, since other work waits for the scan."""
+_ALGORITHM_SCHEMAS: Final = {RSASHA512: 5, P384: 5, ED448: 5}
+"""The schema from which all members can sign with an algorithm that older releases lack."""
 
 
 def find_zone(snapshot: LmdbReader, apex: WireName) -> ZoneHeader:
@@ -98,6 +101,9 @@ def plan_signing(
     later version of the zone is then re-signed too. Raises InputError if the zone can't be signed.
     """
     header = snapshot.zone(apex)
+    published = () if header is None else _published(snapshot, apex, header)
+    wish = replace(wish, given=tuple(as_published(key, published) for key in wish.given))
+    _check_algorithms(snapshot, apex, wish)
     if header is None:
         return plan_awaiting(snapshot, apex, _choose_keys(snapshot, apex, wish, keys), keys)
     had = find_keys(snapshot, apex, keys)
@@ -107,7 +113,6 @@ def plan_signing(
         return plan_keys(snapshot, apex, kept, keys, now_s, reason, is_whole=False)
     wish = _reusable_keys(snapshot, apex, header, keys) if wish == ANY_KEYS else wish
     _check_signable(snapshot, apex, header, keys, is_known=bool(wish.given) or is_forced)
-    published = _published(snapshot, apex, header)
     is_known = not {key.dnskey[2:] for key in wish.given}.isdisjoint(key[2:] for key in published)
     note: tuple[Operation, ...] = delete_signing_request(snapshot, apex)
     ttl_s = _longest_ttl_s(snapshot, header)
@@ -124,6 +129,14 @@ def plan_signing(
     reason = f"{name_text(apex)} is signed from now on"
     edits = plan_keys(snapshot, apex, zone_keys, keys, now_s, reason)
     return replace(edits, operations=(*edits.operations, *note))
+
+
+def _check_algorithms(snapshot: LmdbReader, apex: WireName, wish: KeyOptions) -> None:
+    """Raise InputError if a member may be unable to sign with an algorithm in *wish*."""
+    for algorithm in (wish.algorithm, *(key.algorithm for key in wish.given)):
+        if snapshot.meta().schema < _ALGORITHM_SCHEMAS.get(algorithm, 0):
+            what = f"can't be signed with algorithm {algorithm} while a member runs an old release."
+            raise InputError([Problem(name_text(apex), what, "Upgrade all members first.")])
 
 
 def _reusable_keys(
@@ -246,6 +259,7 @@ def plan_rollover(
     if zone_keys.is_rolling:
         what = f"its key is being replaced already: {describe_step(zone_keys, now_s * 1000)}."
         raise InputError([Problem(name, what)])
+    _check_algorithms(snapshot, apex, wish)
     before = zone_keys.keys[-1].pair.algorithm
     algorithm = wish.algorithm or before
     if wish.only and not zone_keys.is_separate:

@@ -28,7 +28,14 @@ from dns_node.wire.rdata import rdata_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import CDNSKEY, DNSKEY
 
-_BITS: Final = {"ECDSAP256SHA256": 256, "ED25519": 256, "RSASHA256": 2048}
+_BITS: Final = {
+    "ECDSAP256SHA256": 256,
+    "ED25519": 256,
+    "RSASHA256": 2048,
+    "ECDSAP384SHA384": 384,
+    "ED448": 456,
+    "RSASHA512": 2048,
+}
 
 
 def _search_keys(

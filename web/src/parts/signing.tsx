@@ -9,7 +9,14 @@ import { isConfirmed } from "./question";
 import { time } from "./revision";
 
 /** The names that registrars' forms give the numbers (IANA's DNSSEC registries). */
-const ALGORITHMS: Record<string, string> = { 8: "RSA/SHA-256", 13: "ECDSA P-256 with SHA-256", 15: "Ed25519" };
+const ALGORITHMS: Record<string, string> = {
+  8: "RSA/SHA-256",
+  10: "RSA/SHA-512",
+  13: "ECDSA P-256 with SHA-256",
+  14: "ECDSA P-384 with SHA-384",
+  15: "Ed25519",
+  16: "Ed448",
+};
 const DIGESTS: Record<string, string> = { 2: "SHA-256", 4: "SHA-384" };
 
 const pathOf = (zone: string) => `/v1/zones/${encodeURIComponent(zone)}/dnssec`;

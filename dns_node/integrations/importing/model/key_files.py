@@ -18,8 +18,7 @@ from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives.asymmetric import rsa
 from OpenSSL import crypto
 
-from dns_node.dns.dnssec.keys import RSASHA256
-from dns_node.dns.dnssec.signing import ALGORITHMS, SigningKey, pair_of, read_key
+from dns_node.dns.dnssec.signing import ALGORITHMS, RSA_HASHES, SigningKey, pair_of, read_key
 
 _PEM: Final = re.compile(r"-----BEGIN [A-Z ]*PRIVATE KEY-----.*?-----END [^\n]*", re.DOTALL)
 _START: Final = "Private-key-format:"
@@ -73,16 +72,19 @@ def _read_fields(fields: Mapping[str, str]) -> FoundKey:
     algorithm = fields.get("Algorithm", "").partition(" ")[0]
     if algorithm not in map(str, ALGORITHMS.values()):
         known = ", ".join(f"{number} ({name})" for name, number in ALGORITHMS.items())
-        raise ValueError(f"it has the algorithm {algorithm or '?'}, and only {known} can be used")
+        raise ValueError(
+            f"it has the algorithm {algorithm or '?'}, and only {known} can be used. "
+            "Roll the zone over to one of them on the old server, then import the new keys"
+        )
     try:
-        if int(algorithm) == RSASHA256:
+        if int(algorithm) in RSA_HASHES:
             p, q, d, dmp1, dmq1, iqmp, e, n = (
                 int.from_bytes(base64.b64decode(fields[name], validate=True), "big")
                 for name in _RSA_FIELDS
             )
             public = rsa.RSAPublicNumbers(e, n)
             numbers = rsa.RSAPrivateNumbers(p, q, d, dmp1, dmq1, iqmp, public)
-            pair = pair_of(numbers.private_key())
+            pair = pair_of(numbers.private_key(), rsa_algorithm=int(algorithm))
         else:
             secret = base64.b64decode(fields["PrivateKey"], validate=True)
             pair = read_key(int(algorithm), secret)
