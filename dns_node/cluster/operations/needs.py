@@ -23,6 +23,9 @@ and the key-value entry with instructions for signing the zone (`note_keys.signi
 CHECKS: Final = "checks"
 """The right to set up health checks, which make the nodes connect to a pool's members."""
 
+DENIALS_SINCE: Final = 5
+"""The first schema with rules that deny. Older releases would skip them, and so allow too much."""
+
 ZoneFound = tuple[WireName, ZoneHeader] | None
 
 
@@ -30,6 +33,11 @@ ZoneFound = tuple[WireName, ZoneHeader] | None
 def secret_name(apex: WireName) -> str:
     """Return the name of the secret with the keys of the zone at *apex*."""
     return SIGNING + name_text(apex)
+
+
+def is_denial(rule: str) -> bool:
+    """Return whether the text *rule* is meant to deny, even if it is malformed."""
+    return rule.replace(",", " ").lstrip().lower().startswith("deny")
 
 
 class Need(msgspec.Struct, frozen=True):

@@ -8,7 +8,13 @@ from collections.abc import Iterator
 import msgspec
 
 from dns_node.cluster.operations.draft import Draft
-from dns_node.cluster.operations.needs import SIGNING, AuthorizationContext, Need
+from dns_node.cluster.operations.needs import (
+    DENIALS_SINCE,
+    SIGNING,
+    AuthorizationContext,
+    Need,
+    is_denial,
+)
 from dns_node.cluster.operations.operation import LogOperation
 from dns_node.cluster.operations.sealing import sealing_key_id
 from dns_node.cluster.operations.well_formed import ID_OCTETS_MAX, TEXT_OCTETS_MAX, is_id
@@ -106,6 +112,8 @@ class PutAccount(LogOperation, frozen=True, tag="account"):
         return "" if _is_account(self.name, self.account) else "name or rules are too long"
 
     def needed_schema(self) -> int:
+        if self.account is not None and any(map(is_denial, self.account.rules)):
+            return DENIALS_SINCE
         return 1 if self.account is None else _schema_for_secret(totp_secret(self.name))
 
     def execute(self, draft: Draft) -> None:

@@ -4,8 +4,10 @@ from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from typing import Final, Protocol
 
+import msgspec
+
 from dns_node.cluster.operations.draft import Draft
-from dns_node.cluster.operations.needs import AuthorizationContext, Need
+from dns_node.cluster.operations.needs import DENIALS_SINCE, AuthorizationContext, Need, is_denial
 from dns_node.cluster.operations.operation import ITEM_OCTETS, SLOW, LogOperation
 from dns_node.cluster.operations.well_formed import is_id
 from dns_node.config.cluster_settings import (
@@ -57,6 +59,8 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
     def needed_schema(self) -> int:
         if self.name == VIEWS and self.value is not None:
             return VIEWS_SINCE
+        if self.name in ("transfers.rules", "openid.groups") and _has_denial(self.value or "[]"):
+            return DENIALS_SINCE
         return SETTINGS[self.name].since if self.name in SETTINGS else self.since
 
     def execute(self, draft: Draft) -> None:
@@ -99,6 +103,17 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
 def changed_settings(operations: Iterable[LogOperation]) -> dict[str, str | None]:
     """Return the values of the settings that *operations* change, by their names."""
     return {each.name: each.value for each in operations if isinstance(each, PutSetting)}
+
+
+def _has_denial(value: str) -> bool:
+    """Return whether a rule denies in the JSON *value*: a list of rules, or the rules by group."""
+    try:
+        found = msgspec.json.decode(value, type=str | list[str] | dict[str, str | list[str]])
+    except msgspec.DecodeError:
+        return False
+    entries = found.values() if isinstance(found, dict) else [found]
+    texts = (entry if isinstance(entry, str) else ";".join(entry) for entry in entries)
+    return any(is_denial(rule) for text in texts for rule in text.split(";"))
 
 
 def _shared_octets(draft: Draft, name: str) -> int:

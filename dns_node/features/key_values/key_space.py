@@ -30,7 +30,7 @@ from dns_node.cluster.operations.note_keys import (
 from dns_node.cluster.operations.note_values import lines_of, with_lines
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.service.access.rules import known_rules
+from dns_node.service.access.rules import Rule, known_rules
 from dns_node.service.changes.request import Actor
 from dns_node.service.changes.validation import (
     PendingChange,
@@ -164,11 +164,17 @@ def _share_of(
     if actor.may(_ANY_KEY, now_ms):
         size_octets = min(limit_octets // 2, KEYS_SHARE_OCTETS_MAX)
         return Share("keys other than comments", _key_ranges(["*"]), size_octets)
-    rules = (rule for rule in actor.rules or () if rule.verbs & {"keys", "all"})
+    allowing = (rule for rule in actor.rules or () if not rule.is_denial)
+    rules = (rule for rule in allowing if rule.verbs & {"keys", "all"})
     ranges = _key_ranges(
-        pattern for rule in rules for pattern in rule.names if _fits_key_limit(pattern)
+        pattern for rule in rules for pattern in _key_patterns(rule) if _fits_key_limit(pattern)
     )
     return Share(f"the keys that {actor.name} may set", ranges, size_octets)
+
+
+def _key_patterns(rule: Rule) -> tuple[str, ...]:
+    """Return the patterns of the keys that *rule* covers."""
+    return rule.names if rule.names or rule.zones or rule.types else ("*",)
 
 
 def _share_octets(limit_octets: int) -> int:

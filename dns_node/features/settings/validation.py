@@ -14,7 +14,7 @@ from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import LIVE, in_force
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.features.accounts.openid.people import find_bad_roles, rules_of
-from dns_node.service.access.rule_warnings import find_rule_warnings
+from dns_node.service.access.rule_warnings import find_late_denials, find_rule_warnings
 from dns_node.service.access.rules import find_bad_rules
 from dns_node.service.changes.consequences import IneffectiveSetting
 from dns_node.service.changes.validation import (
@@ -49,6 +49,12 @@ def find_ineffective_rules(settings: Settings) -> list[Problem]:
     groups = settings.openid.groups
     return [
         *find_rule_warnings(settings.transfers.rules, "transfers.rules"),
+        *find_late_denials(settings.transfers.rules, "transfers.rules"),
+        *(
+            one
+            for name in groups
+            for one in find_late_denials(rules_of([name], groups), "openid.groups")
+        ),
         *find_rule_warnings(rules_of(groups, groups), "openid.groups"),
     ]
 

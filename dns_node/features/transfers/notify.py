@@ -74,4 +74,6 @@ class NotifiedServers:
 
 def allows_transfers(rules: tuple[str, ...]) -> bool:
     """Return whether one of *rules* allows somebody to transfer zones."""
-    return any({"transfer", "all"} & rule.verbs for rule in known_rules(rules))
+    return any(
+        {"transfer", "all"} & rule.verbs for rule in known_rules(rules) if not rule.is_denial
+    )

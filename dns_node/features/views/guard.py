@@ -109,7 +109,9 @@ def _find_moved_keys(
         if homes.get(key) != renamed.get(view_name, view_name) and (
             account := snapshot.account(key)
         ):
-            may_update = any(rule.verbs & _UPDATING for rule in known_rules(account.rules))
+            may_update = any(
+                rule.verbs & _UPDATING for rule in known_rules(account.rules) if not rule.is_denial
+            )
             yield KeyMoved(key, view_name, homes.get(key, ""), may_update)
 
 

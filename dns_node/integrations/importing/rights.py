@@ -7,6 +7,8 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
+from dns_node.cluster.operations.needs import is_denial
+from dns_node.config.patterns import matches
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.accounts.accounts import RULES_OCTETS_MAX, check_account
 from dns_node.features.accounts.tsig_keys import parse_secret
@@ -17,6 +19,7 @@ from dns_node.integrations.importing.model.configuration import (
     OtherServer,
 )
 from dns_node.integrations.importing.node_client import RunningNode
+from dns_node.service.access.rules import known_rules, plain_pattern
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.key_names import canonical_key_name, is_key_text
 from dns_node.wire.names import name_text
@@ -39,17 +42,38 @@ def rules_by_key(
     their TSIG key, or '' for unsigned clients. If *are_all* is set, *zones* are all of the
     cluster's zones, and a grant that all of them share becomes one rule without a zone list."""
     zones = list(zones)
-    names: dict[Grant, list[str]] = {}
+    names: dict[tuple[Grant, ...], list[str]] = {}
     for zone in zones:
-        for grant in dict.fromkeys(zone.grants):
-            names.setdefault(grant, []).append(name_text(zone.apex)[:-1] or ".")
+        for chain in _chains(zone.grants):
+            names.setdefault(chain, []).append(name_text(zone.apex)[:-1] or ".")
     found: dict[str, list[str]] = {}
-    for grant, apexes in names.items():
+    for chain, apexes in names.items():
         is_general = are_all and len(apexes) == len(zones) > 1
-        found.setdefault(canonical_key_name(grant.key), []).extend(
-            _rule(grant, part) for part in ([[]] if is_general else _parts(apexes))
+        found.setdefault(canonical_key_name(chain[0].key), []).extend(
+            _rule(grant, part)
+            for part in ([[]] if is_general else _parts(apexes))
+            for grant in chain
         )
     return {key: tuple(rules) for key, rules in found.items()}
+
+
+def _chains(grants: Iterable[Grant]) -> Iterator[tuple[Grant, ...]]:
+    """Yield *grants* in groups whose order among each other does not matter. The grants of one key
+    and verb stay together if one of them denies. Final denials have no effect, and are left out."""
+    chains: dict[tuple[str, str], list[Grant]] = {}
+    for grant in dict.fromkeys(grants):
+        chains.setdefault(_subject(grant), []).append(grant)
+    for chain in chains.values():
+        while chain and chain[-1].is_denial:
+            chain.pop()
+        if any(grant.is_denial for grant in chain):
+            yield tuple(chain)
+        else:
+            yield from ((grant,) for grant in chain)
+
+
+def _subject(grant: Grant) -> tuple[str, str]:
+    return canonical_key_name(grant.key), grant.verb
 
 
 def _parts(names: Sequence[str]) -> Iterator[list[str]]:
@@ -66,7 +90,8 @@ def _parts(names: Sequence[str]) -> Iterator[list[str]]:
 def _rule(grant: Grant, zones: Iterable[str]) -> str:
     parts = {"on": zones, "names": grant.names, "types": grant.types, "from": grant.networks}
     said = (f" {word} {', '.join(values)}" for word, values in parts.items() if values)
-    return f"allow {grant.verb}{''.join(said)}"
+    effect = "deny" if grant.is_denial else "allow"
+    return f"{effect} {grant.verb}{''.join(said)}"
 
 
 def notify_entries(zones: Iterable[ConfiguredZone]) -> list[str]:
@@ -103,27 +128,66 @@ def import_rights(
         if any(not _is_plain(zone, grant) for grant in zone.grants):
             why = "a name in it has a space or a special character"
             yield f"{zone.where}: a right was not taken over: {why}."
-    zones = [
-        replace(zone, grants=tuple(grant for grant in zone.grants if _is_plain(zone, grant)))
-        for zone in zones
-    ]
+        if any(grant.needs_tls and not grant.is_denial for grant in zone.grants):
+            yield f"{zone.where}: a right was not taken over: a rule can't require TLS."
+    zones = [replace(zone, grants=tuple(_usable_grants(zone))) for zone in zones]
     of_views = [key for view in found.views for key in view.clients.keys if is_key_text(key)]
-    if not of_views and not any(zone.grants for zone in zones):
-        return
     are_all = node.zone_names() <= {name_text(zone.apex) for zone in zones}
     rules = rules_by_key(zones, are_all=are_all)
-    yield from _import_address_rules(node, rules.pop("", ()))
     known = node.accounts()
+    keys = {canonical_key_name(key.name): key for key in found.keys}
+    for name in ("", *keys):
+        present = known.get(name, ()) if name else node.setting(SETTING).value
+        for rule in _surplus_rules(present, rules.get(name, ()), zones):
+            holder = f"the account {name}" if name else SETTING
+            yield f"warning: {holder} keeps a rule that may allow more than the old server: {rule}"
+    yield from _import_address_rules(node, rules.pop("", ()))
     rules |= {key: (_NO_RIGHT,) for key in of_views if key not in rules and key not in known}
     for name in of_views if lacks_views else ():
         if rules.pop(name, None):
             yield f"Key {name} not taken over: without its view, it would reach the public zones."
-    keys = {canonical_key_name(key.name): key for key in found.keys}
     for name, wanted in rules.items():
         before = known.get(name, ())
         if new := _new_rules(wanted, before):
-            all_rules = (*before, *new)
+            all_rules = _merge(before, new)
             yield _import_key(node, name, keys.get(name), all_rules, is_known=name in known)
+
+
+def _usable_grants(zone: ConfiguredZone) -> Iterator[Grant]:
+    """Yield the grants of *zone* that rules can express. A denial that they can't express takes
+    the later grants of its key and verb with it."""
+    closed = set()
+    for grant in zone.grants:
+        if not _is_plain(zone, grant):
+            if grant.is_denial:
+                closed.add(_subject(grant))
+        elif _subject(grant) not in closed and (grant.is_denial or not grant.needs_tls):
+            yield grant
+
+
+def _surplus_rules(
+    present: Collection[str], wanted: Collection[str], zones: Sequence[ConfiguredZone]
+) -> Iterator[str]:
+    """Yield the *present* rules that allow something in one of *zones* for which the *wanted* rules
+    have no counterpart."""
+    names = {plain_pattern(name_text(zone.apex)) for zone in zones}
+    # An older form of a wanted rule would stay ahead of the denials.
+    has_denial = any(map(is_denial, wanted))
+    given: dict[str, set[str]] = {}
+    for rule in known_rules(tuple(wanted)):
+        if rule.text in present or not has_denial:
+            given.setdefault(_ZONES.sub("", rule.text), set()).update(rule.zones or names)
+    for rule in known_rules(tuple(present)):
+        others = names - given.get(_ZONES.sub("", rule.text), set())
+        patterns = rule.zones or ("*",)
+        if not rule.is_denial and any(matches(one, name) for one in patterns for name in others):
+            yield rule.text
+
+
+def _merge(before: Iterable[str], new: Sequence[str]) -> tuple[str, ...]:
+    """Return the rules *before*, then the *new* ones. An allowing rule that is in both moves to its
+    new place, behind the denials that restrict it."""
+    return *(rule for rule in before if is_denial(rule) or rule not in new), *new
 
 
 def _is_plain(zone: ConfiguredZone, grant: Grant) -> bool:
@@ -134,9 +198,13 @@ def _is_plain(zone: ConfiguredZone, grant: Grant) -> bool:
     return is_key_plain and not any(map(_UNSAFE.search, words))
 
 
-def _new_rules(wanted: Iterable[str], known: Collection[str]) -> list[str]:
+def _new_rules(wanted: Sequence[str], known: Collection[str]) -> list[str]:
     """Return the *wanted* rules that the *known* rules don't cover. A rule is covered by an
-    identical rule, or by the same rule without a zone list."""
+    identical rule, or by the same rule without a zone list. With a denial, order matters: all
+    rules are returned unless they are known in this order."""
+    if any(map(is_denial, wanted)):
+        remaining = iter(known)
+        return [] if all(rule in remaining for rule in wanted) else list(wanted)
     return [rule for rule in wanted if rule not in known and _ZONES.sub("", rule) not in known]
 
 
@@ -152,12 +220,15 @@ def _import_key(
     result."""
     text, why = "; ".join(rules), ""
     if is_known:
-        why = "there is an account of this name with fewer rights; "
-        why += f'dns-node ctl ACCOUNT {shlex.quote(name)} "{text}" adds the others'
+        why = "there is an account of this name with other rules; "
+        why += f'dns-node ctl ACCOUNT {shlex.quote(name)} "{text}" adds the imported ones'
     elif key is None:
         why = "the configuration does not have its secret"
     elif _UNSAFE.search(f"{key.algorithm}{key.secret}"):
         why = "its secret is not in Base64"
+    elif key.algorithm.lower().startswith("hmac-md5"):
+        why = "hmac-md5 must not be used (RFC 8945); give its clients the new key that "
+        why += f'dns-node ctl ACCOUNT {shlex.quote(name)} tsig "{text}" prints'
     elif len(text) > RULES_OCTETS_MAX:
         why = "it has rights to too many single zones; make the account yourself, with a pattern"
     else:
@@ -175,12 +246,11 @@ def _import_address_rules(node: RunningNode, rules: Sequence[str]) -> Iterator[s
     """Add the address-based *rules* to `transfers.rules`, and yield the lines to print. Update
     rules are skipped, because source addresses can be spoofed."""
     before = node.setting(SETTING).value
-    wanted = [rule for rule in rules if not rule.startswith("allow update")]
+    wanted = [rule for rule in rules if not rule.startswith(("allow update", "deny update"))]
     new = _new_rules(wanted, before)
     if new and not node.is_dry_run:
-        node.put_setting(SETTING, [*before, *new])
+        node.put_setting(SETTING, list(_merge(before, new)))
     yield from (f"Without a key: {rule}" for rule in new)
-    for rule in rules:
-        if rule not in wanted:
-            yield f"Not taken over, since it needs no key: {rule}"
-            yield f'  Give the client a key: dns-node ctl ACCOUNT NAME tsig "{rule}"'
+    if updates := "; ".join(rule for rule in rules if rule not in wanted):
+        yield f"Not taken over, since it needs no key: {updates}"
+        yield f'  Give the client a key: dns-node ctl ACCOUNT NAME tsig "{updates}"'

@@ -1,6 +1,7 @@
 """Finds parts of valid rules that can never match a request."""
 
 from collections.abc import Collection, Iterable, Iterator
+from itertools import takewhile
 from typing import Final
 
 from dns_node.config.spellings import pattern_hint, unmatched_network_hint
@@ -32,8 +33,18 @@ def find_rule_warnings(texts: Iterable[str], where: str = "") -> list[Problem]:
 def check_new_rules(texts: Iterable[str], old: Collection[str]) -> None:
     """Raise InputError if a rule in *texts* has a clause with no effect. Rules in *old* are
     exempt."""
-    if problems := find_rule_warnings(text for text in texts if text not in old):
+    texts = tuple(texts)
+    problems = find_rule_warnings(text for text in texts if text not in old)
+    if problems := problems + find_late_denials(texts):
         raise InputError(problems)
+
+
+def find_late_denials(texts: Iterable[str], where: str = "") -> list[Problem]:
+    """Return a problem for each denial in *texts* that no allowing rule follows, so that it has no
+    effect."""
+    last = takewhile(lambda rule: rule.is_denial, reversed(known_rules(tuple(texts))))
+    hint = "The first rule that matches decides. Put it before the rule that it restricts."
+    return [Problem(where, f'the rule "{rule.text[:80]}" has no effect.', hint) for rule in last]
 
 
 def _check_parts(rule: Rule) -> Iterator[tuple[str, str]]:
@@ -42,8 +53,9 @@ def _check_parts(rule: Rule) -> Iterator[tuple[str, str]]:
         if part := next(
             (each for each in _INAPPLICABLE_CLAUSES.get(verb, ()) if given[each]), None
         ):
-            hint = f'Allow {verb} in a rule of its own, without "{part}".'
-            yield f'{verb} is never allowed, because it can\'t be limited by "{part}".', hint
+            hint = f'Put {verb} in a rule of its own, without "{part}".'
+            effect = "always denied" if rule.is_denial else "never allowed"
+            yield f'{verb} is {effect}, because it can\'t be limited by "{part}".', hint
     if ANY in rule.types:
         yield "ANY does not stand for all types.", 'For all types, leave out "types".'
     for text in rule.networks.texts if rule.networks else ():

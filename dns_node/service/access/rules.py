@@ -2,10 +2,12 @@
 
     allow update on example.com names _acme-challenge.* types TXT from 10.0.0.0/8 until 2027-01-31
 
-``allow`` is followed by one or more verbs (`VERBS`, or ``all``). The other clauses are optional and
-restrict the rule: by zone, name, record type, client network, last valid day (UTC) and, with
-``through``, interface. ``*`` in a zone or name matches any characters. Each record that a change
-touches must be allowed by at least one rule.
+``allow`` or ``deny`` is followed by one or more verbs (`VERBS`, or ``all``). The other clauses are
+optional and restrict the rule: by zone, name, record type, client network, last valid day (UTC)
+and, with ``through``, interface. ``*`` in a zone or name matches any characters.
+
+The first rule that matches decides, and without one the request is refused. ``allow`` matches if it
+covers all that is needed, and ``deny`` if it may cover any part of it.
 """
 
 from collections.abc import Iterable, Iterator
@@ -14,13 +16,14 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from functools import lru_cache
 
-from dns_node.cluster.operations.needs import Need
+from dns_node.cluster.operations.needs import Need, is_denial
 from dns_node.config.patterns import matches
 from dns_node.config.spellings import ascii_pattern, network_hint
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.answer.access import Networks
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rdata import parse_type
+from dns_node.wire.rrtypes import ANY
 
 VERBS = {
     "read": "see zones, records, keys, the history, the settings and the state of the cluster",
@@ -67,16 +70,15 @@ class Rule:
     until_ms: int | None = None
     interfaces: tuple[str, ...] = ()
     text: str = field(default="", compare=False)
+    is_denial: bool = False
 
     def allows(self, need: Need, address: str, now_ms: int, interface: str = "") -> bool:
         """Return whether this rule grants the permission *need* at *now_ms* to a client at
         *address* ('' for a local client) using *interface*."""
-        if self.interfaces and interface not in self.interfaces:
+        if self.is_denial or not self._is_in_force(now_ms, interface):
             return False
         is_in_all = "all" in self.verbs and need.verb != PLAIN_HTTP
         if not is_in_all and need.verb not in self.verbs:
-            return False
-        if self.until_ms is not None and now_ms >= self.until_ms:
             return False
         if self.networks is not None and not (address and self.networks.lists(address)):
             return False
@@ -86,6 +88,27 @@ class Rule:
             return True
         names = self.names if need.is_key else tuple(map(plain_pattern, self.names))
         return _is_listed(self.zones, need.zone) and _is_listed(names, need.name)
+
+    def denies(self, need: Need, address: str, now_ms: int, interface: str = "") -> bool:
+        """Return whether this rule denies any part of *need*; the arguments are those of `allows`.
+        A client without an address counts as being in every network."""
+        if not self.is_denial or not self._is_in_force(now_ms, interface):
+            return False
+        if need.verb != "all" and self.verbs.isdisjoint(("all", need.verb)):
+            return False
+        if self.networks is not None and address and not self.networks.lists(address):
+            return False
+        if self.types and ANY not in self.types and need.rrtype not in (None, ANY, *self.types):
+            return False
+        if need.zone is not None and not _is_listed(self.zones, need.zone):
+            return False
+        names = self.names if need.is_key else tuple(map(plain_pattern, self.names))
+        return need.name is None or _is_listed(names, need.name)
+
+    def _is_in_force(self, now_ms: int, interface: str) -> bool:
+        if self.interfaces and interface not in self.interfaces:
+            return False
+        return self.until_ms is None or now_ms < self.until_ms
 
 
 def _is_listed(patterns: tuple[str, ...], text: str | None) -> bool:
@@ -98,10 +121,10 @@ def _is_listed(patterns: tuple[str, ...], text: str | None) -> bool:
 def parse_rule(text: str) -> Rule:
     """Parse the rule in *text*. Raises InputError with every problem."""
     words = text.replace(",", " ").split()
-    if not words or words[0].lower() != "allow":
-        raise InputError([Problem(text[:80], "a rule begins with allow.", _EXAMPLE)])
-    parts: dict[str, list[str]] = {"allow": []}
-    part, problems = "allow", []
+    if not words or words[0].lower() not in ("allow", "deny"):
+        raise InputError([Problem(text[:80], "a rule begins with allow or deny.", _EXAMPLE)])
+    part, problems = words[0].lower(), []
+    parts: dict[str, list[str]] = {part: []}
     for word in words[1:]:
         if word.lower() not in _PARTS:
             parts[part].append(word)
@@ -123,10 +146,11 @@ class _Fields:
 
     def __init__(self, parts: dict[str, list[str]]):
         self._parts = parts
+        self._verbs = parts["deny" if "deny" in parts else "allow"]
 
     def problems(self) -> Iterator[str]:
         """Yield a message for each invalid word."""
-        for verb in self._parts["allow"]:
+        for verb in self._verbs:
             if verb.lower() not in VERBS and verb.lower() != "all":
                 yield f'"{verb[:40]}" is not a known verb; expected one of all, {", ".join(VERBS)}.'
         for read, part in ((parse_type, "types"), (_network, "from"), (_day_end_ms, "until")):
@@ -147,7 +171,7 @@ class _Fields:
         parts = self._parts
         until = parts.get("until")
         return Rule(
-            frozenset(verb.lower() for verb in parts["allow"]),
+            frozenset(verb.lower() for verb in self._verbs),
             tuple(map(plain_pattern, parts.get("on", ()))),
             tuple(parts.get("names", ())),
             tuple(map(parse_type, parts.get("types", ()))),
@@ -155,6 +179,7 @@ class _Fields:
             _day_end_ms(until[0]) if until else None,
             tuple(map(str.lower, parts.get("through", ()))),
             text,
+            is_denial="deny" in parts,
         )
 
 
@@ -184,14 +209,15 @@ def _day_end_ms(text: str) -> int:
 
 @lru_cache(maxsize=1024)
 def known_rules(texts: tuple[str, ...]) -> tuple[Rule, ...]:
-    """Parse the rules in *texts*, skipping any that this release can't parse; those allow
-    nothing."""
+    """Parse the rules in *texts*. A denial that this release can't parse denies everything; other
+    such rules are skipped."""
     found = []
     for text in texts:
         try:
             found.append(parse_rule(text))
         except InputError:
-            continue
+            if is_denial(text):
+                found.append(Rule(frozenset({"all"}), text=text, is_denial=True))
     return tuple(found)
 
 

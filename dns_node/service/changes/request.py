@@ -50,34 +50,35 @@ class Actor:
         """Return whether the actor has the permission *need* at *now_ms*."""
         if self.rules is None:
             return True
-        for rule in self.rules:  # noqa: SIM110  # Hot path; twice as fast as any().
+        for rule in self.rules:
             if rule.allows(need, self.address, now_ms, self.interface):
                 return True
+            if rule.denies(need, self.address, now_ms, self.interface):
+                return False
         return False
 
     def may_some_type(self, need: Need, now_ms: int) -> bool:
         """Return whether the actor has the permission *need* for at least one record type."""
-        return self.rules is None or any(
-            replace(rule, types=()).allows(need, self.address, now_ms, self.interface)
-            for rule in self.rules
-        )
+        return self._may_in_part(need, now_ms, lambda rule: replace(rule, types=()))
 
     def may_somewhere(self, need: Need, now_ms: int) -> bool:
         """Return whether the actor has the permission *need* for at least one name and type in the
         zone of *need*."""
-        return self.rules is None or any(
-            replace(rule, names=(), types=()).allows(need, self.address, now_ms, self.interface)
-            for rule in self.rules
-        )
+        return self._may_in_part(need, now_ms, lambda rule: replace(rule, names=(), types=()))
 
     def may_in_some_zone(self, verb: str, now_ms: int) -> bool:
         """Return whether the actor's rules allow *verb* in at least one possible zone."""
-        return self.rules is None or any(
-            replace(rule, zones=(), names=(), types=()).allows(
-                Need(verb), self.address, now_ms, self.interface
-            )
-            for rule in self.rules
+        return self._may_in_part(
+            Need(verb), now_ms, lambda rule: replace(rule, zones=(), names=(), types=())
         )
+
+    def _may_in_part(self, need: Need, now_ms: int, widen: Callable[[Rule], Rule]) -> bool:
+        """Return whether the rules allow *need* without the clauses that *widen* removes. Denials
+        with such a clause are ignored, so each part still has to be checked with `may`."""
+        if self.rules is None:
+            return True
+        rules = (widen(rule) for rule in self.rules if not rule.is_denial or widen(rule) == rule)
+        return replace(self, rules=tuple(rules)).may(need, now_ms)
 
     def zone_reader(self, now_ms: int) -> Callable[[WireName], bool]:
         """Return a predicate that tests whether the actor may read the whole zone at a given

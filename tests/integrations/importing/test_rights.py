@@ -127,6 +127,32 @@ def test_keys_with_any_domain_name_are_taken_over(key, account):
     assert parse_secondary(entry).key == account
 
 
+GUEST = Grant("transfer", ("192.0.2.9",), is_denial=True)
+
+
+def test_a_new_denial_comes_before_the_rule_of_an_earlier_import():
+    node = FakeNode()
+    for grants in (OFFICE,), (GUEST, OFFICE), (GUEST, OFFICE):
+        list(import_rights(node, OtherConfiguration(), zones(2, *grants)))
+    assert node.rules == ["deny transfer from 192.0.2.9", "allow transfer from 192.0.2.0/24"]
+
+
+@pytest.mark.parametrize(
+    "grants", [(replace(GUEST, names=("a b",)), OFFICE), (replace(OFFICE, needs_tls=True),)]
+)
+def test_a_restriction_that_no_rule_expresses_grants_nothing(grants):
+    node = FakeNode()
+    assert list(import_rights(node, OtherConfiguration(), zones(1, *grants)))
+    assert not node.rules
+
+
+def test_a_right_that_the_old_server_has_withdrawn_is_reported():
+    node = FakeNode()
+    list(import_rights(node, OtherConfiguration(), zones(2, OFFICE)))
+    (line,) = import_rights(node, OtherConfiguration(), zones(2))
+    assert node.rules[0] in line
+
+
 def test_the_same_servers_are_notified_of_the_same_zones():
     one, two = OtherServer("192.0.2.53", 53, "ns2"), OtherServer("2001:db8::53", 5353)
     first, second = zones(2)

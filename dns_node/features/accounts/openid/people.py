@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from hashlib import sha256
 from typing import Any, Final
 
+from dns_node.cluster.operations.needs import is_denial
 from dns_node.config.openid_section import Provider
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.service.access.rules import expand_role, find_bad_rules
@@ -149,11 +150,22 @@ def account_name(text: str) -> str:
 def rules_of(groups: Iterable[str], roles: Mapping[str, Sequence[str]]) -> tuple[str, ...]:
     """Return the access rules granted to a member of *groups*, without duplicates. *roles* is the
     setting `openid.groups`, which maps each group to its roles or rules. Invalid entries (see
-    `find_bad_roles`) grant nothing."""
+    `find_bad_roles`) grant nothing. Groups with a denial come first, sorted by name."""
     own = set(groups)
-    texts = [text for group in roles if group in own for text in roles[group]]
-    good = (text for text in texts if not _find_problems(text, ""))
-    return tuple(dict.fromkeys(" ".join(r.split()) for text in good for r in expand_role(text)))
+    rules = {
+        group: [rule for text in texts for rule in _expand(text)]
+        for group, texts in roles.items()
+        if group in own
+    }
+    denying = sorted(group for group in rules if any(map(is_denial, rules[group])))
+    return tuple(dict.fromkeys(rule for group in (*denying, *rules) for rule in rules[group]))
+
+
+def _expand(text: str) -> list[str]:
+    """Return the rules of one entry of a group. An invalid entry with a denial denies all."""
+    if _find_problems(text, ""):
+        return ["deny all"] if any(map(is_denial, text.split(";"))) else []
+    return [" ".join(rule.split()) for rule in expand_role(text)]
 
 
 def find_bad_roles(roles: Mapping[str, Sequence[str]]) -> list[Problem]:
