@@ -7,13 +7,13 @@ from dataclasses import dataclass, replace
 from typing import Literal
 
 from cryptography.exceptions import UnsupportedAlgorithm
-from msgspec import Struct
+from msgspec import UNSET, Struct, UnsetType
 
 from dns_node.cluster.operations.needs import plain
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.signing import ALGORITHMS, KSK, ZSK, SigningKey, read_key
-from dns_node.features.dnssec.commands import change_signing
+from dns_node.features.dnssec.commands import KEY_ORDERS, change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
 from dns_node.features.dnssec.signing_state import SigningState, describe_signing
 from dns_node.service.access.rules import Need
@@ -26,11 +26,15 @@ from dns_node.service.actions.paging import read_name
 from dns_node.service.actions.results import Result, options_of
 from dns_node.service.changes.answer import Answer
 from dns_node.service.status import find_outdated
+from dns_node.wire.names import ParseError
+from dns_node.wire.rdata import parse_rdata
 from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import DNSKEY
 
 USAGE = (
     "DNSSEC zone [on [algorithm] [separate] | roll [ksk|zsk] [algorithm] [separate|combined] "
-    "| step | manual | automatic | nsec3 | opt-out | nsec | zonemd [off] | off]"
+    "| step | manual | automatic | nsec3 | opt-out | nsec | zonemd [off] "
+    "| add-key DNSKEY | remove-key DNSKEY | off]"
 )
 
 
@@ -49,6 +53,7 @@ class Signing(Struct):
     *zonemd* is true if the cluster maintains a ZONEMD digest of the zone. *ending* is true if the
     zone will be unsigned once its DS record is gone from the parent zone and from all caches.
     *warning* recommends a change to the zone. Times are Unix times in milliseconds.
+    *other_keys* has the DNSKEY data of other signers; only voters report it.
     """
 
     signed: Literal["no", "here", "elsewhere"]
@@ -63,6 +68,7 @@ class Signing(Struct):
     ending: bool = False
     warning: str | None = None
     dnskey: str | None = None
+    other_keys: list[str] | UnsetType = UNSET
 
 
 class SigningOrder(Struct, forbid_unknown_fields=True):
@@ -77,6 +83,8 @@ class SigningOrder(Struct, forbid_unknown_fields=True):
     If they are omitted, `roll` keeps the current choices. *only* limits `roll` to the KSK or the
     ZSK. *private_keys* imports the keys of a zone that was signed elsewhere, each as the algorithm,
     a colon, and the PKCS #8 key in Base64.
+
+    `add-key` publishes *dnskey*, the DNSKEY data of another signer; `remove-key` withdraws it.
     """
 
     order: Literal[
@@ -91,6 +99,8 @@ class SigningOrder(Struct, forbid_unknown_fields=True):
         "zonemd",
         "no-zonemd",
         "off",
+        "add-key",
+        "remove-key",
     ]
     algorithm: (
         Literal["ECDSAP256SHA256", "ED25519", "RSASHA256", "ECDSAP384SHA384", "ED448", "RSASHA512"]
@@ -99,6 +109,7 @@ class SigningOrder(Struct, forbid_unknown_fields=True):
     keys: Literal["combined", "separate"] | None = None
     only: Literal["ksk", "zsk"] | None = None
     private_keys: list[str] = []
+    dnskey: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,6 +142,7 @@ class SigningReport(Result):
             ds_from_ms=state.ds_from_ms or None,
             ending=state.is_ending,
             warning=state.warning or None,
+            other_keys=list(state.other_keys) or UNSET,
         )
 
 
@@ -191,7 +203,13 @@ def key_options_of(asked: SigningOrder) -> KeyOptions:
     """Return the key options in the request *asked*. Raises InputError if they don't apply to the
     requested command (`order`)."""
     words = filter(None, (asked.algorithm, asked.keys, asked.only, *asked.private_keys))
-    return read_key_options(asked.order, words)
+    wish = read_key_options(asked.order, words)
+    if bool(asked.dnskey) != (asked.order in KEY_ORDERS):
+        raise usage_error()
+    try:
+        return replace(wish, other_key=parse_rdata(DNSKEY, asked.dnskey)) if asked.dnskey else wish
+    except ParseError as error:
+        raise bad_line(f"{error}.", "Give the flags, protocol, algorithm and public key.") from None
 
 
 def read_key_options(order: str, words: Iterable[str]) -> KeyOptions:

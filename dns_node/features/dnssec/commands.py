@@ -11,8 +11,14 @@ from twisted.internet.threads import deferToThread
 
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.features.dnssec.delegation_steps import plan_off
 from dns_node.features.dnssec.key_options import KeyOptions
+from dns_node.features.dnssec.other_signers import (
+    foreign_dnskeys,
+    plan_adding_key,
+    plan_off_if_alone,
+    plan_removing_key,
+    warn_of_removed,
+)
 from dns_node.features.dnssec.signing_plans import (
     plan_denial,
     plan_digest,
@@ -38,9 +44,10 @@ from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, NS, A
 
 Plan = Callable[[LmdbReader], Edits | None]
+KEY_ORDERS: Final = ("add-key", "remove-key")
 ORDERS = (
     "on", "roll", "step", "manual", "automatic", "nsec3", "opt-out", "nsec", "zonemd",
-    "no-zonemd", "off",
+    "no-zonemd", "off", *KEY_ORDERS,
 )  # fmt: skip
 WARNINGS_MAX: Final = 20
 DS_TTL_S: Final = 86_400
@@ -71,7 +78,7 @@ async def change_signing(
         plan = partial(plan_unsigning, apex=apex, keys=keys)
     elif order == "off":
         found = await ask_about_ds(api, apex)
-        plan = partial(plan_off, apex=apex, keys=keys, now_s=now_s, parent=found)
+        plan = partial(plan_off_if_alone, apex=apex, keys=keys, now_s=now_s, parent=found)
     elif order in ("nsec", "nsec3", "opt-out"):
         plan = partial(plan_denial, apex=apex, how=order, keys=keys, now_s=now_s)
     elif order in ("zonemd", "no-zonemd"):
@@ -79,6 +86,9 @@ async def change_signing(
     elif order in ("manual", "automatic"):
         is_manual = order == "manual"
         plan = partial(plan_mode, apex=apex, is_manual=is_manual, keys=keys, now_s=now_s)
+    elif order in KEY_ORDERS:
+        plan_key = plan_adding_key if order == "add-key" else plan_removing_key
+        plan = partial(plan_key, apex=apex, dnskey=wish.other_key, keys=keys, now_s=now_s)
     elif order == "step":
         if not options.is_forced and (outdated := find_outdated(api.members())):
             return Refused.because(
@@ -93,10 +103,16 @@ async def change_signing(
         if order == "on":
             make_plan = partial(plan_signing, is_forced=options.is_forced)
         plan = partial(make_plan, apex=apex, wish=wish, keys=keys, now_s=now_s)
+    with store.snapshot() as snapshot:
+        foreign = foreign_dnskeys(snapshot, apex, keys)
     try:
         answer = await change_zone(store, actor, apex, plan, options, note_progress)
     except InputError as error:
         return Refused(Code.CONFLICT, error.problems)
+    if order in ("on", "off") and isinstance(answer, Done):
+        with store.snapshot() as snapshot:
+            removed = warn_of_removed(snapshot, apex, foreign)
+        answer = structs.replace(answer, notes=(*answer.notes, *removed))
     if order == "on" and isinstance(answer, Done):
         with suppress(StoreError):
             warnings = await store.plan(actor.name, partial(_warn_of_children, apex=apex))

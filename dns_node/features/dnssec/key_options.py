@@ -14,13 +14,14 @@ class KeyOptions:
     ones.
 
     An *algorithm* of 0 and an *is_separate* of None keep the current choice. *only* is KSK or ZSK
-    to replace just that key.
+    to replace just that key. *other_key* is the DNSKEY rdata of another signer, to add or remove.
     """
 
     algorithm: int = 0
     is_separate: bool | None = None
     only: str = ""
     given: tuple[SigningKey, ...] = ()
+    other_key: bytes = b""
 
     def roles(self, *, is_separate: bool) -> tuple[str, ...]:
         """Return the roles of the keys to generate. *is_separate* is the default if none was

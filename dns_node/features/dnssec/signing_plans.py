@@ -168,7 +168,7 @@ def _choose_keys(
     if snapshot.secret(secret_name(apex)) is not None:
         had = open_keys(snapshot, apex, keys)
         if wish.fits(had):
-            return with_delegation(had, UNKNOWN)
+            return with_delegation(msgspec.structs.replace(had, other_keys=()), UNKNOWN)
     algorithm = wish.algorithm or next(iter(ALGORITHMS.values()))
     return active_keys(make_keys(algorithm, wish.roles(is_separate=False), published))
 
@@ -262,6 +262,12 @@ def plan_rollover(
     _check_algorithms(snapshot, apex, wish)
     before = zone_keys.keys[-1].pair.algorithm
     algorithm = wish.algorithm or before
+    if zone_keys.other_keys and algorithm != before:
+        what = "all its signers need the same algorithm."
+        raise InputError([Problem(name, what, "Remove the other signer's keys first.")])
+    if zone_keys.other_keys and not zone_keys.is_manual:
+        what = "has another signer, which must publish the new key before the old one goes."
+        raise InputError([Problem(name, what, f"Run DNSSEC {name} manual first.")])
     if wish.only and not zone_keys.is_separate:
         what = "one key signs everything."
         raise InputError([Problem(name, what, f"DNSSEC {name} roll replaces it.")])

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from dns_node.diagnostics.errors import InputError
-from dns_node.dns.dnssec.signing import SigningKey
+from dns_node.dns.dnssec.signing import SigningKey, name_of
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.dnssec.awaited_zones import is_awaited
 from dns_node.features.dnssec.signing_plans import find_zone
@@ -57,6 +57,8 @@ class SigningState:
     is_awaited: bool = False
     dnskey: str = ""
     """The DNSKEY data, as text, of the key that *ds* refers to."""
+    other_keys: tuple[str, ...] = ()
+    """The DNSKEY data, as text, of other signers."""
 
 
 def describe_signing(
@@ -103,6 +105,7 @@ def describe_signing(
     return replace(
         shown,
         step=step,
+        other_keys=tuple(rdata_text(DNSKEY, key) for key in zone_keys.other_keys),
         since_ms=zone_keys.since_ms,
         is_waiting=needs_operator(zone_keys, now_ms),
         is_manual=zone_keys.is_manual,
@@ -117,9 +120,12 @@ def _is_ending(apex_node: Node) -> bool:
 def _find_ds(apex: WireName, apex_node: Node) -> bytes:
     """Return the RDATA of the DS record, derived from published records because edges lack the
     keys."""
+    # The keys of other signers don't sign here.
+    own = {rdata[2:3] + rdata[16:18] for rdata in apex_node[DNSKEY].signatures}
     if CDS in apex_node and not _is_ending(apex_node):
-        return apex_node[CDS].rdatas[0]
-    dnskey = max(apex_node[DNSKEY].rdatas)  # The flags 257 sort last.
+        return max(apex_node[CDS].rdatas, key=lambda ds: ds[2:3] + ds[:2] in own)
+    # The flags 257 sort last.
+    dnskey = max(apex_node[DNSKEY].rdatas, key=lambda key: (name_of(key) in own, key))
     return ds_rdata(apex, SigningKey(dnskey, b""))
 
 

@@ -4,7 +4,7 @@ import msgspec
 
 from dns_node.dns.dnssec.signing import ALGORITHMS, KSK, ZSK
 from dns_node.features.dnssec import actions
-from dns_node.features.dnssec.commands import ORDERS
+from dns_node.features.dnssec.commands import KEY_ORDERS, ORDERS
 from dns_node.features.dnssec.signing_state import SigningState
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.options import bad_line
@@ -38,6 +38,7 @@ DETAILS = (
     "makes smaller answers. opt-out is nsec3 without records for delegations that have no DS.\n"
     "zonemd adds a digest of the whole zone (RFC 8976): other servers check their copies with it.\n"
     "zonemd off removes it.\n"
+    "add-key 256 3 13 BASE64 publishes another signer's DNSKEY record; remove-key withdraws it.\n"
     "off removes the signatures. If the parent zone has a DS record, CDS records ask for its\n"
     "removal, and the signatures stay until no cache has it; on cancels that. off force removes\n"
     "them at once: validating resolvers that have the DS record can't resolve the zone then."
@@ -56,6 +57,9 @@ def read_dnssec(text: str, default_ttl_s: int) -> Invocation:
         word, others = "no-zonemd", []
     if not name or word not in ("", *ORDERS):
         raise actions.usage_error()
+    dnskey = None
+    if word in KEY_ORDERS:
+        dnskey, others = " ".join(others), []
     wish = actions.read_key_options(word, others)
     try:
         apex = parse_name(name.removesuffix(".") + ".")
@@ -66,6 +70,7 @@ def read_dnssec(text: str, default_ttl_s: int) -> Invocation:
         return Invocation(actions.show_signing, path, render=_describe, explain=as_parse_error)
     order = {
         "order": word,
+        "dnskey": dnskey,
         "algorithm": {number: name for name, number in ALGORITHMS.items()}.get(wish.algorithm or 0),
         "keys": {True: "separate", False: "combined", None: None}[wish.is_separate],
         "only": wish.only or None,
@@ -107,6 +112,7 @@ def _describe(report: actions.SigningReport, call: Call) -> VerbReply:
         f"{name} is signed here. {_introduce_ds(state)}",
         state.ds,
         *filter(None, (state.step, progress, state.warning)),
+        *(f"Key of another signer: DNSKEY {key}" for key in state.other_keys),
         *(["Its names are hidden (NSEC3)"] if state.is_hashed else []),
         *(["It has a ZONEMD record"] if state.has_digest else []),
         *([f"Manual mode: DNSSEC {name} step takes a step."] if state.is_manual else []),

@@ -527,7 +527,8 @@ def _check_types(
         rrtype: int = getattr(operation, "rrtype", ANY)
         if found is not None and found[1].zone_id in signed and rrtype in OF_SIGNER:
             what = f"{type_text(rrtype)} records belong to the signer of {name_text(found[0])}."
-            raise InputError([Problem("", what, "DNSSEC shows and changes its keys.")])
+            hint = "DNSSEC shows and changes its keys; add-key publishes another signer's key."
+            raise InputError([Problem("", what, hint)])
 
 
 def _edited_conditions(conditions: Sequence[Precondition]) -> list[Precondition]:

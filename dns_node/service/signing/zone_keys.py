@@ -75,8 +75,9 @@ class ZoneKeys(msgspec.Struct, frozen=True):
       its next step.
     - *signal_domains*: the domains below which the zone has or had bootstrapping signals for other
       zones (`bootstrap_signals`).
+    - *other_keys*: DNSKEY records of other signers (RFC 8901), kept until a user removes them.
 
-    The last three fields require schema 2.
+    *delegation*, *delegation_ms* and *signal_domains* require schema 2; *other_keys*, schema 5.
     """
 
     keys: tuple[ZoneSigningKey, ...]
@@ -91,6 +92,7 @@ class ZoneKeys(msgspec.Struct, frozen=True):
     delegation: str = UNKNOWN
     delegation_ms: int = 0
     signal_domains: tuple[WireName, ...] = ()
+    other_keys: tuple[bytes, ...] = ()
 
     @property
     def signing(self) -> list[SigningKey]:
@@ -101,7 +103,12 @@ class ZoneKeys(msgspec.Struct, frozen=True):
     def published(self) -> set[bytes]:
         """The data of the zone's DNSKEY records."""
         shown = (key.pair.dnskey for key in self.keys if key.state not in (SIGNING, LEAVING))
-        return {*shown, *self.guests}
+        return {*shown, *self.guests, *self.other_keys}
+
+    @property
+    def other_ksks(self) -> list[SigningKey]:
+        """The public keys of other signers that need a DS record."""
+        return [SigningKey(dnskey, b"") for dnskey in self.other_keys if dnskey[1] & 1]
 
     def select(self, *states: str) -> list[SigningKey]:
         """Return the keys in *states*."""
@@ -138,6 +145,9 @@ def compose_keys(keys: ZoneKeys) -> bytes:
     state = (keys.until_ms, keys.ds_ttl_s, keys.is_hashed, guests)
     later = (keys.since_ms, keys.is_manual, keys.is_adopted, keys.has_opt_out)
     newest = (keys.delegation, keys.delegation_ms, [_text(each) for each in keys.signal_domains])
+    if keys.other_keys:
+        other_keys = [_text(each) for each in keys.other_keys]
+        return json.dumps([rows, *state, *later, *newest, other_keys]).encode()
     # The release for schema 1 can't read more fields than it knows.
     is_plain = newest == (UNKNOWN, 0, [])
     return json.dumps([rows, *state, *later, *(() if is_plain else newest)]).encode()
@@ -157,7 +167,11 @@ def parse_keys(plain: bytes) -> ZoneKeys:
     )
     others = tuple(map(read, guests))
     found = ZoneKeys(keys, until_ms, ds_ttl_s, is_hashed, others, *later)
-    return msgspec.structs.replace(found, signal_domains=tuple(map(read, found.signal_domains)))
+    return msgspec.structs.replace(
+        found,
+        signal_domains=tuple(map(read, found.signal_domains)),
+        other_keys=tuple(map(read, found.other_keys)),
+    )
 
 
 def ds_rdata(apex: WireName, key: SigningKey) -> bytes:
@@ -196,8 +210,8 @@ def parent_rrsets(apex: WireName, keys: ZoneKeys) -> tuple[RRset, ...]:
         return ()
     if keys.delegation == ENDING:
         return DELETE_CDNSKEY, DELETE_CDS
-    wanted = keys.for_parent
-    assert wanted, "a signed zone has an active key"
+    assert keys.for_parent, "a signed zone has an active key"
+    wanted = [*keys.for_parent, *keys.other_ksks]
     return (
         RRset(CDNSKEY, KEY_TTL_S, tuple(sorted(key.dnskey for key in wanted))),
         RRset(CDS, KEY_TTL_S, tuple(sorted(ds_rdata(apex, key) for key in wanted))),
@@ -295,7 +309,11 @@ def next_step(
     if keys.find(WANTED):
         if keys.until_ms:
             return _switched(keys, now_ms)
-        if parent is None or not refers_only_to(apex, parent[0], keys.for_parent):
+        if parent is None:
+            return None
+        others = keys.other_ksks
+        own = [ds for ds in parent[0] if not any(refers_only_to(apex, [ds], [k]) for k in others)]
+        if not refers_only_to(apex, own, keys.for_parent):
             # Resolvers that have cached the old DS record still need the old key.
             return None
         ttl_s = max(parent[1], keys.ds_ttl_s, KEY_TTL_S)
