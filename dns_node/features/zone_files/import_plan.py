@@ -21,8 +21,9 @@ from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import SourceHeader, SourceKey, ZoneHeader, ZoneSnapshot
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import name_text
+from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import Node, RRset, WireName
-from dns_node.wire.rrtypes import SOA
+from dns_node.wire.rrtypes import CDNSKEY, CDS, DNSKEY, SOA
 from dns_node.wire.soa import is_later, soa_serial, with_serial
 from dns_node.wire.spelling import part_of, spell_like
 
@@ -38,7 +39,7 @@ class ImportPlan(msgspec.Struct, frozen=True, gc=False):
     """The plan for one zone of one file.
 
     *operation* is the import to propose, or None. *problem* says why the zone can't be loaded, and
-    *warning* why it is skipped on purpose. *is_staged*: the rows are omitted from *operation* and
+    *warning* what is skipped on purpose. *is_staged*: the rows are omitted from *operation* and
     staged before it. *is_tied*: the plan is only valid if the zone does not change meanwhile.
     """
 
@@ -78,6 +79,32 @@ def plan_import(
     stage.
     """
     assert mode is None or mode in MODES, mode
+    plan = _choose_import(
+        snapshot, key, contents, digest, mode, is_asked, is_listed, is_undone, may_stage
+    )
+    if plan.operation is not None and (warning := _warn_of_keys(snapshot, key, contents)):
+        return msgspec.structs.replace(plan, warning=warning)
+    return plan
+
+
+def _warn_of_keys(snapshot: LmdbSnapshot, key: SourceKey, contents: ZoneNodes) -> Problem | None:
+    """Return a warning if an unsigned file has key records that signing will leave out."""
+    apex, zone = key.origin, snapshot.zone(key.origin)
+    if zone is None or not _is_signed_here(snapshot, zone, apex):
+        return None
+    given, stored = contents.get(apex) or {}, snapshot.node(zone.zone_id, apex) or {}
+    types = [each.rrtype for each in _gone(given, stored) if each.rrtype in (DNSKEY, CDS, CDNSKEY)]
+    if not types or is_signed(given):
+        return None
+    name, listed = name_text(apex), ", ".join(map(type_text, types))
+    what = f"{name} is signed here, so the file's {listed} records are left out."
+    return Problem(key.path, what, f"DNSSEC {name} add-key publishes another signer's key.")
+
+
+def _choose_import(
+    snapshot: LmdbSnapshot, key: SourceKey, contents: ZoneNodes, digest: bytes, mode: str | None,
+    is_asked: bool, is_listed: bool, is_undone: bool, may_stage: bool,
+) -> ImportPlan:  # fmt: skip
     known = snapshot.source(key)
     zone = snapshot.zone(key.origin)
     is_ours = zone is not None and _is_signed_here(snapshot, zone, key.origin)
