@@ -4,6 +4,7 @@ forwards."""
 import socket
 from collections import OrderedDict
 from collections.abc import Iterable
+from itertools import takewhile
 from pathlib import Path
 from typing import Any, Final
 
@@ -11,6 +12,7 @@ import msgspec
 from twisted.internet.defer import ensureDeferred
 
 from dns_node.cluster.members.local_member import LocalMember
+from dns_node.cluster.operations.needs import DENIALS_SINCE
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
 from dns_node.features.transfers.dynamic_update import update
@@ -209,6 +211,10 @@ class TransferServer:
     def _find_actor(self, account: str | None, address: str) -> Actor:
         if account is None:
             rules = known_rules(self._api.settings.transfers.rules)
+            with self._api.store.snapshot() as snapshot:
+                if snapshot.meta().schema < DENIALS_SINCE:
+                    # An older leader would skip the denials of this node's configuration file.
+                    rules = tuple(takewhile(lambda rule: not rule.is_denial, rules))
             return Actor("dns", address, rules, address)
         with self._api.store.snapshot() as snapshot:
             row = snapshot.account(account)

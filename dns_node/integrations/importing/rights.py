@@ -19,17 +19,18 @@ from dns_node.integrations.importing.model.configuration import (
     OtherServer,
 )
 from dns_node.integrations.importing.node_client import RunningNode
-from dns_node.service.access.rules import known_rules, plain_pattern
+from dns_node.service.access.rules import TRANSFER_OVER_TLS, known_rules, plain_pattern
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.key_names import canonical_key_name, is_key_text
 from dns_node.wire.names import name_text
 
 SETTING: Final = "transfers.rules"
 RULE_OCTETS_MAX: Final = 900
+SIGNED_REQUESTS: Final = "A signed request has only the rights of its key, not of its address."
 _NO_RIGHT: Final = "allow notify on invalid"
 """A rule that allows nothing useful, for a key that only selects a view: every account needs a
 rule."""
-_ZONES: Final = re.compile(r" on .*?(?= names | types | from |$)")
+_ZONES: Final = re.compile(r" on .*?(?= names | types | from | through |$)")
 _UNSAFE: Final = re.compile(r"""[\s,;"'`$\\]""")
 """Characters that separate words in a rule or are special to a shell. A name containing them could
 inject extra rights into a rule, or a command into a line that the operator is meant to paste."""
@@ -89,6 +90,8 @@ def _parts(names: Sequence[str]) -> Iterator[list[str]]:
 
 def _rule(grant: Grant, zones: Iterable[str]) -> str:
     parts = {"on": zones, "names": grant.names, "types": grant.types, "from": grant.networks}
+    if grant.needs_tls and grant.verb == "transfer":
+        parts["through"] = (TRANSFER_OVER_TLS,)
     said = (f" {word} {', '.join(values)}" for word, values in parts.items() if values)
     effect = "deny" if grant.is_denial else "allow"
     return f"{effect} {grant.verb}{''.join(said)}"
@@ -128,8 +131,8 @@ def import_rights(
         if any(not _is_plain(zone, grant) for grant in zone.grants):
             why = "a name in it has a space or a special character"
             yield f"{zone.where}: a right was not taken over: {why}."
-        if any(grant.needs_tls and not grant.is_denial for grant in zone.grants):
-            yield f"{zone.where}: a right was not taken over: a rule can't require TLS."
+        if any(map(_loses_tls, zone.grants)):
+            yield f"{zone.where}: a right was not taken over: only transfers can require TLS."
     zones = [replace(zone, grants=tuple(_usable_grants(zone))) for zone in zones]
     of_views = [key for view in found.views for key in view.clients.keys if is_key_text(key)]
     are_all = node.zone_names() <= {name_text(zone.apex) for zone in zones}
@@ -141,7 +144,10 @@ def import_rights(
         for rule in _surplus_rules(present, rules.get(name, ()), zones):
             holder = f"the account {name}" if name else SETTING
             yield f"warning: {holder} keeps a rule that may allow more than the old server: {rule}"
-    yield from _import_address_rules(node, rules.pop("", ()))
+    lines = list(_import_address_rules(node, rules.pop("", ())))
+    yield from lines
+    if lines and keys:
+        yield SIGNED_REQUESTS
     rules |= {key: (_NO_RIGHT,) for key in of_views if key not in rules and key not in known}
     for name in of_views if lacks_views else ():
         if rules.pop(name, None):
@@ -153,6 +159,11 @@ def import_rights(
             yield _import_key(node, name, keys.get(name), all_rules, is_known=name in known)
 
 
+def _loses_tls(grant: Grant) -> bool:
+    """Return whether *grant* allows something only over TLS that a rule can't restrict to TLS."""
+    return grant.needs_tls and not grant.is_denial and grant.verb != "transfer"
+
+
 def _usable_grants(zone: ConfiguredZone) -> Iterator[Grant]:
     """Yield the grants of *zone* that rules can express. A denial that they can't express takes
     the later grants of its key and verb with it."""
@@ -161,7 +172,7 @@ def _usable_grants(zone: ConfiguredZone) -> Iterator[Grant]:
         if not _is_plain(zone, grant):
             if grant.is_denial:
                 closed.add(_subject(grant))
-        elif _subject(grant) not in closed and (grant.is_denial or not grant.needs_tls):
+        elif _subject(grant) not in closed and not _loses_tls(grant):
             yield grant
 
 

@@ -50,8 +50,9 @@ PLAIN_HTTP = "plain-http"
 
 DAY_S = 86_400
 
-INTERFACES = ("http", "directadmin", "dns")
-"""The interfaces that accounts can use."""
+TRANSFER_OVER_TLS = "xot"
+INTERFACES = ("http", "directadmin", "dns", TRANSFER_OVER_TLS)
+"""The interfaces that accounts can use. ``dns`` includes `TRANSFER_OVER_TLS`."""
 
 _PARTS = ("on", "names", "types", "from", "until", "through")
 _EXAMPLE = "For example: allow read, update on example.com"
@@ -106,7 +107,8 @@ class Rule:
         return need.name is None or _is_listed(names, need.name)
 
     def _is_in_force(self, now_ms: int, interface: str) -> bool:
-        if self.interfaces and interface not in self.interfaces:
+        is_included = interface == TRANSFER_OVER_TLS and "dns" in self.interfaces
+        if self.interfaces and interface not in self.interfaces and not is_included:
             return False
         return self.until_ms is None or now_ms < self.until_ms
 

@@ -83,7 +83,7 @@ def test_a_second_import_changes_nothing_even_if_there_are_more_zones():
     node = FakeNode("z0.example.", "z1.example.")
     found = OtherConfiguration(keys=(TsigKeyText("ns2", "hmac-sha256", "c2VjcmV0IG9mIA=="),))
     said = list(import_rights(node, found, zones(2, OFFICE, SIGNED)))
-    assert len(said) == len(node.changes) == 2
+    assert said and len(node.changes) == 2
     node.names += ("new.example.",)
     assert not list(import_rights(node, found, zones(2, OFFICE, SIGNED)))
     assert len(node.changes) == 2
@@ -138,7 +138,8 @@ def test_a_new_denial_comes_before_the_rule_of_an_earlier_import():
 
 
 @pytest.mark.parametrize(
-    "grants", [(replace(GUEST, names=("a b",)), OFFICE), (replace(OFFICE, needs_tls=True),)]
+    "grants",
+    [(replace(GUEST, names=("a b",)), OFFICE), (replace(OFFICE, verb="notify", needs_tls=True),)],
 )
 def test_a_restriction_that_no_rule_expresses_grants_nothing(grants):
     node = FakeNode()
@@ -151,6 +152,13 @@ def test_a_right_that_the_old_server_has_withdrawn_is_reported():
     list(import_rights(node, OtherConfiguration(), zones(2, OFFICE)))
     (line,) = import_rights(node, OtherConfiguration(), zones(2))
     assert node.rules[0] in line
+
+
+def test_a_transfer_that_needed_tls_still_needs_it():
+    (text,) = rules_by_key(zones(1, replace(OFFICE, needs_tls=True)))[""]
+    asked = Need("transfer", "z0.example"), "192.0.2.1", 0
+    assert parse_rule(text).allows(*asked, "xot") and not parse_rule(text).allows(*asked, "dns")
+    assert parse_rule("allow transfer through dns").allows(*asked, "xot")
 
 
 def test_the_same_servers_are_notified_of_the_same_zones():

@@ -6,7 +6,7 @@ import time
 from collections import Counter
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Final
 
 from dns_node.cluster.operations.needs import plain
@@ -22,7 +22,7 @@ from dns_node.features.transfers.processes.expired_zones import ExpiredZones
 from dns_node.features.transfers.processes.incoming_notify import NOT_COPIED, NotifyReceiver
 from dns_node.features.transfers.processes.messages import ExchangeOutcome, RelayedRequest
 from dns_node.features.transfers.processes.outgoing import OutgoingTransfers, evaluate_request
-from dns_node.service.access.rules import Need
+from dns_node.service.access.rules import TRANSFER_OVER_TLS, Need
 from dns_node.service.changes.request import Actor
 from dns_node.store.shared_store import SharedStore
 from dns_node.transfers.client_views import choose_updated_view
@@ -47,7 +47,7 @@ from dns_node.wire.messages import BULK_LIMITS, Message, Question, compose, pars
 from dns_node.wire.names import end_of_name, name_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AXFR, IXFR, SOA
-from dns_node.wire.transport import UDP
+from dns_node.wire.transport import TLS, UDP
 from dns_node.wire.tsig import TsigKey, find_tsig
 
 REASON_OCTETS_MAX: Final = 200
@@ -268,7 +268,10 @@ class Responder:
                 return _NO_ZONE
         if asked.apex in self._expired.read():
             return ExchangeOutcome(SERVFAIL, "the copy here is too old", INVALID_DATA)
-        if not asked.actor.may(Need("transfer", plain(asked.apex)), int(time.time() * 1000)):
+        actor = asked.actor
+        if asked.request.transport == TLS.name:
+            actor = replace(actor, interface=TRANSFER_OVER_TLS)
+        if not actor.may(Need("transfer", plain(asked.apex)), int(time.time() * 1000)):
             return ExchangeOutcome(REFUSED, "no rule allows this transfer", PROHIBITED)
         return evaluate_request(asked.request, asked.message)
 
