@@ -74,6 +74,8 @@ class ImportRun:
         are known."""
         with acting_as(self.node.user):
             remembered = read_remembered(self.node.data_dir)
+        if self.source.has_unknown_view and self.node.is_replacing and not self.node.is_forced:
+            zones = list(self._without_split_zones(zones, remembered))
         files, waiting = [zone for zone in zones if zone.file], []
         with ThreadPoolExecutor(READERS) as pool:
             for at in range(0, len(files), AT_ONCE):
@@ -94,6 +96,23 @@ class ImportRun:
                 if not self.node.is_dry_run:
                     with acting_as(self.node.user):
                         save_remembered(self.node.data_dir, remembered)
+
+    def _without_split_zones(
+        self, zones: Iterable[ConfiguredZone], remembered: Remembered
+    ) -> Iterator[ConfiguredZone]:
+        """Yield *zones*, but report those instead that another source imported with views."""
+        for zone in zones:
+            name = name_text(zone.apex)
+            last = remembered.zones.get(name)
+            if last and last.source != self.name and any(last.views.values()):
+                what = (
+                    f"it has views in {last.source}. A transfer may contain an inner view, "
+                    "which all clients would then get."
+                )
+                hint = "Check that the server transfers the public version, then add --force."
+                self.problems.append(Problem(name, what, hint))
+            else:
+                yield zone
 
     def _read(self, zone: ConfiguredZone) -> ReadZone | InputError:
         try:

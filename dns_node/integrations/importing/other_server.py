@@ -38,7 +38,7 @@ def open_server(
         apex = read_apex(catalog, "--catalog")
         apexes += find_members(apex, _transfer(primary, key, apex))
     zones = (ConfiguredZone(apex, name_text(apex), str(primary)) for apex in dict.fromkeys(apexes))
-    return Source(OtherConfiguration(tuple(zones)), read, "transferred")
+    return Source(OtherConfiguration(tuple(zones)), read, "transferred", has_unknown_view=True)
 
 
 def find_members(catalog: WireName, nodes: Mapping[WireName, Node]) -> list[WireName]:

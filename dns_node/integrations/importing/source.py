@@ -55,6 +55,8 @@ class Source:
     configuration: OtherConfiguration
     read: Callable[[ConfiguredZone], ZoneContents]
     folder: str = "import"
+    has_unknown_view: bool = False
+    """Whether the old server chooses which view's contents *read* returns."""
 
 
 @dataclass(frozen=True, slots=True)
