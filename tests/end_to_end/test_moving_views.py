@@ -502,3 +502,16 @@ def test_variants_of_powerdns_5_move_in(newcomer):
         for source in (INSIDE, GUEST, OUTSIDE)
     ]
     assert found == [[["10.0.0.1"], ["10.0.0.2"]], [["192.0.2.1"], []], [["192.0.2.1"], []]]
+
+
+def test_a_transfer_replaces_a_zone_with_views_only_by_force(newcomer, tmp_path):
+    views = """view in { match-clients { 127.0.0.1; }; allow-transfer { any; }; Z(a.example, in) };
+        view out { Z(a.example, out) };"""
+    files = {"out": "www A 192.0.2.1\n", "in": "www A 10.0.0.1\n"}
+    bring(newcomer, write_views(tmp_path / "bind", views, **files))
+    port = newcomer.cluster.ports[0]
+    # The node also plays the old server, which transfers the inner view to this machine.
+    words = f"@127.0.0.1:{port}", "a.example", "--replace"
+    eventually(lambda: not newcomer.bring(*words, "--force", "--dry-run").returncode, 10, "AXFR")
+    assert newcomer.bring(*words).returncode == 1
+    assert values(ask(port, OUTSIDE, "www.a.example")) == ["192.0.2.1"]
