@@ -131,6 +131,9 @@ def import_rights(
         if any(not _is_plain(zone, grant) for grant in zone.grants):
             why = "a name in it has a space or a special character"
             yield f"{zone.where}: a right was not taken over: {why}."
+        if zone.is_private and zone.grants:
+            name = name_text(zone.apex)
+            yield f"warning: {name} is private, so its rights count only for clients of its views."
         if any(map(_loses_tls, zone.grants)):
             yield f"{zone.where}: a right was not taken over: only transfers can require TLS."
     zones = [replace(zone, grants=tuple(_usable_grants(zone))) for zone in zones]

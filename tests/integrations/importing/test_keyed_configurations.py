@@ -61,8 +61,10 @@ def test_knot_has_zones_with_templates():
     assert zones["example.com."].grants == (Grant("transfer", ("198.51.100.2", "198.51.100.3")),)
     assert zones["dyn.example."].grants == tuple(
         Grant("update", ("10.0.0.0/8",), key, types=("TXT",)) for key in ("acme", "dhcp")
+    ) + tuple(
+        Grant(verb, ("192.0.2.66",), is_denial=True) for verb in ("transfer", "update", "notify")
     )
-    words = ["example.org.", "owners", "never"]
+    words = ["example.org.", "owners"]
     assert [word for word in words for problem in found.left if word in problem.what] == words
 
 

@@ -108,25 +108,39 @@ class _Reader:
             if acl is None:
                 self._report_once(zone.where, f"there is no acl {name}.")
             elif acl.value("deny").lower() in _YES:
-                self._report_once(acl.where, f"acl {name}: rules can't express deny.")
+                if acl.value("update-owner"):
+                    self._report_once(
+                        acl.where, f"acl {name}: here it denies updates of all names."
+                    )
+                yield from self._rights(acl, is_denial=True)
             elif acl.value("update-owner"):
                 what = f"acl {name}: write its update-owner as the names of a rule."
                 self._report_once(acl.where, what)
             else:
                 yield from self._rights(acl)
 
-    def _rights(self, acl: Block) -> Iterator[Grant]:
-        remotes = tuple(self._servers(acl.values("remote")))
-        addresses = [*acl.values("address"), *(remote.host for remote in remotes)]
-        networks = tuple(filter(None, map(read_network, addresses)))
-        keys = acl.values("key") or tuple(dict.fromkeys(remote.key for remote in remotes)) or ("",)
-        if len(networks) < len(addresses):
-            self._report_once(acl.where, "invalid address or network.")
-            return
-        for verb in acl.values("action"):
-            if verb in ("transfer", "update", "notify"):
-                for key in keys:
-                    yield Grant(verb, networks, key, types=acl.values("update-type"))
+    def _rights(self, acl: Block, *, is_denial: bool = False) -> Iterator[Grant]:
+        if acl.values("remote"):
+            remotes = tuple(self._servers(acl.values("remote")))
+            clients = [
+                (tuple(remote.host for remote in remotes if remote.key == key), key)
+                for key in dict.fromkeys(remote.key for remote in remotes)
+            ]
+        else:
+            networks = tuple(filter(None, map(read_network, acl.values("address"))))
+            if len(networks) < len(acl.values("address")):
+                self._report_once(acl.where, "invalid address or network.")
+                if not is_denial:
+                    return
+                networks = ()
+            clients = [(networks, key) for key in acl.values("key") or ("",)]
+        verbs = "transfer", "update", "notify"
+        # An ACL without actions refuses all of them to the clients that it matches.
+        actions = acl.values("action")
+        for verb in (each for each in actions or verbs if each in verbs):
+            types = acl.values("update-type") if actions and verb == "update" else ()
+            for networks, key in clients:
+                yield Grant(verb, networks, key, types=types, is_denial=is_denial or not actions)
 
     def _report_once(self, where: str, what: str) -> None:
         """Record a problem only once, even if it affects many zones."""

@@ -3,6 +3,7 @@
 import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from ipaddress import ip_network
 from typing import Any, Final
 from urllib.parse import quote, urlsplit
 
@@ -82,11 +83,14 @@ def open_powerdns(url: str, key: str) -> Source:
             str(one["kind"]): tuple(map(str, one["metadata"]))
             for one in api.list(f"/zones/{quote(ids[name])}/metadata")
         }
-        variants[name] = _with_general(_read_zone(row, metadata, left), settings)
+        variants[name] = _with_general(_read_zone(row, metadata, left), settings, metadata)
         if settings.get("enable-lua-records") != "no" or "1" in metadata.get(_LUA_IS_ON, ()):
             with_lua.add(name)
     networks, listed = _read_views(api) if settings.get("views", "no") not in _NO else ({}, {})
     zones, views = join_variants(variants, networks, listed, left)
+    if set(_OWN) & set(_split(settings.get("allow-axfr-ips", ""))):
+        what = "allow-axfr-ips: the loopback networks get no right to transfer here."
+        left.append(Problem(api.url, what, "If they need it, add a rule to transfers.rules."))
     if settings.get("edns-subnet-processing", "no") not in _NO:
         what = "edns-subnet-processing: here, Client Subnet counts only from listed resolvers."
         left.append(Problem(api.url, what, "List them in access.client_subnet."))
@@ -114,15 +118,37 @@ def _read_views(api: PowerDns) -> tuple[dict[str, str], dict[str, list[str]]]:
     return networks, {name: api.list(f"/views/{quote(name)}")["zones"] for name in names}
 
 
-def _with_general(zone: ConfiguredZone, settings: Mapping[str, str]) -> ConfiguredZone:
-    """Return *zone* with the global transfer rights and NOTIFY targets from `pdns.conf` added."""
-    found = map(read_network, _split(settings.get("allow-axfr-ips", "")))
-    networks = tuple(text for text in found if text and text not in _OWN)
-    grants = (Grant("transfer", networks),) if networks else ()
+def _with_general(
+    zone: ConfiguredZone, settings: Mapping[str, str], metadata: Mapping[str, Sequence[str]]
+) -> ConfiguredZone:
+    """Return *zone* with the rights and NOTIFY targets that depend on `pdns.conf`. An update needs
+    an address from the *settings* or the zone's *metadata*, and a key if the zone lists any."""
+    listed = _split(settings.get("allow-axfr-ips", ""))
+    grants = _list_grants("transfer", [text for text in listed if text not in _OWN])
+    if settings.get("dnsupdate", "no") not in _NO:
+        listed = _split(settings.get("allow-dnsupdate-from", ""))
+        listed += metadata.get("ALLOW-DNSUPDATE-FROM", ())
+        for key in metadata.get("TSIG-ALLOW-DNSUPDATE") or ("",):
+            grants += _list_grants("update", listed, key)
     notified = _servers(_split(settings.get("also-notify", "")))
     return replace(
         zone, grants=(*zone.grants, *grants), notified=(*zone.notified, *notified)
     )  # fmt: skip
+
+
+def _list_grants(verb: str, texts: Iterable[str], key: str = "") -> list[Grant]:
+    """Return the grants for a list of networks, in which ``!`` denies and the longest prefix
+    decides. A list with an invalid exception grants nothing."""
+    denies: dict[str, bool] = {}
+    for text in texts:
+        if network := read_network(text.removeprefix("!")):
+            denies[network] = text.startswith("!") or denies.get(network, False)
+        elif text.startswith("!"):
+            return []
+    if denies and not any(denies.values()):
+        return [Grant(verb, tuple(denies), key)]
+    ordered = sorted(denies, key=lambda network: -ip_network(network).prefixlen)
+    return [Grant(verb, (network,), key, is_denial=denies[network]) for network in ordered]
 
 
 def _split(value: str) -> list[str]:
@@ -156,15 +182,10 @@ def _servers(texts: Iterable[str]) -> Iterator[OtherServer]:
 
 
 def _grants(metadata: Mapping[str, Sequence[str]]) -> Iterator[Grant]:
-    """Yield the transfer and update grants in a zone's *metadata*. Transfers need a matching
-    address or key; updates need both, where both are configured."""
+    """Yield the transfer grants in a zone's *metadata*: a matching address or key is enough."""
     if transferred := _networks(metadata, "ALLOW-AXFR-FROM"):
         yield Grant("transfer", transferred)
     yield from (Grant("transfer", key=key) for key in metadata.get("TSIG-ALLOW-AXFR", ()))
-    updating = _networks(metadata, "ALLOW-DNSUPDATE-FROM")
-    keys = metadata.get("TSIG-ALLOW-DNSUPDATE", ())
-    if updating or keys:
-        yield from (Grant("update", updating, key) for key in keys or ("",))
 
 
 def _networks(metadata: Mapping[str, Sequence[str]], kind: str) -> tuple[str, ...]:
