@@ -1,10 +1,8 @@
 """``dns-node import``: imports the zones of another nameserver into the running node."""
 
 import argparse
-import json
 import os
-import shlex
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
 from typing import Final
@@ -18,19 +16,16 @@ from dns_node.diagnostics.printable import counted, say
 from dns_node.dns.zone.contents import read_text
 from dns_node.integrations.directadmin import import_command as directadmin
 from dns_node.integrations.importing.import_run import ImportRun
+from dns_node.integrations.importing.import_steps import import_all
 from dns_node.integrations.importing.model.configuration import (
-    ConfiguredZone,
     OtherConfiguration,
     ZoneProblem,
     read_apex,
 )
-from dns_node.integrations.importing.node_client import RunningNode
+from dns_node.integrations.importing.node_client import RunningNode, query_address
 from dns_node.integrations.importing.other_server import open_server
 from dns_node.integrations.importing.powerdns.api import open_powerdns
-from dns_node.integrations.importing.printed import in_groups, node_words, with_node
-from dns_node.integrations.importing.rights import import_rights, notify_entries
-from dns_node.integrations.importing.secondaries import list_secondaries, with_others
-from dns_node.integrations.importing.settings import in_file, with_valid_settings
+from dns_node.integrations.importing.printed import node_words, with_node
 from dns_node.integrations.importing.source import Source, open_configuration
 from dns_node.integrations.importing.verify.comparison import compare
 from dns_node.system.privileges import service_user
@@ -43,7 +38,6 @@ from dns_node.wire.rrset import WireName
 EXIT_NOT_ALL: Final = 1
 """Exit status if some zones were not imported, or ``--verify`` found differences."""
 DIFFERENCES_SHOWN: Final = 100
-SECONDARIES: Final = "transfers.secondaries"
 
 
 def import_command(words: list[str]) -> int:
@@ -58,29 +52,18 @@ def import_command(words: list[str]) -> int:
     if options.source is None:
         raise InputError([Problem("import", "SOURCE is missing.", "See dns-node import --help.")])
     there = None if options.verify is None else _address(options.verify, "--verify")
-    if not node.query_loc:
-        what = "it answers no queries; run this on another node."
-        raise InputError([Problem(f"node {node.id}", what)])
-    here = _reachable(node.query_loc[0])
+    here = query_address(node)
     user = service_user(node.data_dir, launch.settings.user)
     running = RunningNode(node.data_dir, user, options.replace, options.force, options.dry_run)
     running.check_running()  # If it does not answer, say so before reading all zones.
     source = _open(options)
     wanted = {read_apex(name, name) for name in options.zone}
     found = _choose(source.configuration, wanted) if wanted else source.configuration
-    found = with_valid_settings(found, node.id)
-    zones = found.zones
-    own_words = node_words(options)
-    for line in _describe(found, node.id):
-        say(with_node(line, own_words))
     result = ImportRun(running, here, source, _name_of(options), has_questions=there is not None)
-    result.run(zones)
-    zones = tuple(zone for zone in zones if zone.apex not in result.left_out)
-    for line in _take_secondaries(running, zones):
-        say(with_node(line, own_words))
-    say("\n".join(result.lines()))
-    for line in import_rights(running, found, zones, lacks_views=result.lacks_views):
-        say(with_node(line, own_words))
+    with running.locked():
+        for section in import_all(result, found, node.id):
+            for line in section.lines:
+                say(with_node(line, node_words(options)))
     status = EXIT_NOT_ALL if result.problems else 0
     return status if there is None else max(status, _verify(there, here, result.questions))
 
@@ -171,12 +154,6 @@ def _address(text: str, where: str) -> Address:
     raise InputError([Problem(where, f'"{text}" is not an IP address, with or without a port.')])
 
 
-def _reachable(place: Address) -> Address:
-    if not place.is_wildcard:
-        return place
-    return Address("::1" if place.is_ipv6 else "127.0.0.1", place.port)
-
-
 def _choose(found: OtherConfiguration, wanted: Collection[WireName]) -> OtherConfiguration:
     """Return *found* restricted to the *wanted* zones; raises InputError if one is missing."""
     zones = tuple(zone for zone in found.zones if zone.apex in wanted)
@@ -185,40 +162,6 @@ def _choose(found: OtherConfiguration, wanted: Collection[WireName]) -> OtherCon
         why = [Problem(name_text(apex), "there is no such zone to import.") for apex in missing]
         raise InputError([*left, *why])
     return replace(found, zones=zones, settings={}, left=left)
-
-
-def _describe(found: OtherConfiguration, node_id: str) -> Iterator[str]:
-    """Yield output lines about what was not imported, and about the settings and NOTIFY targets
-    that the operator should add."""
-    if found.left:
-        yield "Not taken over:"
-        yield from (f"  {problem}" for problem in in_groups(found.left))
-    if found.settings:
-        yield "To take over the settings too, add this to the configuration of the node:"
-        yield json.dumps(in_file(found.settings, node_id), indent=2)
-    if notified := notify_entries(zone for zone in found.zones if zone.file):
-        yield "Once these servers copy the zones from the cluster, have it notify them:"
-        yield f"  dns-node ctl SETTINGS transfers.notify add {shlex.quote(json.dumps(notified))}"
-
-
-def _take_secondaries(node: RunningNode, zones: Sequence[ConfiguredZone]) -> Iterator[str]:
-    """Load the catalog zones needed for the secondary zones among *zones* into *node*, and yield
-    instructions for configuring their transfers. Raises InputError."""
-    if node.is_dry_run and any(zone.is_private and zone.primaries for zone in zones):
-        yield "Private secondary zones are left out of a dry run, since nothing hides them yet."
-        zones = [zone for zone in zones if not zone.is_private]
-    entries, catalogs = list_secondaries(zones)
-    before = node.setting(SECONDARIES).value
-    for catalog in catalogs:
-        name = name_text(catalog.origin)
-        if problems := node.load([catalog], "import").problems:
-            raise InputError(problems)
-        made = "An import without --dry-run lists" if node.is_dry_run else "The cluster now lists"
-        yield f"{made} many secondary zones in a catalog, the zone {name}"
-    if any(entry not in before for entry in entries):
-        value = json.dumps(with_others(before, entries))
-        yield "To go on copying the secondary zones, make accounts with their keys, then run:"
-        yield f"  dns-node ctl SETTINGS {SECONDARIES} {shlex.quote(value)}"
 
 
 def _verify(there: Address, here: Address, questions: Mapping[bool, Sequence[Question]]) -> int:

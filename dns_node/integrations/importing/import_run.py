@@ -271,8 +271,6 @@ class ImportRun:
 
     def lines(self) -> Iterator[str]:
         """Yield the lines of the import's summary."""
-        yield from (f"warning: {note}" for note in self.notes)
-        yield from (f"Not imported: {problem}" for problem in self.problems)
         yield from describe_extent(self.extent)
         yield from self.told
         more = " (dry run: nothing was changed)" if self.node.is_dry_run else ""

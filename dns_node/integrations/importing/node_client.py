@@ -4,11 +4,13 @@ The node's control socket takes console commands and answers with JSON. This mod
 typed methods, so that the rest of the importer deals with neither.
 """
 
+import fcntl
 import io
 import json
 import os
 import shutil
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from glob import escape
 from hashlib import sha256
@@ -18,6 +20,8 @@ from urllib.parse import quote
 
 import msgspec
 
+from dns_node.config.address import Address
+from dns_node.config.nodes import NodeSettings
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.pool import Pool
@@ -32,6 +36,8 @@ from dns_node.wire.names import canonical_key, name_text, parse_name
 from dns_node.wire.rrset import Node, RRset, WireName
 
 Reply = TypeVar("Reply")
+
+LOCK_FILE = "import.lock"
 
 _HINTS = {
     "/force": "Add --force to do it anyway.",
@@ -101,6 +107,24 @@ class RunningNode:
     def check_running(self) -> None:
         """Raise InputError unless the node answers."""
         self._ask("HELP LOAD")
+
+    @contextmanager
+    def locked(self) -> Iterator[None]:
+        """Exclude other imports into this node, which would use the same temporary files and
+        state. Raises InputError if one is running."""
+        path = os.path.join(self.data_dir, LOCK_FILE)
+        try:
+            with acting_as(self.user):
+                descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW, 0o600)
+        except OSError as error:
+            raise InputError([Problem(path, f"it can't be written: {error.strerror}.")]) from None
+        with os.fdopen(descriptor, "wb") as file:
+            try:
+                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                what = "Another import is running on this node."
+                raise InputError([Problem("", what, "Try again when it has ended.")]) from None
+            yield
 
     def zone_names(self) -> set[str]:
         """Return the names of all zones, in lower case."""
@@ -204,6 +228,18 @@ class RunningNode:
         if status == NO_NODE or not out.getvalue():
             raise InputError([Problem("", err.getvalue().strip())])
         return status, json.JSONDecoder().raw_decode(out.getvalue().lstrip())[0]
+
+
+def query_address(node: NodeSettings) -> Address:
+    """Return the address at which this machine can query *node*; raises InputError if there is
+    none."""
+    if not node.query_loc:
+        what = "it answers no queries; run this on another node."
+        raise InputError([Problem(f"node {node.id}", what)])
+    place = node.query_loc[0]
+    if not place.is_wildcard:
+        return place
+    return Address("::1" if place.is_ipv6 else "127.0.0.1", place.port)
 
 
 def _file_name(apex: WireName) -> str:

@@ -4,7 +4,7 @@ import glob
 import os
 import re
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Final
 
 from dns_node.config.load import parse_document
@@ -65,14 +65,17 @@ class Folder:
     each path: it is a chroot directory or a copy of the files, or '' to read them in place."""
 
     root: str = ""
-    found: dict[str, str] = field(default_factory=dict)
 
     def read(self, pattern: str) -> Sequence[tuple[str, str]]:
         """Return the path and the text of each file that *pattern* matches; raises InputError."""
         if not _PATTERN.search(pattern):
             return [(pattern, _read_configuration(self.place(pattern)))]
+        return [(path, _read_configuration(self.place(path))) for path in self.glob(pattern)]
+
+    def glob(self, pattern: str) -> list[str]:
+        """Return the old server's paths of the files that *pattern* matches, sorted."""
         places = sorted(glob.glob(glob.escape(self.root) + pattern))
-        return [(place.removeprefix(self.root), _read_configuration(place)) for place in places]
+        return [place.removeprefix(self.root) for place in places]
 
     def place(self, path: str) -> str:
         """Return the actual path of the file that the old server knows as *path*."""
@@ -90,7 +93,11 @@ def open_configuration(path: str, root: str, view: str | None) -> Source:
     """Return a source for the zones in another nameserver's configuration file at *path*. Raises
     InputError if the configuration can't be read or imported."""
     folder = Folder(os.path.abspath(root) if root else "")
-    path = os.path.abspath(path).removeprefix(folder.root)
+    return open_in_folder(folder, os.path.abspath(path).removeprefix(folder.root), view)
+
+
+def open_in_folder(folder: Folder, path: str, view: str | None) -> Source:
+    """Like `open_configuration`, for the file in *folder* that the old server knows as *path*."""
     (_, text), *_ = folder.read(path)
     if "\0" in text:
         what = "this is not UTF-8 text; it may be UTF-16 without a byte order mark."

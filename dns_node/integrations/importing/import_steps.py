@@ -1,0 +1,70 @@
+"""The steps of an import, in their order. The command and the HTTP action both run them."""
+
+import json
+import shlex
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from dns_node.diagnostics.errors import InputError
+from dns_node.integrations.importing.import_run import ImportRun
+from dns_node.integrations.importing.model.configuration import ConfiguredZone, OtherConfiguration
+from dns_node.integrations.importing.node_client import RunningNode
+from dns_node.integrations.importing.printed import in_groups
+from dns_node.integrations.importing.report import ImportSection
+from dns_node.integrations.importing.rights import import_rights, notify_entries
+from dns_node.integrations.importing.secondaries import list_secondaries, with_others
+from dns_node.integrations.importing.settings import in_file, with_valid_settings
+from dns_node.wire.names import name_text
+
+SECONDARIES: Final = "transfers.secondaries"
+
+
+def import_all(run: ImportRun, found: OtherConfiguration, node_id: str) -> Iterator[ImportSection]:
+    """Import the zones and rights in *found* through *run*, and yield the report as it grows. A
+    section may be empty, or continue the previous one. Raises InputError."""
+    found = with_valid_settings(found, node_id)
+    yield from _describe(found, node_id)
+    run.run(found.zones)
+    zones = tuple(zone for zone in found.zones if zone.apex not in run.left_out)
+    yield ImportSection("secondaries", list(_take_secondaries(run.node, zones)))
+    yield ImportSection("warnings", [f"warning: {note}" for note in run.notes])
+    yield ImportSection("not_imported", [f"Not imported: {problem}" for problem in run.problems])
+    yield ImportSection("zones", list(run.lines()))
+    for line in import_rights(run.node, found, zones, lacks_views=run.lacks_views):
+        yield ImportSection("rights", [line])
+
+
+def _describe(found: OtherConfiguration, node_id: str) -> Iterator[ImportSection]:
+    """Yield the sections about what is not taken over, and about the settings and NOTIFY targets
+    that the operator should add."""
+    if found.left:
+        left = (f"  {problem}" for problem in in_groups(found.left))
+        yield ImportSection("not_taken_over", ["Not taken over:", *left])
+    if found.settings:
+        advice = "To take over the settings too, add this to the configuration of the node:"
+        settings = json.dumps(in_file(found.settings, node_id), indent=2)
+        yield ImportSection("settings", [advice, settings])
+    if notified := notify_entries(zone for zone in found.zones if zone.file):
+        advice = "Once these servers copy the zones from the cluster, have it notify them:"
+        command = f"dns-node ctl SETTINGS transfers.notify add {shlex.quote(json.dumps(notified))}"
+        yield ImportSection("notify", [advice, f"  {command}"])
+
+
+def _take_secondaries(node: RunningNode, zones: Sequence[ConfiguredZone]) -> Iterator[str]:
+    """Load the catalog zones needed for the secondary zones among *zones* into *node*, and yield
+    instructions for configuring their transfers. Raises InputError."""
+    if node.is_dry_run and any(zone.is_private and zone.primaries for zone in zones):
+        yield "Private secondary zones are left out of a dry run, since nothing hides them yet."
+        zones = [zone for zone in zones if not zone.is_private]
+    entries, catalogs = list_secondaries(zones)
+    before = node.setting(SECONDARIES).value
+    for catalog in catalogs:
+        name = name_text(catalog.origin)
+        if problems := node.load([catalog], "import").problems:
+            raise InputError(problems)
+        made = "An import without --dry-run lists" if node.is_dry_run else "The cluster now lists"
+        yield f"{made} many secondary zones in a catalog, the zone {name}"
+    if any(entry not in before for entry in entries):
+        value = json.dumps(with_others(before, entries))
+        yield "To go on copying the secondary zones, make accounts with their keys, then run:"
+        yield f"  dns-node ctl SETTINGS {SECONDARIES} {shlex.quote(value)}"
