@@ -147,7 +147,7 @@ def test_500_zones_of_bind_move_in_and_are_answered_the_same(newcomer, tmp_path)
         differs = newcomer.bring(str(old.file), "--verify", there, "--dry-run")
         assert differs.returncode == 1
         assert "mail.customer-7.example. A: there " in differs.stdout
-        assert ": 2 differences.\n" in differs.stdout  # the serial too
+        assert ": 1 difference.\n" in differs.stdout
     finally:
         old.stop()
 

@@ -2,9 +2,8 @@
 
 import argparse
 import os
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection
 from dataclasses import replace
-from itertools import chain
 from typing import Final
 
 from dns_node.config.address import Address, parse_address
@@ -12,7 +11,7 @@ from dns_node.config.launch import prepare
 from dns_node.config.node_options import add_node_options, member_arguments
 from dns_node.config.option_parser import new_parser
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.printable import counted, say
+from dns_node.diagnostics.printable import say
 from dns_node.dns.zone.contents import read_text
 from dns_node.integrations.directadmin import import_command as directadmin
 from dns_node.integrations.importing.import_run import ImportRun
@@ -27,17 +26,15 @@ from dns_node.integrations.importing.other_server import open_server
 from dns_node.integrations.importing.powerdns.api import open_powerdns
 from dns_node.integrations.importing.printed import node_words, with_node
 from dns_node.integrations.importing.source import Source, open_configuration
-from dns_node.integrations.importing.verify.comparison import compare
+from dns_node.integrations.importing.verify.zones import Verification
 from dns_node.system.privileges import service_user
 from dns_node.transfers.client import Primary
 from dns_node.transfers.tsig_key import BadKey, read_key
-from dns_node.wire.messages import Question
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
 EXIT_NOT_ALL: Final = 1
 """Exit status if some zones were not imported, or ``--verify`` found differences."""
-DIFFERENCES_SHOWN: Final = 100
 
 
 def import_command(words: list[str]) -> int:
@@ -59,13 +56,18 @@ def import_command(words: list[str]) -> int:
     source = _open(options)
     wanted = {read_apex(name, name) for name in options.zone}
     found = _choose(source.configuration, wanted) if wanted else source.configuration
-    result = ImportRun(running, here, source, _name_of(options), has_questions=there is not None)
+    result = ImportRun(running, here, source, _name_of(options))
     with running.locked():
         for section in import_all(result, found, node.id):
             for line in section.lines:
                 say(with_node(line, node_words(options)))
-    status = EXIT_NOT_ALL if result.problems else 0
-    return status if there is None else max(status, _verify(there, here, result.questions))
+    if there is not None:
+        verification = Verification(there, here, running, found, source.read)
+        for line in verification.run():
+            say(line)
+        if verification.differences:
+            return EXIT_NOT_ALL
+    return EXIT_NOT_ALL if result.problems else 0
 
 
 def _new_parser() -> argparse.ArgumentParser:
@@ -92,7 +94,7 @@ def _new_parser() -> argparse.ArgumentParser:
     parser.add_argument("--force", action="store_true", help="allow destructive changes")
     parser.add_argument(
         "--verify", metavar="HOST:PORT",
-        help="then ask both servers for all names and types, and list what differs",
+        help="then compare the answers and transfers of both servers, for each kind of client",
     )  # fmt: skip
     parser.add_argument(
         "--key", metavar="FILE", help="a TSIG key from tsig-keygen, or the API key of PowerDNS"
@@ -162,19 +164,3 @@ def _choose(found: OtherConfiguration, wanted: Collection[WireName]) -> OtherCon
         why = [Problem(name_text(apex), "there is no such zone to import.") for apex in missing]
         raise InputError([*left, *why])
     return replace(found, zones=zones, settings={}, left=left)
-
-
-def _verify(there: Address, here: Address, questions: Mapping[bool, Sequence[Question]]) -> int:
-    """Send *questions* to the old server (*there*) and to dns-node (*here*), compare the answers,
-    and return the exit status."""
-    differences = 0
-    lines = (compare(there, here, some, with_signatures=flag) for flag, some in questions.items())
-    for line in chain.from_iterable(lines):
-        differences += 1
-        if differences <= DIFFERENCES_SHOWN:
-            say(f"Different: {line}")
-    if differences > DIFFERENCES_SHOWN:
-        say(f"… and {differences - DIFFERENCES_SHOWN} more")
-    asked = counted(sum(map(len, questions.values())), "question")
-    say(f"{asked} to {there} and {here}: {counted(differences, 'difference')}.")
-    return EXIT_NOT_ALL if differences else 0

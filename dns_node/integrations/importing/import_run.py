@@ -22,7 +22,7 @@ from dns_node.integrations.importing.model.configuration import ConfiguredZone
 from dns_node.integrations.importing.node_client import RunningNode
 from dns_node.integrations.importing.overlay_import import Overlays
 from dns_node.integrations.importing.source import Source
-from dns_node.integrations.importing.verify.comparison import find_signed, questions_about
+from dns_node.integrations.importing.verify.comparison import find_signed
 from dns_node.integrations.importing.view_import import ViewsSetting
 from dns_node.integrations.importing.views_setting import Listing
 from dns_node.integrations.importing.zone_plan import (
@@ -36,10 +36,8 @@ from dns_node.integrations.importing.zone_plan import (
 from dns_node.service.actions.replies import describe_extent
 from dns_node.service.changes.extent import Extent
 from dns_node.system.privileges import acting_as
-from dns_node.wire.messages import Question
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import AAAA, A
 
 AT_ONCE: Final = 500
 """Number of zones loaded into the node per batch."""
@@ -55,7 +53,6 @@ class ImportRun:
     here: Address
     source: Source
     name: str
-    has_questions: bool
     taken: set[str] = field(default_factory=set)
     changed: set[str] = field(default_factory=set)
     left_out: set[WireName] = field(default_factory=set)
@@ -66,8 +63,6 @@ class ImportRun:
     problems: list[Problem] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
     told: list[str] = field(default_factory=list)
-    questions: dict[bool, list[Question]] = field(default_factory=dict)
-    """The questions for ``--verify``, keyed by whether their zone is signed on the old server."""
 
     def run(self, zones: Sequence[ConfiguredZone]) -> None:
         """Import *zones*. Zones with variants, geo records or pools are loaded last, once all views
@@ -265,9 +260,6 @@ class ImportRun:
         self.extent += loaded.extent
         self.problems += loaded.problems
         self.notes += loaded.notes
-        for plan in plans if self.has_questions else ():
-            found = self.questions.setdefault(is_signed(plan.base.nodes[plan.base.origin]), [])
-            found += _questions(plan)
 
     def lines(self) -> Iterator[str]:
         """Yield the lines of the import's summary."""
@@ -276,12 +268,3 @@ class ImportRun:
         more = " (dry run: nothing was changed)" if self.node.is_dry_run else ""
         same = len(self.taken - self.changed)
         yield f"{counted(len(self.changed), 'zone')} imported, {same} unchanged{more}."
-
-
-def _questions(plan: ZonePlan) -> Iterator[Question]:
-    """Yield a question for each name and type in the base zone or any view, except for the
-    addresses of pools, whose answers vary."""
-    own = (Question(*key) for each in plan.differences.values() for key in each if key[1])
-    for question in dict.fromkeys((*questions_about(plan.base.nodes), *own)):
-        if question.qname not in plan.pools or question.qtype not in (A, AAAA):
-            yield question

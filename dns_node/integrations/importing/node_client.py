@@ -33,6 +33,7 @@ from dns_node.service.reading import rrsets_of
 from dns_node.system.privileges import User, acting_as
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import canonical_key, name_text, parse_name
+from dns_node.wire.rdata import parse_type
 from dns_node.wire.rrset import Node, RRset, WireName
 
 Reply = TypeVar("Reply")
@@ -81,6 +82,10 @@ class _Named(msgspec.Struct, frozen=True):
 
 class _View(_Named, frozen=True):
     zones: list[_Named]
+
+
+class _RRset(_Named, frozen=True):
+    type: str
 
 
 class _Account(_Named, frozen=True):
@@ -143,6 +148,15 @@ class RunningNode:
         """Return the owner names at which *view* differs from the base zone *zone*."""
         line = f"SHOW view={view} zone={zone} {zone} AXFR differences"
         return [name_text(parse_name(one.name)) for one in self._get(line, "rrsets", list[_Named])]
+
+    def types_by_name(self, zone: str, view: str) -> dict[WireName, list[int]]:
+        """Return the record types at each name of *zone*, or only those in which *view* differs."""
+        line = f"SHOW zone={zone} {zone} AXFR" + (f" view={view} differences" if view else "")
+        types: dict[WireName, list[int]] = {}
+        for rrset in self._get(line, "rrsets", list[_RRset]):
+            if rrset.type != "ANY":  # Marks a hidden name.
+                types.setdefault(parse_name(rrset.name), []).append(parse_type(rrset.type))
+        return types
 
     def accounts(self) -> dict[str, list[str]]:
         """Return the access rules of each account, by account name."""

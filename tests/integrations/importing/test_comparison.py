@@ -8,9 +8,11 @@ import pytest
 from dns_node.config.address import Address
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone.master_file import read_master_file
+from dns_node.dns.zone.pool import Pool, PoolMember
 from dns_node.integrations.importing.other_server import find_members
 from dns_node.integrations.importing.verify import answers
 from dns_node.integrations.importing.verify.comparison import compare, questions_about
+from dns_node.integrations.importing.verify.local_clients import Client
 from dns_node.wire.names import name_text, parse_name
 from tests.cli.query.servers import serve
 from tests.end_to_end.ports import free_ports
@@ -58,10 +60,11 @@ def server_of(text, *, drops_first=0):
     return answer
 
 
-def differences(here, **options):
+def differences(here, pool=(), **options):
+    pools = {parse_name("ns.example.com"): Pool(tuple(map(PoolMember, pool)))} if pool else {}
     with serve(server_of(ZONE)) as old, serve(server_of(here, **options)) as new:
         places = Address("127.0.0.1", old), Address("127.0.0.1", new)
-        return list(compare(*places, list(questions_about(NODES)), with_signatures=False))
+        return list(compare(*places, list(questions_about(NODES)), Client(), pools))
 
 
 def test_equal_answers_are_equal_in_any_order_over_udp_and_tcp_and_after_a_loss(monkeypatch):
@@ -81,11 +84,22 @@ def test_a_difference_is_named_with_both_answers(old, new, line):
     assert differences(ZONE.replace(old, new)) == [line]
 
 
+@pytest.mark.parametrize(("soa", "count"), [("2 1", 0), ("4000000000 1", 1), ("2 7", 1)])
+def test_only_a_later_serial_may_differ_in_the_soa(soa, count):
+    assert len(differences(ZONE.replace("ns h 1 1", f"ns h {soa}"))) == count
+
+
+@pytest.mark.parametrize(("address", "count"), [("192.0.2.3", 0), ("192.0.2.4", 1)])
+def test_a_pool_may_answer_with_any_of_its_members(address, count):
+    pool = "192.0.2.1", "192.0.2.2", "192.0.2.3"
+    assert len(differences(ZONE.replace("192.0.2.2", address), pool)) == count
+
+
 def test_a_server_that_is_not_there_is_an_error():
     (port,) = free_ports(1)
     with pytest.raises(InputError, match=f"127.0.0.1:{port}"):
         place = Address("127.0.0.1", port)
-        list(compare(place, place, list(questions_about(NODES)), with_signatures=False))
+        list(compare(place, place, list(questions_about(NODES)), Client(), {}))
 
 
 def test_a_server_that_sends_only_errors_without_a_question_is_an_error():
@@ -94,7 +108,7 @@ def test_a_server_that_sends_only_errors_without_a_question_is_an_error():
 
     with serve(refuse) as port, pytest.raises(InputError, match=f"127.0.0.1:{port}"):
         place = Address("127.0.0.1", port)
-        list(compare(place, place, list(questions_about(NODES)), with_signatures=False))
+        list(compare(place, place, list(questions_about(NODES)), Client(), {}))
 
 
 def test_a_catalog_zone_lists_its_members():

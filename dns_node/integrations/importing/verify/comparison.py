@@ -1,20 +1,45 @@
 """Compares how two servers answer for every name and type of the imported zones."""
 
-from collections.abc import Iterator, Mapping, Sequence
+import time
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from ipaddress import ip_address
 from typing import Final
 
 import dns.rcode
 import msgspec
 
 from dns_node.config.address import Address
+from dns_node.dns.zone.pool import Pool
+from dns_node.integrations.importing.powerdns.lua_records import LUA
 from dns_node.integrations.importing.verify.answers import IN_FLIGHT_MAX, ask_all
-from dns_node.wire.codes import NOERROR
+from dns_node.integrations.importing.verify.local_clients import Client
+from dns_node.wire.codes import AA, NOERROR
 from dns_node.wire.messages import Message, Question
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import rdata_text, type_text
-from dns_node.wire.rrset import Node, WireName
-from dns_node.wire.rrtypes import DNSKEY, NS, NSEC, NSEC3
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import (
+    AAAA,
+    ALIAS,
+    CDNSKEY,
+    CDS,
+    DNSKEY,
+    NS,
+    NSEC,
+    NSEC3,
+    NSEC3PARAM,
+    RRSIG,
+    SOA,
+    ZONEMD,
+    A,
+)
+from dns_node.wire.soa import is_later, soa_serial
 
+_BIND_SIGNING_STATE: Final = 65534
+_NOT_COMPARED: Final = frozenset(
+    (RRSIG, NSEC, NSEC3, NSEC3PARAM, CDS, CDNSKEY, ZONEMD, _BIND_SIGNING_STATE, ALIAS, LUA)
+)
+"""Types that each signer generates in its own way, and those that are instructions, not data."""
 _SHOWN_MAX: Final = 200
 """Maximum number of characters of record text shown for one difference."""
 
@@ -38,13 +63,10 @@ class GivenAnswer(msgspec.Struct, frozen=True):
         return text or ("nothing more" if self.records else "nothing")
 
 
-def questions_about(nodes: Mapping[WireName, Node]) -> Iterator[Question]:
-    """Yield a question for each name and type in a zone. NSEC and NSEC3 are skipped: NSEC3 records
-    can't be queried (RFC 5155 section 7.2.8), and servers differ in whether they answer queries for
-    NSEC."""
-    for owner in nodes:
-        types = (rrtype for rrtype in nodes[owner] if rrtype not in (NSEC, NSEC3))
-        yield from (Question(owner, rrtype) for rrtype in types)
+def questions_about(types: Mapping[WireName, Iterable[int]]) -> Iterator[Question]:
+    """Yield a question for each name and comparable type in *types*."""
+    for owner in types:
+        yield from (Question(owner, each) for each in types[owner] if each not in _NOT_COMPARED)
 
 
 def find_signed(here: Address, apexes: Sequence[WireName]) -> set[WireName]:
@@ -53,39 +75,81 @@ def find_signed(here: Address, apexes: Sequence[WireName]) -> set[WireName]:
     found = set()
     for at in range(0, len(apexes), IN_FLIGHT_MAX):
         questions = [Question(apex, DNSKEY) for apex in apexes[at : at + IN_FLIGHT_MAX]]
-        for reply in ask_all(here, questions, with_signatures=False):
+        for reply in ask_all(here, questions, Client()):
             answer = () if reply is None else reply.answer
             found |= {record.owner for record in answer if record.rrtype == DNSKEY}
     return found
 
 
+def serves(server: Address, apex: WireName, client: Client) -> bool:
+    """Return whether *server* answers *client* from the zone at *apex*. Raises InputError if the
+    server can't be reached."""
+    (reply,) = ask_all(server, [Question(apex, SOA)], client)
+    if reply is None or not reply.flags & AA:
+        return False
+    return any((each.owner, each.rrtype) == (apex, SOA) for each in reply.answer)
+
+
 def answer_in(reply: Message, question: Question) -> GivenAnswer:
-    """Return the part of *reply* that answers *question*. Other records are ignored, since servers
-    differ in what they add."""
-    records = [record for record in reply.answer if record.owner == question.qname]
-    if not reply.answer:
+    """Return the part of *reply* that answers *question*. Signatures and other records are ignored,
+    since servers differ in what they add, and in how far they follow a CNAME."""
+    records = [r for r in reply.answer if r.owner == question.qname and r.rrtype != RRSIG]
+    if not reply.answer and not reply.flags & AA:
         records = [record for record in reply.authority if record.rrtype == NS]
     found = frozenset((record.rrtype, record.ttl_s, record.rdata) for record in records)
-    return GivenAnswer(reply.rcode, found)
+    return GivenAnswer(NOERROR if found else reply.rcode, found)
 
 
 def compare(
-    there: Address, here: Address, questions: Sequence[Question], *, with_signatures: bool
+    there: Address,
+    here: Address,
+    questions: Sequence[Question],
+    client: Client,
+    pools: Mapping[WireName, Pool],
 ) -> Iterator[str]:
-    """Ask both servers all *questions*; yield a line for each that they answer differently.  Raises
-    InputError when one can't be reached."""
+    """Ask both servers all *questions* as *client*; yield a line for each that they answer
+    differently. *pools* are those of the old server. Raises InputError if one can't be reached."""
     for at in range(0, len(questions), IN_FLIGHT_MAX):
         some = questions[at : at + IN_FLIGHT_MAX]
-        replies = (ask_all(one, some, with_signatures=with_signatures) for one in (there, here))
+        replies = (ask_all(one, some, client) for one in (there, here))
         for question, old, new in zip(some, *replies, strict=True):
-            if line := _difference(question, old, new):
+            if line := _difference(question, old, new, pools.get(question.qname)):
                 yield f"{name_text(question.qname)} {type_text(question.qtype)}: {line}"
 
 
-def _difference(question: Question, old: Message | None, new: Message | None) -> str:
+def _difference(
+    question: Question, old: Message | None, new: Message | None, pool: Pool | None
+) -> str:
     if old is None or new is None:
         return f"no answer from {'there' if old is None else 'here'}"
     before, after = answer_in(old, question), answer_in(new, question)
-    if before == after:
-        return ""
-    return f"there {before.text_without(after)}, here {after.text_without(before)}"
+    if before != after and not _is_expected(question.qtype, before, after, pool):
+        return f"there {before.text_without(after)}, here {after.text_without(before)}"
+    if _is_signed(old, question) and not _is_signed(new, question):
+        return "there signed, here without a current signature"
+    return ""
+
+
+def _is_expected(rrtype: int, before: GivenAnswer, after: GivenAnswer, pool: Pool | None) -> bool:
+    """Return whether a correct import explains why two answers differ: the serial is later, there
+    are more keys, or other members of the *pool* were drawn."""
+    old, new = ({data for _, _, data in each.records} for each in (before, after))
+    if not new or any(each[0] != rrtype for each in before.records | after.records):
+        return False
+    if rrtype == DNSKEY:
+        return old <= new
+    if rrtype == SOA and old:
+        rest = {
+            (ttl_s, data[:-20], data[-16:]) for _, ttl_s, data in before.records | after.records
+        }
+        return len(rest) == 1 and is_later(soa_serial(min(new)), soa_serial(min(old)))
+    if rrtype in (A, AAAA) and old and pool is not None:
+        return old | new <= {ip_address(each.address).packed for each in pool.members}
+    return False
+
+
+def _is_signed(reply: Message, question: Question) -> bool:
+    """Return whether the answer has an unexpired signature (RFC 4034 section 3.1.5)."""
+    records = [each for each in reply.answer if each.owner == question.qname] or reply.authority
+    expirations = (int.from_bytes(each.rdata[8:12]) for each in records if each.rrtype == RRSIG)
+    return any(is_later(each, int(time.time())) for each in expirations)
