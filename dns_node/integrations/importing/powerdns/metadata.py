@@ -1,0 +1,147 @@
+"""Reads a zone's rights, primaries and NOTIFY targets from its metadata and the settings."""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from ipaddress import ip_network
+from typing import Final
+
+from dns_node.diagnostics.errors import Problem
+from dns_node.integrations.importing.model.configuration import (
+    ConfiguredZone,
+    Grant,
+    OtherServer,
+    read_apex,
+    read_network,
+    zone_problem,
+)
+from dns_node.integrations.importing.model.statements import check_statement
+from dns_node.integrations.importing.powerdns.client import ListedZone
+from dns_node.integrations.importing.powerdns.settings import LOOPBACK, Settings, parse_server
+from dns_node.integrations.importing.powerdns.statements import METADATA
+from dns_node.integrations.importing.powerdns.views import split_variant
+from dns_node.wire.rrset import WireName
+
+_CATALOG_HINTS: Final = {
+    "producer": "Use transfers.catalog, which lists the cluster's zones.",
+    "consumer": "Set catalog in its entry of transfers.secondaries.",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class ZoneReader:
+    """Converts the *listed* zone with its *metadata*; problems are appended to *left*."""
+
+    listed: ListedZone
+    metadata: Mapping[str, Sequence[str]]
+    settings: Settings
+    left: list[Problem]
+
+    @property
+    def apex(self) -> WireName:
+        """The name of the zone, without its variant."""
+        return read_apex(split_variant(self.listed.name)[0], self.listed.name)
+
+    @property
+    def runs_lua(self) -> bool:
+        """Whether PowerDNS runs the zone's Lua records."""
+        is_enabled = self.settings.values.get("enable-lua-records") != "no"
+        return is_enabled or self._first("ENABLE-LUA-RECORDS") == "1"
+
+    def read(self) -> ConfiguredZone:
+        """Return the zone. The *file* of a primary zone is its name in PowerDNS."""
+        name, kind = self.listed.name, self.listed.kind.lower()
+        self._check_metadata()
+        if kind in _CATALOG_HINTS:
+            self._report("it is imported as a zone, not as a catalog.", _CATALOG_HINTS[kind])
+        grants, notified = tuple(self._transfer_grants()), tuple(self._notified())
+        if kind not in ("slave", "secondary", "consumer"):
+            grants += tuple(self._update_grants())
+            return ConfiguredZone(self.apex, name, name, grants=grants, notified=notified)
+        key = self._first("AXFR-MASTER-TSIG")
+        primaries = tuple(self._servers("masters", self.listed.masters, key))
+        if not primaries:
+            self._report("it is left out: a secondary zone needs the address of a primary.")
+        elif key:
+            grants += (Grant("notify", tuple(each.host for each in primaries), key),)
+        return ConfiguredZone(
+            self.apex, name, primaries=primaries, grants=grants, notified=notified
+        )
+
+    def _first(self, kind: str) -> str:
+        return next(iter(self.metadata.get(kind, ())), "")
+
+    def _report(self, what: str, hint: str = "") -> None:
+        self.left.append(zone_problem(self.listed.name, self.apex, what, hint))
+
+    def _check_metadata(self) -> None:
+        for kind, values in self.metadata.items():
+            if kind.upper().startswith("X-"):
+                self._report(f"{kind} is not imported: it belongs to another application.")
+            elif kind != kind.upper():
+                what = f"{kind} is not imported: whether PowerDNS uses it depends on the database."
+                self._report(what, f"Rename it to {kind.upper()}.")
+            elif problem := check_statement(METADATA, "", kind, " ".join(values)):
+                self._report(problem.what, problem.hint)
+
+    def _transfer_grants(self) -> Iterator[Grant]:
+        """Yield the grants for transfers: a matching address or key is enough."""
+        if self.settings.is_on("disable-axfr"):
+            return
+        networks = []
+        for text in self.metadata.get("ALLOW-AXFR-FROM", ()):
+            if text.upper() == "AUTO-NS":
+                what = "AUTO-NS is not imported: the zone's name servers get no right to transfer."
+                self._report(what, "Add a rule with their addresses to transfers.rules.")
+            elif network := read_network(text):
+                networks.append(network)
+            else:
+                # PowerDNS fails the request here, and never sees the later entries.
+                self._report(f"ALLOW-AXFR-FROM is not imported from the invalid entry {text} on.")
+                break
+        if networks:
+            yield Grant("transfer", tuple(networks))
+        for key in filter(None, self.metadata.get("TSIG-ALLOW-AXFR", ())):
+            yield Grant("transfer", key=key)
+        general = (text for text in self.settings.words("allow-axfr-ips") if text not in LOOPBACK)
+        yield from self._list_grants("transfer", general)
+
+    def _update_grants(self) -> Iterator[Grant]:
+        """Yield the grants for updates, which need a listed address, and a key if the zone lists
+        any."""
+        settings, keys = self.settings, self.metadata.get("TSIG-ALLOW-DNSUPDATE", ())
+        if not settings.is_on("dnsupdate") or settings.words("lua-dnsupdate-policy-script"):
+            return
+        networks = settings.words("allow-dnsupdate-from")
+        networks += self.metadata.get("ALLOW-DNSUPDATE-FROM", ())
+        for key in filter(None, keys):
+            yield from self._list_grants("update", networks, key)
+        if not keys and not settings.is_on("dnsupdate-require-tsig"):
+            yield from self._list_grants("update", networks)
+
+    def _list_grants(self, verb: str, texts: Iterable[str], key: str = "") -> list[Grant]:
+        """Return the grants for a list of networks, in which ``!`` denies and the longest prefix
+        decides. A list with an invalid entry grants nothing."""
+        denies: dict[str, bool] = {}
+        for text in texts:
+            if not (network := read_network(text.removeprefix("!"))):
+                self._report(f"a right to {verb} is not imported: {text} is not a network.")
+                return []
+            denies[network] = text.startswith("!") or denies.get(network, False)
+        if denies and not any(denies.values()):
+            return [Grant(verb, tuple(denies), key)]
+        ordered = sorted(denies, key=lambda network: -ip_network(network).prefixlen)
+        return [Grant(verb, (network,), key, is_denial=denies[network]) for network in ordered]
+
+    def _notified(self) -> Iterator[OtherServer]:
+        settings = self.settings
+        is_signed = settings.is_on("send-signed-notify") and not settings.is_on("disable-axfr")
+        key = self._first("TSIG-ALLOW-AXFR") if is_signed else ""
+        yield from self._servers("ALSO-NOTIFY", self.metadata.get("ALSO-NOTIFY", ()), key)
+        yield from self._servers("also-notify", settings.words("also-notify"), key)
+
+    def _servers(self, name: str, texts: Iterable[str], key: str) -> Iterator[OtherServer]:
+        for text in texts:
+            if server := parse_server(text, key=key):
+                yield server
+            else:
+                self._report(f"{text} in {name} is not imported: it is not an IP address.")

@@ -1,0 +1,89 @@
+"""Reads the records, the comments and the current serial of a zone from the API of PowerDNS."""
+
+from collections.abc import Iterable, Iterator
+from typing import Final
+from urllib.parse import quote
+
+from dns_node.cluster.operations.note_values import COMMENTS_MAX
+from dns_node.dns.zone.contents import ZoneContents
+from dns_node.dns.zone.master_file import read_master_file
+from dns_node.integrations.importing.powerdns.client import ListedRRset, PowerDns, ZoneDetails
+from dns_node.integrations.importing.powerdns.metadata import ZoneReader
+from dns_node.wire.names import ParseError, parse_name
+from dns_node.wire.rdata import parse_type
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import SOA
+from dns_node.wire.soa import is_later, soa_serial, with_serial
+
+_SWITCHES: Final = {"ALIAS": "expand-alias", "DNAME": "dname-processing"}
+"""The record types that PowerDNS follows only if a setting is on."""
+_COMMENTS_OCTETS_MAX: Final = 900 * 1024
+"""Stays below a zone's quota for comments, so that they don't get the whole zone refused."""
+_LINE_OVERHEAD_OCTETS: Final = 200
+
+
+def read_records(api: PowerDns, zone: ZoneReader, *, is_base: bool) -> ZoneContents:
+    """Return the contents of *zone*, with a warning for everything that is left out. Comments are
+    kept only if it *is_base*, since views have none. Raises InputError."""
+    name, path = zone.listed.name, f"/zones/{quote(zone.listed.id)}"
+    text = api.get(f"{path}/export", "text/plain").decode(errors="surrogateescape")
+    contents = read_master_file(name, text, origin=zone.apex, keeps_lua=True)
+    details = api.read(path, ZoneDetails, missing=ZoneDetails())
+    _raise_serial(contents, details.edited_serial or zone.listed.edited_serial)
+    notes = [*_differences(zone, details.rrsets), *_add_comments(contents, details.rrsets, is_base)]
+    if contents.lua_records and not zone.runs_lua:
+        notes.append(
+            "its LUA records are left out: PowerDNS does not run them (enable-lua-records)."
+        )
+        contents.lua_records = ()
+    contents.warnings += (f"{name}: {note}" for note in notes)
+    return contents
+
+
+def _raise_serial(contents: ZoneContents, serial: int) -> None:
+    """Use the *serial* that secondary servers have seen, if it is later than the stored one."""
+    node = contents.nodes[contents.origin]
+    if 0 < serial < 1 << 32 and is_later(serial, soa_serial(node[SOA].rdatas[0])):
+        contents.nodes[contents.origin] = {**node, SOA: with_serial(node[SOA], serial)}
+
+
+def _differences(zone: ZoneReader, rrsets: Iterable[ListedRRset]) -> Iterator[str]:
+    for rrset in rrsets:
+        subject, switch = f"{rrset.name} {rrset.type}", _SWITCHES.get(rrset.type)
+        for record in rrset.records:
+            if record.disabled:
+                yield f"a disabled record is left out: {subject} {record.content}"
+            elif switch and not zone.settings.is_on(switch):
+                yield f"{subject} takes effect here, although {switch} is off in PowerDNS."
+
+
+def _add_comments(
+    contents: ZoneContents, rrsets: Iterable[ListedRRset], is_base: bool
+) -> list[str]:
+    """Add the comments on *rrsets* to *contents*; return a note for each that can't be kept."""
+    notes, room_octets = [], _COMMENTS_OCTETS_MAX
+    for rrset in rrsets:
+        text = "\n".join(each.content for each in rrset.comments).replace("\0", " ").strip()
+        if not (lines := text.splitlines()):
+            continue
+        size_octets = len(text.encode()) + len(rrset.name) + len(lines) * _LINE_OVERHEAD_OCTETS
+        if not is_base:
+            why = "views have no comments"
+        elif (subject := _find_subject(contents, rrset)) is None:
+            why = "there are no such records here"
+        elif len(lines) > COMMENTS_MAX or size_octets > room_octets:
+            why = "it exceeds the limits for comments"
+        else:
+            contents.comments[subject] = text
+            room_octets -= size_octets
+            continue
+        notes.append(f"the comment on {rrset.name} {rrset.type} is left out: {why}.")
+    return notes
+
+
+def _find_subject(contents: ZoneContents, rrset: ListedRRset) -> tuple[WireName, int] | None:
+    try:
+        owner, rrtype = parse_name(rrset.name), parse_type(rrset.type)
+    except ParseError:
+        return None
+    return (owner, rrtype) if rrtype in contents.nodes.get(owner, {}) else None
