@@ -114,7 +114,7 @@ def powerdns(rng: Random, folder: Path) -> Generated:
     text += f"dnsupdate={rng.choice(('yes', 'yes', 'no'))}\n"
     text += f"allow-dnsupdate-from={rng.choice(NETWORKS)}\n"
     kinds = {
-        "ALLOW-AXFR-FROM": NETWORKS,
+        "ALLOW-AXFR-FROM": (*NETWORKS, "nowhere"),
         "ALLOW-DNSUPDATE-FROM": NETWORKS,
         "TSIG-ALLOW-AXFR": KEYS,
         "TSIG-ALLOW-DNSUPDATE": KEYS,
@@ -138,6 +138,9 @@ def powerdns(rng: Random, folder: Path) -> Generated:
                 insert("records", domain_id=n, name=zone, type=rrtype, content=content, ttl=60)
             for kind in rng.sample(list(kinds), rng.randint(0, 4)):
                 insert("domainmetadata", domain_id=n, kind=kind, content=rng.choice(kinds[kind]))
+    (folder / "policy.lua").write_text("function updatepolicy(request) return false end")
+    script = f"lua-dnsupdate-policy-script={folder}/policy.lua\n"
+    text += rng.choice(("", "", "disable-axfr=yes\n", "disable-axfr=false\n", script))
     (folder / "key").write_text("of-the-tests\n")
     server = OldServer(folder, "pdns.conf", text, awaited=OPEN_ZONE)
     return server, [f"http://127.0.0.1:{api}", "--key", str(folder / "key")]

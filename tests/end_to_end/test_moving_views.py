@@ -484,6 +484,7 @@ def test_variants_of_powerdns_5_move_in(newcomer):
     bodies = {path: json.dumps(reply) for path, reply in replies.items()}
     for name, text in texts.items():
         bodies |= {f"zones/{name}/export": text, f"zones/{name}/metadata": "[]"}
+        bodies[f"zones/{name}"] = "{}"
 
     class Api(BaseHTTPRequestHandler):
         def do_GET(self):

@@ -207,7 +207,7 @@ class RunningNode:
                 shutil.rmtree(folder, ignore_errors=True)  # An import may have been killed.
                 os.mkdir(folder, mode=0o700)
                 for path, zone in files.items():
-                    with open(path, "w", encoding="ascii") as file:
+                    with open(path, "w", encoding="utf-8") as file:
                         file.writelines(f"{line}\n" for line in _lines(zone))
                 words = ["replace"] * self.is_replacing + self._options()
                 _, reply = self._send(" ".join(["LOAD", f'"{escape(folder)}/*.zone"', *words]))
@@ -262,7 +262,9 @@ def _file_name(apex: WireName) -> str:
 
 
 def _lines(zone: ZoneContents) -> Iterator[str]:
-    return zone_file_lines(zone.origin, _rrsets(zone))
+    return zone_file_lines(
+        zone.origin, _rrsets(zone), lambda owner, rrtype: zone.comments.get((owner, rrtype), "")
+    )
 
 
 def _rrsets(zone: ZoneContents) -> Iterator[tuple[WireName, RRset]]:

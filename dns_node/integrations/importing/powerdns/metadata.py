@@ -96,7 +96,9 @@ class ZoneReader:
                 networks.append(network)
             else:
                 # PowerDNS fails the request here, and never sees the later entries.
-                self._report(f"ALLOW-AXFR-FROM is not imported from the invalid entry {text} on.")
+                self._report(
+                    f"ALLOW-AXFR-FROM: the invalid {text} and later entries are not imported."
+                )
                 break
         if networks:
             yield Grant("transfer", tuple(networks))
