@@ -14,7 +14,7 @@ from dns_node.features.views.contents import compare_view
 from dns_node.integrations.importing.groups import Group, Split
 from dns_node.integrations.importing.model.clients import Clients
 from dns_node.integrations.importing.model.configuration import ConfiguredZone
-from dns_node.integrations.importing.model.geo_records import DynamicAnswers
+from dns_node.integrations.importing.model.geo_records import DynamicAnswers, complete_pools
 from dns_node.integrations.importing.powerdns.lua_records import read_lua_records
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import spell_master_rdata
@@ -113,10 +113,11 @@ def plan_zone(read: ReadZone, groups: Sequence[Group]) -> ZonePlan:
         for name, nodes in seen.items()
         if nodes is not base and (put := compare_view(apex, name, base.items(), nodes)).rrsets
     }
-    notes = tuple(_find_losses(read, files, base, pools))
+    notes = list(_find_losses(read, files, base, pools))
+    pools = complete_pools(pools, base, notes.append)
     if base is not contents.nodes:
         contents = replace(contents, nodes=PlainNodes(base))
-    return ZonePlan(contents, differences, pools, notes)
+    return ZonePlan(contents, differences, pools, tuple(notes))
 
 
 def _apply_geo_records(

@@ -40,7 +40,7 @@ def test_lists_of_lists_are_priorities_and_options_make_the_check():
     )
     members = [PoolMember(f"192.0.2.{n}", 1, priority) for n, priority in ((1, 1), (2, 1), (3, 2))]
     pool = Pool(tuple(members), PoolCheck(0, "https://a.example/up", (202,), '"up"', 10, 3), 60)
-    assert found.pools == ((WWW, pool),) and not warnings
+    assert found.pools == ((WWW, pool),) and len(warnings) == 1
     line = read_pool(pool_line("www.a.example.", pool).removeprefix("POOL "))
     assert edit_pool(line, Pool((PoolMember("192.0.2.1", 9, view="v"),), PoolCheck(22))) == pool
 
@@ -51,6 +51,26 @@ def test_both_families_share_a_pool_only_if_they_are_checked_alike():
     assert len(found.pools[0][1].members) == 2 and not warnings
     found, warnings = lua(first, """AAAA "ifportup(80, {'2001:db8::1'})" """)
     assert (len(found.pools[0][1].members), len(found.records), len(warnings)) == (1, 1, 1)
+
+
+@pytest.mark.parametrize(("status", "state"), [(200, "up"), (302, "up"), (204, "down")])
+def test_a_member_that_redirects_is_up(status, state):
+    found, (warning,) = lua("""A "ifurlup('http://a.example/', {'192.0.2.1'})" """)
+    reply = f"HTTP/1.1 {status} X\r\nContent-Length: 0\r\n\r\n".encode()
+    assert found.pools[0][1].check.kind.evaluate_reply(reply).state == state
+    assert "redirect" in warning
+
+
+@pytest.mark.parametrize(("other", "members"), [
+    ("AAAA 2001:db8::1", ["192.0.2.1", "2001:db8::1"]),
+    ("""LUA AAAA "ifportup(80, {'2001:db8::1'})" """, ["192.0.2.1", "2001:db8::1"]),
+    ("AAAA ::ffff:192.0.2.2", []),
+])  # fmt: skip
+def test_a_pool_does_not_displace_the_other_family(other, members):
+    zone = contents("""www LUA A "ifportup(443, {'192.0.2.1'})" """, f"www {other}")
+    plan = plan_zone(read_zone(ConfiguredZone(APEX, "", "z"), lambda _: zone), [])
+    assert [each.address for pool in plan.pools.values() for each in pool.members] == members
+    assert len(plan.base.nodes[WWW]) == 2 and plan.notes
 
 
 def test_the_closest_member_is_found_by_the_geo_database():

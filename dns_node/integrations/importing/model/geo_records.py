@@ -1,14 +1,19 @@
 """Represents another nameserver's dynamically computed answers as dns-node data: geo records, which
 depend on the client, and address pools."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from dns_node.dns.zone.pool import Pool
+from msgspec.structs import replace
+
+from dns_node.diagnostics.errors import InputError
+from dns_node.dns.zone.pool import Pool, PoolMember, validate_pool
 from dns_node.integrations.importing.model.clients import Clients
-from dns_node.wire.names import is_subdomain
+from dns_node.wire.names import is_subdomain, name_text
+from dns_node.wire.rdata import rdata_text, type_text
 from dns_node.wire.rrset import Node, WireName
+from dns_node.wire.rrtypes import AAAA, A
 
 _WEIGHT_MAX: Final = 65_535
 
@@ -47,6 +52,28 @@ class DynamicAnswers:
         return DynamicAnswers(
             records, tuple(each for each in self.pools if is_subdomain(each[0], apex))
         )
+
+
+def complete_pools(
+    pools: Mapping[WireName, Pool], nodes: Mapping[WireName, Node], warn: Callable[[str], None]
+) -> dict[WireName, Pool]:
+    """Return *pools*, adding to each the addresses in *nodes* of the family that it lacks: a pool
+    replaces both the A and the AAAA records of its name. A pool that can't hold them is left out.
+    *warn* is called for each name that is affected."""
+    completed = dict(pools)
+    for owner, pool in pools.items():
+        name, node = name_text(owner), nodes.get(owner, {})
+        for rrtype in (node.keys() & {A, AAAA}) - {member.rrtype for member in pool.members}:
+            added = tuple(PoolMember(rdata_text(rrtype, each)) for each in node[rrtype].rdatas)
+            records = f"its {type_text(rrtype)} records"
+            try:
+                completed[owner] = validate_pool(replace(pool, members=pool.members + added))
+            except InputError as error:
+                del completed[owner]
+                warn(f"{name} is answered unchecked, since a pool can't hold {records}: {error}")
+            else:
+                warn(f"{name}: {records} join the pool, and share its TTL, check and selection.")
+    return completed
 
 
 def scale_weights(weights: Mapping[str, float]) -> dict[str, int]:

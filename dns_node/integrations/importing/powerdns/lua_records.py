@@ -41,6 +41,7 @@ _SELECTORS: Final = {
     "pickrandom": "random", "pickhashed": "hashed", "pickclosest": "pickclosest", "all": "all",
 }  # fmt: skip
 _HASHED: Final = "a client won't always get the same address: each query gets a random one"
+_REDIRECTS: Final = (301, 302, 303, 307, 308)
 _OTHER_CHECKS: Final = {
     "source": "each node checks from its own address",
     "useragent": "checks send our own User-Agent",
@@ -249,8 +250,18 @@ class _Reader:
         if check.effective_timeout_s > (limit_s := min(check.interval_s, 10)):
             self.notes.append(f"a check may take {limit_s} s, not {check.effective_timeout_s:g} s")
             check = structs.replace(check, timeout_s=float(limit_s))
+        if check.url:
+            check = self._with_redirects(check)
         is_nested = any(isinstance(each, list) for each in members)
         return self._pool(list(map(_strings, members if is_nested else [members])), selector, check)
+
+    def _with_redirects(self, check: PoolCheck) -> PoolCheck:
+        """Approximate PowerDNS, which follows redirects. Our checks connect only to the member."""
+        effect = "down" if check.text else "up"
+        self.notes.append(f"a redirect is not followed, and counts as {effect}")
+        if check.text:
+            return check
+        return structs.replace(check, status=tuple(dict.fromkeys(check.status + _REDIRECTS)))
 
     def _pool(self, lists: Sequence[list[str]], selector: str, check: PoolCheck | None) -> Pool:
         self.notes.extend([_HASHED] if selector == "hashed" else [])
