@@ -49,7 +49,7 @@ class PowerDns(Server):
             "--gsqlite3-pragma-synchronous=0", "--gsqlite3-dnssec=yes",
             "--local-address=127.0.0.1", f"--local-port={self.dns_port}", "--api=yes",
             f"--api-key={KEY}", "--webserver=yes", "--webserver-address=127.0.0.1",
-            f"--webserver-port={self.port}", "--loglevel=3",
+            f"--webserver-port={self.port}", "--loglevel=3", "--security-poll-suffix=",
         ]  # fmt: skip
 
     def is_up(self) -> bool:

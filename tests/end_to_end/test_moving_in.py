@@ -78,6 +78,7 @@ allow-axfr-ips=127.0.0.0/8,192.0.2.0/24
 api=yes
 api-key=of-the-tests
 webserver-port=API
+security-poll-suffix=
 """
 
 
