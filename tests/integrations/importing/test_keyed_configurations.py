@@ -39,8 +39,7 @@ def test_nsd_has_zones_in_sections_patterns_and_its_own_list():
     assert zones["example.com."].notified == (OtherServer("198.51.100.2"),)
     assert zones["example.org."].grants == (Grant("transfer"),)
     assert zones["partner.example."].primaries == (OtherServer("203.0.113.1", 5300, "axfr.key."),)
-    assert [problem.where for problem in found.left] == ["/etc/nsd/partners.conf:6"]
-    assert not zones["blocked.example."].grants
+    assert [grant.is_denial for grant in zones["blocked.example."].grants] == [True, False]
 
 
 def test_knot_has_zones_with_templates():
@@ -58,17 +57,73 @@ def test_knot_has_zones_with_templates():
     assert zones["partner.example."].primaries == (
         OtherServer("203.0.113.1", 53, "axfr"), OtherServer("2001:db8::1", 5300, "axfr"),
     )  # fmt: skip
-    assert zones["example.com."].grants == (Grant("transfer", ("198.51.100.2", "198.51.100.3")),)
-    assert zones["dyn.example."].grants == tuple(
-        Grant("update", ("10.0.0.0/8",), key, types=("TXT",)) for key in ("acme", "dhcp")
-    ) + tuple(
-        Grant(verb, ("192.0.2.66",), is_denial=True) for verb in ("transfer", "update", "notify")
+    assert zones["example.com."].grants == tuple(
+        Grant("transfer", (address,)) for address in ("198.51.100.2", "198.51.100.3")
     )
-    words = ["example.org.", "owners"]
-    assert [word for word in words for problem in found.left if word in problem.what] == words
+    assert zones["dyn.example."].grants[:3] == (
+        *(Grant("update", ("10.0.0.0/8",), key, types=("TXT",)) for key in ("acme", "dhcp")),
+        Grant("update", (), "dhcp", ("dhcp", "*.dhcp")),
+    )
+    assert Grant("update", ("192.0.2.66",), "axfr", is_denial=True) in zones["dyn.example."].grants
+
+
+def knot(text, zone="acl: a"):
+    return read_knot_conf("/main", texts(main=f"{text}\nzone:\n  - domain: z\n    {zone}"))
+
+
+def nsd(text):
+    return read_nsd_conf("/main", texts(main=f'server: zonelistfile: "" {text}'))
+
+
+@pytest.mark.parametrize("condition", [
+    "remote: undefined", "address: nonsense", "cert-key: AAAA", "protocol: quic", "novelty: on",
+    "update-type: ANY", "update-owner: name\n    update-owner-name: *.a",
+])  # fmt: skip
+@pytest.mark.parametrize(("deny", "grants"), [
+    ("", ()), ("deny : on", (Grant("update", is_denial=True),)),
+])  # fmt: skip
+def test_a_knot_condition_without_counterpart_fails_closed(condition, deny, grants):
+    found = knot(f"acl:\n  - id: a\n    action: update\n    {deny}\n    {condition}")
+    assert found.zones[0].grants == grants
+    assert found.left
+
+
+def test_knot_transfers_over_tls_stay_encrypted():
+    found = knot("acl:\n  - id: a\n    action: transfer\n    protocol: [tls, quic]")
+    assert found.zones[0].grants == (Grant("transfer", needs_tls=True),)
+
+
+@pytest.mark.parametrize(("line", "networks"), [
+    ("address: 10.0.0.0-10.0.0.3", ["10.0.0.0/30"]), ("interface: 10.0.0.1", []),
+    ("address: x", []),
+])  # fmt: skip
+def test_a_global_queryacl_covers_zones_of_other_templates(line, networks):
+    templates = "template:\n  - id: default\n    global-module: mod-queryacl/q\n  - id: other"
+    (zone,) = knot(f"mod-queryacl:\n  - id: q\n    {line}\n{templates}", "template: other").zones
+    assert zone.is_private and zone.versions[0].among.networks() == networks
+
+
+@pytest.mark.parametrize("entry", [
+    "10.0.0.1@53 NOKEY", "10.0.0.1 NOKEY certificate", "10.0.0.1&0.0.0.255 NOKEY", "10.0.0.1",
+    "10.0.0.0/8 NOKEY provide-xfr: 10.0.0.1&255.0.0.255 BLOCKED",
+    "10.0.0.1 NOKEY server: tls-auth-xfr-only: yes",
+])  # fmt: skip
+def test_an_nsd_condition_without_counterpart_fails_closed(entry):
+    found = nsd(f"zone: name: z zonefile: z provide-xfr: {entry}")
+    assert found.left and not found.zones[0].grants
+
+
+def test_source_addresses_become_a_setting_and_unknown_statements_are_reported():
+    for found in (
+        knot("remote:\n  - id: r\n    via: 192.0.2.1\n    novelty: on", ""),
+        nsd("\nzone: name: z zonefile: z\noutgoing-interface: 192.0.2.1\nnovelty: yes"),
+    ):
+        assert found.settings == {"source_addresses": ["192.0.2.1"]}
+        assert [problem.where for problem in found.left] == ["/main:4"]
 
 
 @pytest.mark.parametrize(("text", "place"), [
+    ("# nothing", "/main"),
     ("name: x", "/main:1"),
     ("zone:\n  name: x\n\n  include-pattern: lost", "/main:1"),
     ('zone:\n  name: "x', "/main:2"),
@@ -88,4 +143,4 @@ def test_any_text_is_read_or_refused(text):
     try:
         read_blocks("main", texts(main=text), SECTIONS)
     except InputError as error:
-        assert error.problems[0].where.startswith("main:")
+        assert error.problems[0].where.startswith("main")

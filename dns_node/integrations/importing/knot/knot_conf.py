@@ -2,150 +2,151 @@
 
 import os
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.integrations.importing.knot.knot_access import ZoneAccess, find_remotes, is_on
 from dns_node.integrations.importing.knot.knot_geoip import GEOIP, read_modules
+from dns_node.integrations.importing.knot.knot_statements import MODULES, TABLES, WHOLE_SECTIONS
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
-    Grant,
     OtherConfiguration,
     OtherServer,
     ReadFiles,
-    listen_addresses,
+    Version,
     read_apex,
-    read_network,
     read_place,
+    report_into,
     signing_problem,
     zone_problem,
 )
 from dns_node.integrations.importing.model.geo_records import DynamicAnswers
-from dns_node.integrations.importing.model.keyed_lines import Block, read_blocks
+from dns_node.integrations.importing.model.keyed_addresses import listen_setting, source_setting
+from dns_node.integrations.importing.model.keyed_lines import (
+    Block,
+    check_blocks,
+    merge_section,
+    read_blocks,
+)
+from dns_node.integrations.importing.model.statements import check_statement
+from dns_node.integrations.importing.model.versions import join_versions
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import name_text
+from dns_node.wire.rrset import WireName
 
-SECTIONS: Final = frozenset((
-    "module", "server", "xdp", "control", "log", "statistics", "database", "keystore", "key",
-    "remote", "remotes", "acl", "submission", "dnskey-sync", "policy", "template", "zone",
-))  # fmt: skip
+SECTIONS: Final = frozenset((*TABLES, *WHOLE_SECTIONS))
 _STORAGE: Final = "/var/lib/knot"
+_LISTENERS: Final = (
+    ("listen", "query_loc", "53"),
+    ("listen-tls", "tls_loc", "853"),
+    ("listen-quic", "quic_loc", "853"),
+)
 _FILE_PART: Final = re.compile(r"%(%|s|c\[(\d+)(?:-(\d+))?\]|l\[(\d+)\])")
-_YES: Final = ("on", "true", "yes")
 
 
 def read_knot_conf(path: str, read: ReadFiles) -> OtherConfiguration:
     """Parse the ``knot.conf`` at *path* and all files that it includes. Raises InputError if a file
     can't be read or is invalid."""
     blocks = read_blocks(path, read, SECTIONS)
-    known: dict[str, dict[str, Block]] = {}
-    for block in blocks:
-        known.setdefault(block.section, {})[block.value("id") or block.value("target")] = block
-    left: list[Problem] = []
+    known = _index(blocks)
+    left = list(check_blocks(blocks, TABLES, WHOLE_SECTIONS))
+    server = merge_section(blocks, "server")
     modules = read_modules(known.get(GEOIP, {}), read, os.path.dirname(path), left)
-    reader = _Reader(known, modules, left)
-    zones = tuple(
-        reader.zone(block) for block in blocks if block.section == "zone" and block.value("domain")
-    )
-    settings = {}
-    listen = [text for one in blocks if one.section == "server" for text in one.values("listen")]
-    if listen:
-        settings["query_loc"] = listen_addresses(listen)
+    reader = _Reader(known, server, modules, left)
+    stated = [reader.with_template(one) for one in blocks if one.section == "zone" and one.lines]
+    if not stated:
+        hint = "If Knot DNS uses a configuration database, import what knotc conf-export writes."
+        left.append(Problem(path, "there is no zone in it.", hint))
+    zones = tuple(reader.zone(one) for one in stated if one.value("catalog-role") != "generate")
+    settings = source_setting(known.get("remote", {}).values(), "via", left)
+    for option, name, port in _LISTENERS:
+        settings |= listen_setting(name, server.values(option), port, server.place(option), left)
     keys = tuple(
         TsigKeyText(name, key.value("algorithm", "hmac-sha256"), key.value("secret"))
         for name, key in known.get("key", {}).items()
-        if name
     )
     return OtherConfiguration(zones, keys, settings, tuple(dict.fromkeys(left)))
+
+
+def _index(blocks: Sequence[Block]) -> dict[str, dict[str, Block]]:
+    """Return the *blocks* that have an id, by section and id. Raises InputError for a duplicate."""
+    known: dict[str, dict[str, Block]] = {}
+    for block in blocks:
+        if name := block.value("id"):
+            first = known.setdefault(block.section, {}).setdefault(name, block)
+            if first.lines != block.lines:
+                what = f"{block.section} {name} is already defined at {first.where}."
+                raise InputError([Problem(block.where, what)])
+    return known
 
 
 @dataclass(slots=True)
 class _Reader:
     known: Mapping[str, Mapping[str, Block]]
     """The parsed blocks of ``knot.conf``, by section and then by id."""
+    server: Block
     modules: Mapping[str, DynamicAnswers]
     """The geo records and pools of each geoip module, by names like ``mod-geoip/ID``."""
     left: list[Problem]
 
+    def with_template(self, zone: Block) -> Block:
+        """Return *zone* with the defaults of its template; raises InputError if it is missing."""
+        name = zone.value("template", "default")
+        template = self.known.get("template", {}).get(name)
+        if template is None and name != "default":
+            raise InputError([Problem(zone.where, f"the template {name} does not exist.")])
+        if template is None:
+            return zone
+        return Block("zone", zone.where, template.lines | zone.lines, template.places | zone.places)
+
     def zone(self, zone: Block) -> ConfiguredZone:
-        """Return the configured zone, with defaults from its template."""
+        """Return the configured zone; *zone* includes the defaults from its template."""
         apex = read_apex(zone.value("domain"), zone.where)
-        template = self.known.get("template", {}).get(zone.value("template", "default"))
-        parts = Block("zone", zone.where, {**(template.lines if template else {}), **zone.lines})
-        name = name_text(apex)
-        if parts.value("dnssec-signing").lower() in _YES:
+        if is_on(zone, "dnssec-signing"):
             self.left.append(signing_problem(zone.where, apex, "Knot DNS"))
-        primaries = tuple(self._servers(parts.values("master")))
-        tailoring = DynamicAnswers()
-        for option in ("module", "catalog-role"):
-            for value in parts.values(option):
-                if value in self.modules and not primaries:
-                    tailoring += self.modules[value].within(apex)
-                elif value not in ("none", "member"):
-                    what = f"{option} {value} was not imported."
-                    self.left.append(zone_problem(zone.where, apex, what))
-        storage = parts.value("storage", _STORAGE)
-        file = _expand(parts.value("file", "%s.zone"), name.removesuffix(".") or ".")
-        return ConfiguredZone(
+        primaries = tuple(self._servers(zone, "master"))
+        default = self.known.get("template", {}).get("default")
+        modules = (default.values("global-module") if default else ()) + zone.values("module")
+        access = ZoneAccess(self.known, self.server, zone, apex, self.left)
+        storage = zone.value("storage", _STORAGE)
+        file = _expand(zone.value("file", "%s.zone"), name_text(apex).removesuffix("."))
+        found = ConfiguredZone(
             apex, zone.where, "" if primaries else os.path.join(storage, file), "", primaries,
-            tuple(self._grants(parts)), tuple(self._servers(parts.values("notify"))),
-            tailoring=tailoring,
+            access.grants(), tuple(self._servers(zone, "notify")),
+            tailoring=self._dynamic_answers(zone, apex, modules),
         )  # fmt: skip
+        version = Version("", found, access.query_clients(modules))
+        return join_versions([version], report_into(self.left))
 
-    def _servers(self, names: tuple[str, ...]) -> Iterator[OtherServer]:
-        for name in names:
-            if group := self.known.get("remotes", {}).get(name):
-                yield from self._servers(group.values("remote"))
-            elif remote := self.known.get("remote", {}).get(name):
-                for address in remote.values("address"):
-                    if server := read_place(address, remote.value("key")):
-                        yield server
+    def _dynamic_answers(
+        self, zone: Block, apex: WireName, modules: Sequence[str]
+    ) -> DynamicAnswers:
+        """Return the answers of the geoip modules among *modules*, and report the other modules."""
+        answers = DynamicAnswers()
+        for name in modules:
+            if name in self.modules and not zone.value("master"):
+                # The first module that answers wins, and later records replace earlier ones.
+                answers = self.modules[name].within(apex) + answers
+            elif problem := check_statement(MODULES, zone.where, name.partition("/")[0], ""):
+                self.left.append(zone_problem(zone.where, apex, problem.what, problem.hint))
+        return answers
 
-    def _grants(self, zone: Block) -> Iterator[Grant]:
-        for name in zone.values("acl"):
-            acl = self.known.get("acl", {}).get(name)
-            if acl is None:
-                self._report_once(zone.where, f"there is no acl {name}.")
-            elif acl.value("deny").lower() in _YES:
-                if acl.value("update-owner"):
-                    self._report_once(
-                        acl.where, f"acl {name}: here it denies updates of all names."
-                    )
-                yield from self._rights(acl, is_denial=True)
-            elif acl.value("update-owner"):
-                what = f"acl {name}: write its update-owner as the names of a rule."
-                self._report_once(acl.where, what)
-            else:
-                yield from self._rights(acl)
-
-    def _rights(self, acl: Block, *, is_denial: bool = False) -> Iterator[Grant]:
-        if acl.values("remote"):
-            remotes = tuple(self._servers(acl.values("remote")))
-            clients = [
-                (tuple(remote.host for remote in remotes if remote.key == key), key)
-                for key in dict.fromkeys(remote.key for remote in remotes)
-            ]
-        else:
-            networks = tuple(filter(None, map(read_network, acl.values("address"))))
-            if len(networks) < len(acl.values("address")):
-                self._report_once(acl.where, "invalid address or network.")
-                if not is_denial:
-                    return
-                networks = ()
-            clients = [(networks, key) for key in acl.values("key") or ("",)]
-        verbs = "transfer", "update", "notify"
-        # An ACL without actions refuses all of them to the clients that it matches.
-        actions = acl.values("action")
-        for verb in (each for each in actions or verbs if each in verbs):
-            types = acl.values("update-type") if actions and verb == "update" else ()
-            for networks, key in clients:
-                yield Grant(verb, networks, key, types=types, is_denial=is_denial or not actions)
-
-    def _report_once(self, where: str, what: str) -> None:
-        """Record a problem only once, even if it affects many zones."""
-        if (problem := Problem(where, what)) not in self.left:
-            self.left.append(problem)
+    def _servers(self, zone: Block, option: str) -> Iterator[OtherServer]:
+        for name, remote in find_remotes(self.known, zone.values(option)):
+            if remote is None:
+                what = f"{option} {name} is left out: the remote is not defined."
+                self.left.append(Problem(zone.place(option), what))
+                continue
+            port = 853 if is_on(remote, "tls") or is_on(remote, "quic") else 53
+            for address in remote.values("address"):
+                place = address if "@" in address else f"{address}@{port}"
+                if server := read_place(place, remote.value("key")):
+                    yield server
+                else:
+                    what = f"{address} is left out: it is not an IP address."
+                    self.left.append(Problem(remote.place("address"), what))
 
 
 def _expand(file: str, name: str) -> str:
