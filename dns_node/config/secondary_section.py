@@ -124,7 +124,7 @@ class SecondarySection:
 
 
 def secondaries() -> Shape:
-    """A list of secondary zones without duplicates."""
+    """Return the parser for `transfers.secondaries`, which refuses duplicate zones."""
     inner = list_of(section_shape(SecondarySection))
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:

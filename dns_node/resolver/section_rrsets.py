@@ -72,7 +72,7 @@ def adopt_signatures(groups: Groups, records: Iterable[Record]) -> None:
 
 
 def owned_rrset(owner: WireName, rrtype: int, found: Group) -> OwnedRRset:
-    """Return the RRset of a group with its owner name."""
+    """Build an RRset from the records and signatures *found* in one section of a reply."""
     rdatas, signatures = sorted_unique(found.rdatas), sorted_unique(found.signatures)
     spellings = found.spellings
     spelled = tuple(spellings.get(rdata, rdata) for rdata in rdatas) if spellings else ()

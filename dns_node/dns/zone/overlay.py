@@ -179,7 +179,7 @@ class OverlayReader:
         return self._snapshot.source(key)
 
     def sources(self) -> Iterator[tuple[SourceKey, SourceHeader]]:
-        """Yield the managed zone files with their headers."""
+        """Yield the stored metadata of each followed zone file, which is the same in all views."""
         return self._snapshot.sources()
 
     def value(self, key: str) -> str | None:

@@ -184,7 +184,7 @@ class PoolMonitor:
         return await self._ask(self._voters(), Question())
 
     async def find_owners(self, targets: Sequence[str]) -> Mapping[str, str]:
-        """Ask all members which of *targets* are their own ports; return the node by target."""
+        """Map those health check *targets* on which a cluster node listens to that node."""
         members = [each.node for each in self._api.members()]
         reports = await self._ask(members, Question(tuple(targets)))
         known = find_known_owners(targets, self._api.settings, self._log.members().values())

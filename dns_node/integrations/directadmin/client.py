@@ -20,7 +20,7 @@ _LIST: Final = "CMD_DNS_ADMIN"
 
 
 class PanelClient:
-    """HTTP client for the DirectAdmin *server*, which logs in with *password*."""
+    """HTTP client that logs in to the DirectAdmin *server* with *password*."""
 
     def __init__(self, reactor: Any, server: DirectAdminServer, password: str):
         self._reactor, self._server, self._password = reactor, server, password

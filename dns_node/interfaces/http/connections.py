@@ -284,7 +284,7 @@ class Connection(Protocol):
         self._wake()
 
     def stopProducing(self) -> None:  # noqa: N802
-        """Called when the connection ends while replies wait."""
+        """Do nothing; Twisted's producer interface requires this method."""
 
     # Closing
 

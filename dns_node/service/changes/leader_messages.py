@@ -127,7 +127,7 @@ class Denied(msgspec.Struct, frozen=True, array_like=True, tag="denied"):
         return cls(refusal)
 
     def to_refused(self) -> Refused:
-        """Return the leader's refusal."""
+        """Convert this message from the leader to a `Refused`."""
         refusal, code = self.refusal, self.refusal.to_code()
         return Refused(code, refusal.problems, refusal.ways, refusal.rcode)
 
