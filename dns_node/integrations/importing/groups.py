@@ -51,6 +51,8 @@ def find_groups(views: Sequence[OtherView], splits: Iterable[Split]) -> list[Gro
     for view in (*views, OtherView("", "", Clients(rest))):
         sets = [clients.addresses for name, clients in splits if name in (None, view.name)]
         main, parts = _split(view.clients, sets)
+        if view.name and parts and not main:
+            main = Clients(parts.pop())
         for part in parts:
             first = part.networks()[0].replace("::/", "-")
             taken.append(view_name(f"{view.name or 'net'}-{first}", taken))
@@ -67,7 +69,7 @@ def find_groups(views: Sequence[OtherView], splits: Iterable[Split]) -> list[Gro
 
 def _split(clients: Clients, sets: Sequence[Addresses]) -> tuple[Clients, list[Addresses]]:
     """Partition *clients* so that each part is entirely inside or outside each of *sets*. Return
-    the part that keeps the view's name, and the other parts, smallest first."""
+    the part that is outside all sets, and the other parts, smallest first."""
     outside, parts = clients.addresses, list[Addresses]()
     for each in filter(None, sets):
         parts = [half for part in parts for half in (part & each, part - each) if half]
@@ -75,8 +77,7 @@ def _split(clients: Clients, sets: Sequence[Addresses]) -> tuple[Clients, list[A
             parts.append(inside)
             outside -= inside
     parts.sort(key=lambda part: (part.size, part.bounds))
-    main = replace(clients, addresses=outside)
-    return (main, parts) if main or not parts else (Clients(parts[-1]), parts[:-1])
+    return replace(clients, addresses=outside), parts
 
 
 def _split_places(sets: Iterable[Sequence[str]]) -> list[tuple[str, ...]]:

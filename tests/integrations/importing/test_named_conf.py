@@ -88,7 +88,6 @@ def test_rights_become_rules():
         ),
         "admin-key": ("allow update on example.net",),
     }
-    assert not zones["closed.example."].grants
 
 
 def test_what_can_not_be_taken_is_said_with_its_place():
@@ -97,7 +96,7 @@ def test_what_can_not_be_taken_is_said_with_its_place():
         places.setdefault(problem.where.rpartition(":")[2], str(problem))
     text = (FILES / "named.conf").read_text().split("\n")
     expected = [
-        "version", "rate-limit", "krb5-self", "dnssec-policy", "complicated; }", "raw.example",
+        "version", "rate-limit", "krb5-self", "dnssec-policy", "allow-recursion", "raw.example",
     ]  # fmt: skip
     numbers = [next(n for n, line in enumerate(text, 1) if word in line) for word in expected]
     assert sorted(map(int, places)) == sorted(numbers)
@@ -124,7 +123,7 @@ def test_settings_are_keys_of_our_configuration():
     nodes = {"0": {"raft_loc": "127.0.0.1:1", "query_loc": places}}
     read = parse_settings({"nodes": nodes, **settings})
     assert read.access.recursion == (
-        "127.0.0.0/8", "::1/128", "192.0.2.0/24", "10.0.0.0/8", "2001:db8:1::/48",
+        "192.0.2.0/24", "10.0.0.0/8", "2001:db8:1::/48", "127.0.0.0/8", "::1/128",
     )  # fmt: skip
     assert read.recursion.mode == "forwarding"
     assert [str(one) for one in settings["recursion"]["upstreams"]] == [

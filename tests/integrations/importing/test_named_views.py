@@ -120,11 +120,11 @@ def test_the_general_allow_query_makes_zones_private_if_another_is_for_everybody
 
 
 def test_rights_in_a_view_are_none_to_the_base_zone():
-    rights = "allow-transfer { any; }; allow-update { key k; };"
+    rights = "allow-transfer { any; key k; };"
     (zone,) = read(view("in", "10/8;", zone=rights) + view("out", "any;")).zones
     assert zone.grants == (
         Grant("transfer", ("10.0.0.0/8",)),
-        Grant("update", ("10.0.0.0/8",), "k"),
+        Grant("transfer", ("10.0.0.0/8",), "k"),
     )
 
 
@@ -132,14 +132,16 @@ UPDATE, TRANSFER = "allow-update { key k; };", "allow-transfer { key k; };"
 
 
 @pytest.mark.parametrize(("clients", "inside", "outside", "home", "verbs"), [
-    ("10/8;", UPDATE, "", "in", {"update"}),
-    ("10/8;", "update-policy { grant k zonesub ANY; };" + TRANSFER, "", "in",
+    ("10/8;", UPDATE, "", None, set()),
+    ("!{ !11/8; any; }; key k; 11.1/16;", UPDATE, "", None, set()),
+    ("key k; 10/8;", UPDATE, "", "in", {"update"}),
+    ("key k; 10/8;", "update-policy { grant k zonesub ANY; };" + TRANSFER, "", "in",
      {"update", "transfer"}),
     ("10/8;", "", UPDATE, None, {"update"}),
     ("10/8;", TRANSFER, TRANSFER, None, {"transfer"}),
-    ("10/8;", UPDATE, UPDATE, None, set()),
+    ("10/8;", UPDATE, UPDATE, None, {"update"}),
     ("10/8;", UPDATE, TRANSFER, None, {"transfer"}),
-    ("key k; 10/8;", "", UPDATE + TRANSFER, "in", set()),
+    ("key k; 10/8;", "", TRANSFER, "in", set()),
     ("!key k; 10/8;", "", UPDATE, None, {"update"}),
     ("!key k; 10/8;", "", UPDATE + TRANSFER, None, {"update", "transfer"}),
     ("!key k; 10/8;", "", TRANSFER, "out", {"transfer"}),
@@ -152,9 +154,54 @@ def test_a_key_reaches_the_view_that_it_did_or_has_no_right(clients, inside, out
         assert any(problem.what.startswith("zone a.example") for problem in found.left)
 
 
-def test_a_key_that_may_transfer_more_than_before_is_named():
+def test_rights_in_the_public_view_exclude_the_clients_of_other_views():
     found = read(view("in", "10/8;") + view("out", "any;", zone=TRANSFER))
-    assert any(problem.what.startswith("zone a.example") for problem in found.left)
+    assert found.zones[0].grants == (
+        Grant("transfer", ("10.0.0.0/8",), "k", is_denial=True),
+        Grant("transfer", key="k"),
+    )
+
+
+@pytest.mark.parametrize("text", [
+    view("out", "any;", zone="allow-query { !10.1/16; any; };"),
+    view("out", "!10.1/16; any;"),
+    "options { blackhole { 10.1/16; }; };" + view("out", "any;"),
+    "options { allow-query { 11/8; }; };" + view("out", "any;"),
+    view("in", "10/8;", "allow-query { 10.2/16; };") + view("out", "any;"),
+    view("in", "10/8;", "allow-query-on { 10.0.0.53; };") + view("out", "any;"),
+    view("in", "10/8;", "match-destinations { 10.0.0.53; };") + view("out", "11/8;"),
+    view("in", "!geoip asnum 1; 10/8;") + view("out", "any;"),
+])  # fmt: skip
+def test_a_client_that_bind_may_refuse_gets_no_answers(text):
+    assert [file_for(each, read(text)) for each in ("10.1.0.1", "11.0.0.1")] == [None, "out"]
+
+
+@pytest.mark.parametrize("element", ["geoip country NZ", "localnets", "undefined"])
+def test_an_exception_that_is_unknown_ends_the_list(element):
+    rights = f"allow-transfer {{ 10/8; !{element}; any; }};"
+    (zone,) = read(view("out", "any;", zone=rights), interfaces=None).zones
+    assert zone.grants == (Grant("transfer", ("10.0.0.0/8",)),)
+
+
+@pytest.mark.parametrize(("option", "networks"), [
+    ("allow-query-cache { 10.1/16; };", ["10.1.0.0/16"]),
+    ("allow-query { !10.128/9; any; };", ["10.0.0.0/9"]),
+    ("blackhole { 10.128/9; };", ["10.0.0.0/9"]),
+    ("allow-recursion-on { 127.0.0.1; };", []),
+    ("allow-query-cache-on { 127.0.0.1; 192.168.1.5; };", ["10.0.0.0/8"]),
+])  # fmt: skip
+def test_recursion_needs_every_list(option, networks):
+    found = read(f"options {{ recursion yes; allow-recursion {{ 10/8; }}; {option} }};")
+    assert found.settings["access"]["recursion"] == networks
+
+
+@pytest.mark.parametrize(
+    "rules",
+    ["deny * tcp-self . A; grant k zonesub A;", "grant k zonesub A(1);", "grant k name *.a A;"],
+)
+def test_an_update_policy_that_rules_can_not_express_allows_nothing(rules):
+    found = read(view("out", "any;", zone=f"update-policy {{ {rules} }};"))
+    assert found.left and all(grant.is_denial for grant in found.zones[0].grants)
 
 
 def test_a_key_updates_a_shared_zone_for_all_views():

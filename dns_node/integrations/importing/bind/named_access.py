@@ -1,135 +1,105 @@
-"""Converts the access control in ``named.conf``, address match lists and ``update-policy``, into
-grants."""
+"""Determines who may query, resolve, transfer, update and notify according to ``named.conf``."""
 
-from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from typing import Final
 
-from dns_node.diagnostics.errors import Problem
+from dns_node.integrations.importing.bind.match_lists import Estimate, MatchLists
+from dns_node.integrations.importing.bind.named_clients import Reach
 from dns_node.integrations.importing.bind.named_syntax import Statement
-from dns_node.integrations.importing.model.configuration import Grant, read_network
+from dns_node.integrations.importing.bind.update_policy import read_update_policy
+from dns_node.integrations.importing.model.clients import EVERYBODY, NOBODY, Addresses
+from dns_node.integrations.importing.model.configuration import ConfiguredZone, Grant
+from dns_node.integrations.importing.model.grant_networks import restricted
+from dns_node.wire.names import name_text
 
-ANY: Final = ("0.0.0.0/0", "::/0")
-LOCAL: Final = ("127.0.0.0/8", "::1")
-_LISTS_DEPTH_MAX: Final = 16
-
-
-@dataclass(slots=True)
-class MatchList:
-    """The networks and keys in an address match list. *problem* says why the list can't be
-    imported, and is '' if it can."""
-
-    networks: list[str] = field(default_factory=list)
-    keys: list[str] = field(default_factory=list)
-    problem: str = ""
-    read: set[str] = field(default_factory=set)
-    """The names of the ``acl`` statements already expanded, so that each is expanded only once."""
-
-    @property
-    def has_all(self) -> bool:
-        """Whether the list matches every client."""
-        return ANY[0] in self.networks
-
-    def grants(self, verb: str) -> Iterator[Grant]:
-        """Yield grants that allow these clients the operation *verb*; none if the list can't be
-        imported."""
-        if self.problem:
-            return
-        if self.networks:
-            yield Grant(verb, () if self.has_all else tuple(dict.fromkeys(self.networks)))
-        yield from (Grant(verb, key=key) for key in dict.fromkeys(self.keys))
+_NO: Final = ("no", "false", "0")
+_RESOLVING: Final = ("allow-recursion", "allow-query-cache", "allow-query")
+"""The options that control access to recursion. A client must pass all that are set."""
 
 
-def read_match_list(
-    items: tuple[Statement, ...], lists: Mapping[str, tuple[Statement, ...]]
-) -> MatchList:
-    """Return the clients in *items*; *lists* are the ``acl`` statements by name."""
-    found = MatchList()
-    _add(items, lists, found, _LISTS_DEPTH_MAX)
-    return found
+@dataclass(frozen=True, slots=True)
+class Access:
+    """The access control of a view or zone. *options* are the statements in force there, including
+    inherited ones, and *reach* tells which requests get the view."""
 
+    options: Mapping[str, Statement]
+    reach: Reach
+    lists: MatchLists
 
-def _add(
-    items: tuple[Statement, ...],
-    lists: Mapping[str, tuple[Statement, ...]],
-    found: MatchList,
-    depth_left: int,
-) -> None:
-    """Add the networks and keys of the address match list *items* to *found*. The first match
-    decides, so elements after ``any`` or ``none`` are ignored."""
-    for item in items:
-        word = item.name
-        if word.startswith("!"):
-            found.problem = "it has exceptions (!), which rules can't express"
-        elif word == "key" and item.value:
-            found.keys.append(item.value)
-        elif not word and item.blocks:
-            _add(item.items, lists, found, depth_left)
-        elif word == "any":
-            found.networks += ANY
-            return
-        elif word == "none":
-            return
-        elif word == "localhost":
-            found.networks += LOCAL
-        elif word in lists and depth_left:
-            if word not in found.read:
-                found.read.add(word)
-                _add(lists[word], lists, found, depth_left - 1)
-        elif network := read_network(word):
-            found.networks.append(network)
+    def querying(self, key: str = "") -> Addresses:
+        """Return the addresses from which a client of the view may query with *key*."""
+        if not self._is_on_all_addresses("allow-query-on"):
+            return NOBODY
+        return self._allowed("allow-query", key) - self._blackholed()
+
+    def resolving(self, where: str, key: str = "") -> Addresses:
+        """Return the addresses from which a client of the view at *where* may use recursion."""
+        if "recursion" in self.options and self.options["recursion"].value.lower() in _NO:
+            return NOBODY
+        if not all(map(self._is_on_all_addresses, ("allow-recursion-on", "allow-query-cache-on"))):
+            return NOBODY
+        found = self.querying(key)
+        if self.options.keys().isdisjoint(_RESOLVING):
+            return found & self.lists.resolved_by_default(where)
+        for option in _RESOLVING:
+            found &= self._allowed(option, key)
+        return found
+
+    def reaching(self, key: str = "") -> Addresses:
+        """Return the addresses from which requests with *key* get the view."""
+        return self.reach.get(key, self.reach[""]) - self._blackholed()
+
+    def grants(self, zone: ConfiguredZone, keys: Sequence[str]) -> Iterator[Grant]:
+        """Yield the rights that the view's clients have to *zone*. *keys* are all TSIG keys."""
+        for grant in self._stated_grants(zone, keys):
+            addresses = self.reaching(grant.key)
+            if grant.verb == "update":
+                # BIND refuses updates from clients that may not query.
+                addresses &= self._allowed("allow-query", grant.key)
+            yield from restricted(grant, addresses)
+
+    def _stated_grants(self, zone: ConfiguredZone, keys: Sequence[str]) -> Iterator[Grant]:
+        yield from self._list_grants("transfer")
+        if zone.primaries:
+            yield from self._list_grants("notify")
+        elif policy := self.options.get("update-policy"):
+            yield from read_update_policy(policy, name_text(zone.apex)[:-1], keys, self.lists.leave)
         else:
-            found.problem = f"{word or 'an element'} is not an address, network or known acl"
-            if word == "localnets":
-                found.problem = "localnets is a different list on each machine; name the networks"
+            yield from self._list_grants("update")
 
+    def _list_grants(self, verb: str) -> Iterator[Grant]:
+        """Yield the grants in ``allow-VERB``: for unsigned requests, for the keys that the list
+        names, and for those that lead to the view."""
+        stated = self.options.get(f"allow-{verb}")
+        if stated is None:
+            return
+        words = [word.lower() for word in stated.words[1:]]
+        conditions = dict(zip(words[::2], words[1::2], strict=False))
+        transport = conditions.pop("transport", "tcp")
+        standard_port = {"tcp": "53", "tls": "853"}.get(transport)
+        if not standard_port or len(words) % 2 or conditions not in ({}, {"port": standard_port}):
+            what = f"{' '.join(stated.words)} has no counterpart, so nobody gets this right."
+            self.lists.leave(stated.where, what)
+            return
+        leading = (key for key, each in self.reach.items() if not each <= self.reach[""])
+        for key in dict.fromkeys(("", *self.lists.keys(stated.items), *leading)):
+            if allowed := self.lists.allowed(stated.items, key):
+                networks = () if allowed == EVERYBODY else self.lists.spell(allowed, stated.items)
+                yield Grant(verb, tuple(networks), key, needs_tls=transport == "tls")
 
-def read_update_policy(
-    policy: Statement, zone: str, left: list[Problem]
-) -> Iterator[Grant]:  # fmt: skip
-    """Yield the grants in an ``update-policy`` statement of *zone* (named without the final dot).
-    Rules that can't be imported are appended to *left*."""
-    if policy.value.lower() == "local":
-        what = "update-policy local: allow updates over the console, or with a key."
-        left.append(Problem(policy.where, what))
-    rules = [tuple(word.rstrip(".") or "." for word in rule.words) for rule in policy.items]
-    if any(rule[0].lower() == "deny" for rule in rules if rule):
-        # Importing the other rules without the deny rule could allow too much.
-        left.append(Problem(policy.where, "update-policy: rules can't express deny."))
-        return
-    for rule, words in zip(policy.items, rules, strict=True):
-        names = _names_of(words, zone)
-        if names is None:
-            what = f"update-policy: {' '.join(rule.words)} has no counterpart among rules."
-            left.append(Problem(rule.where, what))
-            continue
-        types = tuple(word.partition("(")[0].upper() for word in words[3 + _has_name(words) :])
-        yield Grant("update", key=words[1], names=names, types=() if "ANY" in types else types)
+    def _allowed(self, option: str, key: str) -> Addresses:
+        stated = self.options.get(option)
+        return self.lists.allowed(stated.items, key) if stated else EVERYBODY
 
+    def _blackholed(self) -> Addresses:
+        stated = self.options.get("blackhole")
+        return self.lists.allowed(stated.items, estimate=Estimate.MOST) if stated else NOBODY
 
-def _has_name(words: tuple[str, ...]) -> bool:
-    return words[2].lower() != "zonesub"
-
-
-def _names_of(words: tuple[str, ...], zone: str) -> tuple[str, ...] | None:
-    """Return the names that a rule ``grant key type [name] [types]`` allows: () for the whole zone,
-    or None if our rules can't express it."""
-    if len(words) < 3 or words[0].lower() != "grant" or "*" in words[1]:
-        return None
-    key, name = words[1], words[3] if len(words) > 3 else ""
-    match words[2].lower():
-        case "zonesub":
-            return ()
-        case "name" if name:
-            return (name,)
-        case "subdomain" if name:
-            return () if name == zone else (name, f"*.{name}")
-        case "wildcard" if name.startswith("*."):
-            return (name,)
-        case "self":
-            return (key,)
-        case "selfsub":
-            return (key, f"*.{key}")
-        case "selfwild":
-            return (f"*.{key}",)
-    return None
+    def _is_on_all_addresses(self, option: str) -> bool:
+        stated = self.options.get(option)
+        if stated is None or self.lists.has_all_destinations(stated.items):
+            return True
+        what = "has no counterpart, so nobody gets this right. Restrict it by client instead."
+        self.lists.leave(stated.where, f"{option} {what}")
+        return False

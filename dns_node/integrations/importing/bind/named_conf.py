@@ -5,12 +5,18 @@ import os
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
-from typing import Any, Final
+from typing import Final
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted
-from dns_node.integrations.importing.bind.named_access import read_match_list, read_update_policy
-from dns_node.integrations.importing.bind.named_clients import MatchLists, find_clients
+from dns_node.integrations.importing.bind.match_lists import MatchLists
+from dns_node.integrations.importing.bind.named_access import Access
+from dns_node.integrations.importing.bind.named_clients import (
+    FROM_EVERYWHERE,
+    Reach,
+    find_clients,
+    find_reaches,
+)
 from dns_node.integrations.importing.bind.named_settings import NamedSettings
 from dns_node.integrations.importing.bind.named_syntax import Statement, read_statements
 from dns_node.integrations.importing.bind.named_views import NamedView, join_views
@@ -38,7 +44,6 @@ _WITH_FILE: Final = ("primary", "master", "native")
 ``named.conf``."""
 _PRIMARIES: Final = ("primaries", "masters")
 _SERVER_LISTS: Final = (*_PRIMARIES, "remote-servers", "parental-agents")
-_RIGHTS: Final = {"allow-transfer": "transfer", "allow-update": "update", "allow-notify": "notify"}
 _INHERITED: Final = (
     "allow-transfer", "allow-update", "allow-notify", "also-notify", "dnssec-policy",
     "auto-dnssec", "masterfile-format",
@@ -59,8 +64,8 @@ _DIFFERENT_ANSWERS: Final = {
     "dns64": "recursion.policy.dns64 does the same.",
     "rate-limit": "rate_limit does the same, and is on by default.",
     "catalog-zones": "name the catalog zone with --catalog.",
-    "sortlist": "", "rrset-order": "", "deny-answer-addresses": "", "allow-query-cache": "",
-    "blackhole": "", "server-id": "identity.server_id does the same.",
+    "sortlist": "", "rrset-order": "", "deny-answer-addresses": "",
+    "server-id": "identity.server_id does the same.",
     "version": "identity.version does the same.",
 }  # fmt: skip
 """Options that affect answers but are not imported, each with a hint for the operator."""
@@ -130,6 +135,7 @@ class _NamedConf:
     def read_views(self, lists: MatchLists) -> tuple[NamedView, list[NamedView]]:
         """Return the catch-all view, and the other views that have clients."""
         all_clients, public = find_clients(self.views, lists)
+        reaches = find_reaches(self.views, lists)
         others: list[NamedView] = []
         rest = EVERYBODY
         for number, (view, clients) in enumerate(zip(self.views, all_clients, strict=True)):
@@ -139,41 +145,46 @@ class _NamedConf:
                 clients = replace(clients, addresses=NOBODY)
             if clients:
                 name = view_name(view.value, [one.name for one in others])
-                found = self.read_view(view, lists, name, clients)
+                found = self.read_view(view, lists, name, clients, reaches[number])
                 others.append(replace(found, is_public=number == public))
             elif number != public:
                 zones = counted(sum(one.name == "zone" for one in view.items), "zone")
                 what = f"no client gets it, so its version of {zones} is left out."
                 self.leave(view.where, f'view "{view.value}": {what}')
         if public is None:
-            return self.read_view(None, lists, "", Clients(rest)), others
+            return self.read_view(None, lists, "", Clients(rest), {"": NOBODY}), others
         view = self.views[public]
         if rest:
-            what = f"here it also serves clients that match no view, such as {rest.networks()[0]}."
+            what = (
+                f"its zones are private, since clients such as {rest.networks()[0]} have no view."
+            )
             self.leave(view.where, f'view "{view.value}": {what}')
         clients = Clients(all_clients[public].addresses | rest)
-        return self.read_view(view, lists, "", clients), others
+        return self.read_view(view, lists, "", clients, reaches[public]), others
 
     def read_view(
-        self, view: Statement | None, lists: MatchLists, name: str = "", clients: Clients = _ALL
+        self,
+        view: Statement | None,
+        lists: MatchLists,
+        name: str = "",
+        clients: Clients = _ALL,
+        reach: Reach = FROM_EVERYWHERE,
     ) -> NamedView:
         """Return the configuration of *view* (None for the statements outside of views), under the
         dns-node view name *name*."""
-        merged = [*self.general, *(_with_shared(view, self.views) if view else ())]
+        merged = [*self.general, *(_with_shared(view, self.views, self.general) if view else ())]
         options = tuple(chain.from_iterable(one.items for one in merged if one.name == "options"))
         options += view.items if view else ()
         servers = {one.value: one for one in merged if one.name in _SERVER_LISTS}
-        asking = {
-            read_apex(zone.value, zone.where): one
-            for zone in merged if zone.name == "zone"
-            for one in zone.items if one.name == "allow-query"
-        }  # fmt: skip
-        found = _Reader(merged, options, lists.acls, servers, self.directory, self.left).read(name)
-        stated = {one.name: one for one in options}
-        return NamedView(name, view.where if view else "", clients, stated, asking, found)
+        zones = {read_apex(one.value, one.where): one for one in merged if one.name == "zone"}
+        found = _Reader(merged, options, lists, servers, self.directory, self.left).read(name)
+        access = Access({one.name: one for one in options}, reach, lists)
+        return NamedView(name, view.where if view else "", clients, access, zones, found)
 
 
-def _with_shared(view: Statement, views: list[Statement]) -> Iterator[Statement]:
+def _with_shared(
+    view: Statement, views: list[Statement], general: list[Statement]
+) -> Iterator[Statement]:
     """Yield the statements in *view*, replacing each ``in-view`` zone with its definition and
     inherited options from the other view."""
     zones = {
@@ -182,11 +193,15 @@ def _with_shared(view: Statement, views: list[Statement]) -> Iterator[Statement]
         for zone in other.items
         if zone.name == "zone"
     }
+    # The empty lists keep a shared zone from inheriting the rights of *view*.
+    defaults = [Statement((name,), (), view.where) for name in _INHERITED if "allow-" in name]
+    defaults += (part for one in general if one.name == "options" for part in one.items)
     for one in view.items:
         place = next((part.value for part in one.items if part.name == "in-view"), "")
         if shared := zones.get((place, one.value.lower().rstrip("."))):
             other, zone = shared
-            inherited = (part for part in other.items if part.name in (*_INHERITED, "allow-query"))
+            names = (*_INHERITED, "allow-query", "allow-query-on")
+            inherited = (part for part in (*defaults, *other.items) if part.name in names)
             one = replace(zone, blocks=((*inherited, *zone.items),))
         yield one
 
@@ -195,7 +210,7 @@ def _with_shared(view: Statement, views: list[Statement]) -> Iterator[Statement]
 class _Reader:
     statements: list[Statement]
     options: tuple[Statement, ...]
-    acls: Mapping[str, tuple[Statement, ...]]
+    lists: MatchLists
     servers: Mapping[str, Statement]
     directory: str
     left: list[Problem]
@@ -205,8 +220,8 @@ class _Reader:
         self._note_statements(view)
         zones = tuple(chain.from_iterable(map(self._zone, self._all("zone"))))
         keys = tuple(map(_read_key, self._all("key")))
-        settings = NamedSettings(self.options, self.acls, self._servers, self._report)
-        return OtherConfiguration(zones, keys, settings.read(self._all("zone"), view))
+        settings = NamedSettings(self.options, self.lists, self._servers, self._report)
+        return OtherConfiguration(zones, keys, settings.read(self._all("zone")))
 
     def _all(self, *names: str) -> Iterator[Statement]:
         return (one for one in self.statements if one.name in names)
@@ -239,7 +254,6 @@ class _Reader:
             return
         found = ConfiguredZone(
             apex, zone.where, include_dir=self.directory,
-            grants=tuple(self._grants(parts, name)),
             notified=tuple(self._servers(parts.get("also-notify"))),
         )  # fmt: skip
         if kind not in _WITH_FILE:
@@ -264,18 +278,6 @@ class _Reader:
         is_signed = policy is not None and policy.value.lower() not in ("none", "insecure")
         if is_signed or parts.get("auto-dnssec", zone).value.lower() in ("maintain", "allow"):
             self.left.append(signing_problem((policy or zone).where, apex, "BIND"))
-
-    def _grants(self, parts: Mapping[str, Statement], name: str) -> Iterator[Any]:
-        for option, verb in _RIGHTS.items():
-            if option in parts:
-                found = read_match_list(parts[option].items, self.acls)
-                if parts[option].value:
-                    found.problem = "port and transport are not imported, so nobody gets this right"
-                if found.problem:
-                    self._report_once(parts[option].where, f"{option}: {found.problem}.")
-                yield from found.grants(verb)
-        if "update-policy" in parts:
-            yield from read_update_policy(parts["update-policy"], name[:-1], self.left)
 
     def _report_once(self, where: str, what: str) -> None:
         """Record a problem only once, even if it affects many zones."""

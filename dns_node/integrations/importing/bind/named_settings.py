@@ -1,16 +1,16 @@
-"""Converts the settings in BIND's ``named.conf``: listen addresses, client access and recursion."""
+"""Converts the settings in BIND's ``named.conf``: listen addresses and recursion."""
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from dns_node.integrations.importing.bind.named_access import ANY, LOCAL, MatchList, read_match_list
+from dns_node.integrations.importing.bind.match_lists import MatchLists
 from dns_node.integrations.importing.bind.named_syntax import Statement
+from dns_node.integrations.importing.model.clients import Addresses
 from dns_node.integrations.importing.model.configuration import OtherServer
 
 _NO: Final = ("no", "false", "0")
 _PRIMARIES: Final = ("primaries", "masters", "server-addresses")
-_ACCESS: Final = {"allow-query": "query", "allow-recursion": "recursion"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,36 +19,25 @@ class NamedSettings:
     addresses, and *leave* records what can't be imported, with its location."""
 
     options: tuple[Statement, ...]
-    acls: Mapping[str, tuple[Statement, ...]]
+    lists: MatchLists
     servers: Callable[[Statement | None], Iterator[OtherServer]]
     leave: Callable[[str, str], None]
 
-    def read(self, zones: Iterable[Statement], view: str = "") -> dict[str, Any]:
+    def read(self, zones: Iterable[Statement]) -> dict[str, Any]:
         """Return the equivalent dns-node settings; forward and stub zones among *zones* become
-        routes. If *view* is given, the `access` settings are omitted."""
+        routes."""
         options = {one.name: one for one in self.options}
         found: dict[str, Any] = {}
         if "listen-on" in options or "listen-on-v6" in options:
-            places = [*self._places("listen-on", ANY[0]), *self._places("listen-on-v6", ANY[1])]
+            places = [
+                *self._places("listen-on", "0.0.0.0/0"),
+                *self._places("listen-on-v6", "::/0"),
+            ]
             found["query_loc"] = places
-        access = {} if view else dict(self._access(options))
         recursion = dict(self._recursion(options))
         if routes := list(self._routes(zones)):
             recursion["routes"] = routes
-        return found | {k: v for k, v in (("access", access), ("recursion", recursion)) if v}
-
-    def _access(self, options: Mapping[str, Statement]) -> Iterator[tuple[str, list[str]]]:
-        for option, key in _ACCESS.items():
-            if option not in options:
-                continue
-            clients = read_match_list(options[option].items, self.acls)
-            if clients.problem or clients.keys:
-                why = clients.problem or "keys can't be used here"
-                self.leave(options[option].where, f"{option}: {why}.")
-            else:
-                yield key, ["any"] if clients.has_all else clients.networks
-        if "recursion" in options and options["recursion"].value.lower() in _NO:
-            yield "recursion", []
+        return found | ({"recursion": recursion} if recursion else {})
 
     def _recursion(self, options: Mapping[str, Statement]) -> Iterator[tuple[str, Any]]:
         if upstreams := _addresses(self.servers(options.get("forwarders"))):
@@ -73,20 +62,19 @@ class NamedSettings:
             yield f"{wildcard}:53"
         for one in options:
             port = one.word_after("port") or "53"
-            clients = read_match_list(one.items, self.acls)
-            if everywhere in clients.networks:
+            listed = self.lists.allowed(one.items)
+            if Addresses.of(everywhere) <= listed:
                 yield f"{wildcard}:{port}"  # It includes all others.
             else:
-                hosts = self._hosts(one, clients, is_ipv6=":" in everywhere)
+                hosts = self._hosts(one, listed, is_ipv6=":" in everywhere)
                 yield from (
                     f"[{host}]:{port}" if ":" in host else f"{host}:{port}" for host in hosts
                 )
 
-    def _hosts(self, option: Statement, listed: MatchList, *, is_ipv6: bool) -> Iterator[str]:
-        if listed.problem:
-            self.leave(option.where, f"{option.name}: {listed.problem}.")
-        for network in listed.networks:
-            host = "127.0.0.1" if network == LOCAL[0] else network
+    def _hosts(self, option: Statement, listed: Addresses, *, is_ipv6: bool) -> Iterator[str]:
+        link_local = Addresses.of("fe80::/10")  # These need an interface name.
+        for network in self.lists.spell(listed - link_local, option.items):
+            host = "127.0.0.1" if network == "127.0.0.0/8" else network
             if (":" in host) != is_ipv6:
                 continue
             if "/" in host:

@@ -6,9 +6,10 @@ from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from dns_node.diagnostics.printable import counted
-from dns_node.integrations.importing.bind.named_clients import MatchLists
+from dns_node.integrations.importing.bind.match_lists import LOOPBACK, MatchLists
+from dns_node.integrations.importing.bind.named_access import Access
 from dns_node.integrations.importing.bind.named_syntax import Statement
-from dns_node.integrations.importing.model.clients import EVERYBODY, NOBODY, Addresses, Clients
+from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses, Clients
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     OtherConfiguration,
@@ -16,32 +17,39 @@ from dns_node.integrations.importing.model.configuration import (
     ProblemReporter,
     Version,
 )
-from dns_node.integrations.importing.model.versions import join_versions, within
+from dns_node.integrations.importing.model.versions import join_versions
 from dns_node.integrations.importing.model.view_keys import place_keys
 from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
-_NO: Final = ("no", "false", "0")
-_RESOLVING: Final = ("allow-recursion", "allow-query-cache", "allow-query")
-"""The options that control access to recursion in BIND, in order of precedence."""
+_RECURSION_OPTIONS: Final = (
+    "recursion", "allow-recursion", "allow-recursion-on", "allow-query-cache",
+    "allow-query-cache-on",
+)  # fmt: skip
 
 
 @dataclass(frozen=True, slots=True)
 class NamedView:
     """A BIND view, read as if it were the whole configuration. *name* is '' for the catch-all view.
 
-    *asking* holds the ``allow-query`` of each zone that has its own. *is_public* marks a view that
+    *statements* holds the ``zone`` statement of each zone. *is_public* marks a view that
     only exists to give certain keys and locations the contents of the catch-all view.
     """
 
     name: str
     where: str
     clients: Clients
-    options: Mapping[str, Statement]
-    asking: Mapping[WireName, Statement]
+    access: Access
+    statements: Mapping[WireName, Statement]
     found: OtherConfiguration
     is_public: bool = False
+
+    def zone_access(self, zone: ConfiguredZone) -> Access:
+        """Return the access control of *zone* in this view."""
+        stated = self.statements.get(zone.apex)
+        own = {one.name: one for one in stated.items} if stated else {}
+        return replace(self.access, options={**self.access.options, **own})
 
 
 def join_views(
@@ -50,34 +58,30 @@ def join_views(
     """Merge *views* and the catch-all view *base* into one configuration. Problems are reported
     through `lists.leave`."""
     everything = (base, *views)
-    general = _find_general(everything, lists)
-    versions: dict[WireName, list[Version]] = {}
-    for view in everything:
-        for zone in view.found.zones:
-            among = _find_among(view, zone, general, lists)
-            version = Version(view.name, within(zone, view.clients) if view.name else zone, among)
-            versions.setdefault(zone.apex, []).append(version)
+    keys = {canonical_key_name(key.name): key for view in everything for key in view.found.keys}
+    versions = _read_versions(everything, list(keys))
     if views:
         views, versions = _with_keys(views, versions, lists.leave)
     zones = tuple(join_versions(each, lists.leave) for each in versions.values())
     settings = {key: _copy(value) for key, value in base.found.settings.items()}
-    if general is None and "query" in settings.get("access", ()):
-        settings["access"]["query"] = ["any"]
+    if access := dict(_access_settings(base, views)):
+        settings["access"] = settings.get("access", {}) | access
     for view in views:
         _note_missing(view, zones, lists.leave)
     others = _resolving(base, views, settings, lists) if views else ()
-    keys = {canonical_key_name(key.name): key for view in everything for key in view.found.keys}
     return OtherConfiguration(zones, tuple(keys.values()), settings, views=tuple(others))
 
 
 def _with_keys(
-    views: Sequence[NamedView], versions: dict[WireName, list[Version]], leave: ProblemReporter
+    views: Sequence[NamedView],
+    versions: dict[WireName, list[Version]],
+    leave: ProblemReporter,
 ) -> tuple[list[NamedView], dict[WireName, list[Version]]]:
     """Assign each TSIG key to at most one view. Return *views* with their keys, and *versions* with
     the grants that remain valid. Views left without clients are dropped."""
-    listed = {key: view.name for view in views for key in view.clients.keys}
+    by_name = {view.name: view.clients for view in views}
     public = next((view.name for view in views if view.is_public), "")
-    homes, versions = place_keys(versions, listed, public, leave)
+    homes, versions = place_keys(versions, by_name, public, leave)
     found = []
     for view in views:
         keys = tuple(key for key, home in homes.items() if home == view.name)
@@ -91,51 +95,65 @@ def _copy(value: Any) -> Any:
     return dict(value) if isinstance(value, dict) else value
 
 
-def _lists_of(view: NamedView) -> Iterator[Statement | None]:
-    yield view.options.get("allow-query")
-    yield from view.asking.values()
-
-
-def _find_general(views: Sequence[NamedView], lists: MatchLists) -> Addresses | None:
-    """Return the addresses that BIND's global ``allow-query`` admits, if our setting `access.query`
-    can replace it. Return None if it can't, because the list has exceptions or some zone allows
-    additional clients."""
-    stated = views[0].options.get("allow-query")
-    if stated is None or "query" not in views[0].found.settings.get("access", ()):
-        return None
-    general = lists.allowed(stated.items)
+def _read_versions(
+    views: Sequence[NamedView], keys: Sequence[str]
+) -> dict[WireName, list[Version]]:
+    """Return the variants that each zone has in *views*, with their clients and rights."""
+    found: dict[WireName, list[Version]] = {}
     for view in views:
-        reach = EVERYBODY if view.clients.has_places else view.clients.addresses
-        for one in _lists_of(view):
-            if not (lists.allowed(one.items) if one else EVERYBODY) & reach <= general:
-                return None
-    return general
+        for zone in view.found.zones:
+            access = view.zone_access(zone)
+            among = _find_among(view, zone, access)
+            granted = replace(zone, grants=tuple(access.grants(zone, keys)))
+            versions = found.setdefault(zone.apex, [])
+            versions.append(Version(view.name, granted, among))
+            is_refusing = among is not None and not view.clients.addresses <= among
+            if is_refusing and not versions[0].view and versions[0].among is None:
+                # The clients that this view refuses would get the zone if it were public.
+                versions[0] = replace(versions[0], among=EVERYBODY)
+    return found
 
 
-def _find_among(
-    view: NamedView, zone: ConfiguredZone, general: Addresses | None, lists: MatchLists
-) -> Addresses | None:
-    """Return the addresses from which clients of *view* may query *zone*, or None if the zone needs
-    no restriction of its own. *general* are the addresses that `access.query` admits."""
-    stated = view.asking.get(zone.apex) or view.options.get("allow-query")
-    if stated is None:
+def _find_among(view: NamedView, zone: ConfiguredZone, access: Access) -> Addresses | None:
+    """Return the addresses from which clients of *view* may query *zone*, or None if all may."""
+    clients, lists, allowed = view.clients, access.lists, access.querying()
+    if not view.name:
+        allowed &= access.reaching()
+    needed = _possible_addresses(clients)
+    if needed <= allowed and all(access.querying(key) == EVERYBODY for key in clients.keys):
         return None
-    allowed, clients = lists.allowed(stated.items), view.clients
-    if allowed == (general or EVERYBODY):
-        return None
-    if allowed.is_public:
-        what = "allow-query keeps a few clients out; here they get answers too."
-        lists.leave(stated.where, what, zone.apex)
-        return None
-    by_key = clients.keys and all(
-        lists.allowed(stated.items, ("key", key)) == EVERYBODY for key in clients.keys
-    )
-    if clients.addresses <= allowed and not clients.has_places and (clients.addresses or by_key):
-        return None
-    if any(not lists.allowed(stated.items, mark) <= allowed for mark in list(lists.marks)):
-        what = "keys and places in allow-query have no counterpart; only its addresses may ask."
-        lists.leave(stated.where, what, zone.apex)
+    stated = access.options.get("allow-query")
+    if clients.keys or clients.has_places or (stated and lists.keys(stated.items)):
+        what = "queries are restricted, so only the allowed addresses may ask, not keys or places."
+        lists.leave(stated.where if stated else zone.where, what, zone.apex)
     return allowed
+
+
+def _access_settings(
+    base: NamedView, views: Sequence[NamedView]
+) -> Iterator[tuple[str, list[str]]]:
+    """Yield the keys and values of the setting `access`."""
+    access = base.access
+
+    def spell(addresses: Addresses, option: str) -> list[str]:
+        written = access.options[option].items if option in access.options else ()
+        return ["any"] if addresses == EVERYBODY else access.lists.spell(addresses, written)
+
+    querying = access.querying()
+    if "allow-query" in access.options or "blackhole" in access.options:
+        for view in (base, *views):
+            for each in (view.access, *map(view.zone_access, view.found.zones)):
+                querying |= each.querying() & _possible_addresses(view.clients)
+                for key in view.clients.keys:
+                    querying |= each.querying(key)
+        yield "query", spell(querying, "allow-query")
+    if not access.options.keys().isdisjoint(_RECURSION_OPTIONS) or not LOOPBACK & querying:
+        yield "recursion", spell(_resolved_without_view(base), "allow-recursion")
+
+
+def _possible_addresses(clients: Clients) -> Addresses:
+    """Return the addresses from which unsigned requests of *clients* can come."""
+    return EVERYBODY if clients.has_places else clients.addresses
 
 
 def _note_missing(view: NamedView, zones: Sequence[ConfiguredZone], leave: ProblemReporter) -> None:
@@ -159,14 +177,14 @@ def _resolving(
     resolving = None
     for view in views:
         own, clients = view.found.settings.get("recursion", {}), view.clients
-        allowed = _resolved_for(view, lists)
-        reach = EVERYBODY if clients.has_places or not clients.addresses else clients.addresses
+        allowed, reach = view.access.resolving(view.where), _possible_addresses(clients)
+        signed = [view.access.resolving(view.where, key) for key in clients.keys]
         values: dict[str, Any] = {}
-        if not allowed or reach <= allowed:
+        if not allowed or (reach <= allowed and all(each == EVERYBODY for each in signed)):
             values["recursion"] = bool(allowed)
         else:
-            resolving = _resolved_for(base, lists) if resolving is None else resolving
-            resolving = (resolving - clients.addresses) | (allowed & reach)
+            resolving = _resolved_without_view(base) if resolving is None else resolving
+            resolving = (resolving - clients.addresses) | (allowed & clients.addresses)
         if allowed:
             values |= _own_resolving(view, own, general, lists.leave)
             values |= _block_lists(view, base, lists.leave)
@@ -175,11 +193,14 @@ def _resolving(
         settings.setdefault("access", {})["recursion"] = resolving.networks()
 
 
-def _resolved_for(view: NamedView, lists: MatchLists) -> Addresses:
-    if "recursion" in view.options and view.options["recursion"].value.lower() in _NO:
-        return NOBODY
-    stated = next((view.options[name] for name in _RESOLVING if name in view.options), None)
-    return lists.resolved_by_default(view.where) if stated is None else lists.allowed(stated.items)
+def _resolved_without_view(base: NamedView) -> Addresses:
+    """Return the addresses that may use recursion in the catch-all view *base*."""
+    access = base.access
+    for option in _RECURSION_OPTIONS:
+        if (stated := access.options.get(option)) and access.lists.keys(stated.items):
+            access.lists.leave(stated.where, f"{option}: only its addresses count, not its keys.")
+    where = access.options["recursion"].where if "recursion" in access.options else base.where
+    return access.reaching() and access.reaching() & access.resolving(where)
 
 
 def _own_resolving(
@@ -197,9 +218,9 @@ def _own_resolving(
 def _block_lists(view: NamedView, base: NamedView, leave: ProblemReporter) -> dict[str, Any]:
     """Return the `block_lists` setting for the response policy zones of *view*, or {} if it needs
     none."""
-    stated = view.options.get("response-policy")
+    stated = view.access.options.get("response-policy")
     if stated is None:
-        return {"block_lists": []} if "response-policy" in base.options else {}
+        return {"block_lists": []} if "response-policy" in base.access.options else {}
     names = []
     for zone in stated.items:
         options = [word.lower() for word in zone.words[2:]]

@@ -1,16 +1,15 @@
 """Merges the variants that a zone has in another nameserver's views into one zone."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses, Clients
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
-    Grant,
     ProblemReporter,
     Version,
 )
-from dns_node.wire.key_names import canonical_key_name
+from dns_node.integrations.importing.model.grant_networks import restricted, shortened
 
 
 def join_versions(versions: Sequence[Version], leave: ProblemReporter) -> ConfiguredZone:
@@ -25,26 +24,28 @@ def join_versions(versions: Sequence[Version], leave: ProblemReporter) -> Config
         leave(lost.zone.where, what, first.zone.apex)
     return replace(
         first.zone,
-        grants=tuple(dict.fromkeys(grant for each in kept for grant in each.zone.grants)),
+        grants=shortened(dict.fromkeys(grant for each in kept for grant in each.zone.grants)),
         notified=tuple(dict.fromkeys(server for each in kept for server in each.zone.notified)),
         versions=tuple(kept if is_private else kept[1:]),
         is_private=is_private,
     )
 
 
-def within(zone: ConfiguredZone, clients: Clients) -> ConfiguredZone:
-    """Return a view's *zone* with its grants restricted to the view's *clients*. Otherwise, other
-    clients would gain these rights on the base zone."""
-    grants = (found for grant in zone.grants for found in _narrowed(grant, clients))
+def within(zone: ConfiguredZone, addresses: Addresses) -> ConfiguredZone:
+    """Return a variant of a *zone* with its grants restricted to the *addresses* that get it.
+    Otherwise, other clients would gain these rights on their variants."""
+    grants = (found for grant in zone.grants for found in restricted(grant, addresses))
     return replace(zone, grants=tuple(grants))
 
 
-def _narrowed(grant: Grant, clients: Clients) -> Iterator[Grant]:
-    stated = Addresses.of(*grant.networks) if grant.networks else EVERYBODY
-    if stated <= clients.addresses or canonical_key_name(grant.key) in clients.keys:
-        yield grant
-        return
-    if inside := stated & clients.addresses:
-        yield replace(grant, networks=tuple(inside.networks()))
-    if not grant.key:
-        yield from (replace(grant, key=key) for key in clients.keys)
+def served_addresses(
+    version: Version, versions: Sequence[Version], clients: Mapping[str, Clients]
+) -> Addresses:
+    """Return the addresses that lead to *version* among the *versions* of a zone, given the
+    *clients* of each view. The base also serves the views that have no variant."""
+    if version.view:
+        return clients[version.view].addresses
+    found = EVERYBODY
+    for other in versions[1:]:
+        found -= clients[other.view].addresses
+    return found

@@ -18,7 +18,7 @@ from dns_node.integrations.importing.model.configuration import (
     report_into,
     view_name,
 )
-from dns_node.integrations.importing.model.versions import join_versions, within
+from dns_node.integrations.importing.model.versions import join_versions, served_addresses, within
 from dns_node.integrations.importing.model.view_keys import place_keys
 from dns_node.wire.rrset import WireName
 
@@ -58,11 +58,13 @@ def join_variants(
         for apex, zone in zones_of(there).items():
             others = versions.setdefault(apex, [])
             if not others or others[0] != Version("", zone):
-                others.append(Version(name, within(zone, views[-1].clients)))
-    homes, versions = place_keys(versions, {}, "", report_into(left))
-    for at, each in enumerate(views):
-        keys = tuple(key for key, home in homes.items() if home == each.name)
-        views[at] = replace(each, clients=replace(each.clients, keys=keys))
+                others.append(Version(name, zone))
+    by_name = {view.name: view.clients for view in views}
+    versions = {
+        apex: [replace(v, zone=within(v.zone, served_addresses(v, each, by_name))) for v in each]
+        for apex, each in versions.items()
+    }
+    _, versions = place_keys(versions, by_name, "", report_into(left))
     used = {version.zone.where for each in versions.values() for version in each}
     unused = sorted(variants.keys() - used)
     left += (Problem(name, "no network leads to this variant; it is left out.") for name in unused)
