@@ -16,7 +16,7 @@ pytestmark = pytest.mark.long
 CONFIGURATION = """
 app:
   auth_username: directdnsonly
-  auth_password: changeme
+  auth_password: kept-secret
 datastore:
   db_location: ./data/directdns.db
 reconciliation:
@@ -53,7 +53,7 @@ def test_zones_credentials_and_servers_are_taken_over(tmp_path: Path) -> None:
         assert "\n30 zones taken over.\n" in (first := run(command, tmp_path))
         assert "lost.test" in first
         cluster.wait_equal()
-        panel = Panel("directdnsonly", "changeme", "da1.test")
+        panel = Panel("directdnsonly", "kept-secret", "da1.test")
         assert panel.push(hosting.ports[0], "z7.test", zone_text("z7.test", 8, "192.0.2.8")) == (
             "error=0"
         )

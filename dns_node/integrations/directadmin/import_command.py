@@ -20,7 +20,12 @@ from dns_node.config.load import read_yaml
 from dns_node.config.nodes import NodeSettings
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted
-from dns_node.integrations.directadmin.gateway import Gateway, read_gateway
+from dns_node.integrations.directadmin.gateway import (
+    Gateway,
+    NameServer,
+    plan_name_server,
+    read_gateway,
+)
 from dns_node.integrations.directadmin.gateway_zones import StoredZone, read_zones
 from dns_node.integrations.directadmin.requests import DNS_ADMIN
 from dns_node.interfaces.console.ctl import ask_node, run_ctl
@@ -57,6 +62,16 @@ def import_gateway(node: NodeSettings, file: str | None) -> Iterator[str]:
         yield f"Set: {name}"
     serials = _find_serials(node.data_dir, gateway.username)
     yield from _send_zones(node.directadmin_loc[0], gateway, zones, serials)
+    if gateway.name_server is not None:
+        yield _import_name_server(node, gateway.name_server)
+
+
+def _import_name_server(node: NodeSettings, server: NameServer) -> str:
+    backends = _entries(node.data_dir, "backends.servers")
+    entry, message = plan_name_server(server, node.id, node.query_loc, backends)
+    if entry is not None:
+        _run(node.data_dir, f"SETTINGS backends.servers {json.dumps([*backends, entry])}")
+    return message
 
 
 def _import_account(data_dir: str, gateway: Gateway) -> Iterator[str]:
@@ -82,12 +97,17 @@ def _run(data_dir: str, line: str, output: str = "text") -> str:
     return out.getvalue()
 
 
+def _entries(data_dir: str, setting: str) -> list[dict[str, Any]]:
+    """Return the cluster's current entries of the list *setting*."""
+    return list(json.loads(_run(data_dir, f"SETTINGS {setting}", "json"))["settings"][0]["value"])
+
+
 def _with_others(
     data_dir: str, setting: str, entries: list[dict[str, Any]]
 ) -> list[dict[str, Any]]:
     """Return the cluster's current entries of the list *setting*, followed by *entries*. Current
     entries that *entries* replace are dropped."""
-    found = json.loads(_run(data_dir, f"SETTINGS {setting}", "json"))["settings"][0]["value"]
+    found = _entries(data_dir, setting)
     name_of = itemgetter(*LISTS[setting])
     names = {name_of(entry) for entry in entries}
     return [*(one for one in found if name_of(one) not in names), *entries]

@@ -6,10 +6,16 @@ import pytest
 
 from dns_node.config.load import parse_settings
 from dns_node.diagnostics.errors import InputError
-from dns_node.integrations.directadmin.gateway import Database, read_gateway
+from dns_node.integrations.directadmin.gateway import (
+    Database,
+    NameServer,
+    plan_name_server,
+    read_gateway,
+)
 from dns_node.integrations.directadmin.gateway_zones import StoredZone, read_zones
 from tests.end_to_end.panel import zone_text
 
+PASSWORD = {"DADNS_APP_AUTH_PASSWORD": "secret"}
 DOCUMENT = {
     "app": {"auth_username": "Gate", "auth_password": "secret", "ssl_enable": True},
     "datastore": {"type": "sqlite", "db_location": "data/zones.db"},
@@ -33,8 +39,33 @@ def test_credentials_and_servers_are_taken_over():
     urls = [server["url"] for server in found.settings["directadmin.servers"]]
     assert urls == ["https://da1.test:2222", "http://da2.test:2222"]
     assert found.settings["directadmin.look_every_s"] == 1800
-    (note,) = found.notes
-    assert "bind" in note
+    assert found.name_server == NameServer("bind", "/etc/named.conf.local") and not found.notes
+
+
+@pytest.mark.parametrize("app", [None, {}, {"auth_password": ""}, {"auth_password": "changeme"}])
+def test_a_missing_or_well_known_password_is_refused(app):
+    with pytest.raises(InputError, match="DADNS_APP_AUTH_PASSWORD"):
+        read_gateway({"app": app}, {})
+
+
+def test_a_time_zone_and_a_second_name_server_are_reported():
+    variables = {"DADNS_TIMEZONE": "Europe/Oslo", "DADNS_DNS_BACKENDS_NSD_ENABLED": "true"}
+    backend, time_zone = read_gateway(DOCUMENT, variables).notes
+    assert "nsd" in backend and "Europe/Oslo" in time_zone
+
+
+def test_the_name_server_becomes_a_backend_once_unless_the_node_has_its_port():
+    nodes = {
+        "0": {"raft_loc": "192.0.2.1:1", "query_loc": "192.0.2.1:2"},
+        "1": {"raft_loc": "192.0.2.2:1", "query_loc": "0.0.0.0:53"},
+    }
+    beside, instead = parse_settings({"nodes": nodes}).nodes.values()
+    server = NameServer("bind", "zones.conf")
+    entry, _ = plan_name_server(server, "0", beside.query_loc, [])
+    (backend,) = parse_settings({"nodes": nodes, "backends": {"servers": [entry]}}).backends.servers
+    assert (backend.type, backend.node, backend.port) == ("bind", "0", 53)
+    assert plan_name_server(server, "0", beside.query_loc, [{**entry, "port": 5300}])[0] is None
+    assert plan_name_server(server, "1", instead.query_loc, [])[0] is None
 
 
 def test_the_settings_are_good_ones():
@@ -57,8 +88,8 @@ def test_variables_count_before_the_file():
 
 
 def test_without_a_file_the_defaults_of_the_gateway_count():
-    found = read_gateway(None, {})
-    assert (found.username, found.password) == ("directdnsonly", "changeme")
+    found = read_gateway(None, PASSWORD)
+    assert (found.username, found.password) == ("directdnsonly", "secret")
     assert found.settings == {"directadmin.has_owner_check": True}
 
 
@@ -112,7 +143,7 @@ def test_databases_that_were_fed_are_fed_on():
         "coredns_mysql": {"enabled": True},
         "off": {"type": "coredns_mysql", "enabled": False},
     }  # fmt: skip
-    settings = read_gateway({"dns": {"backends": backends}}, {}).settings
+    settings = read_gateway({"dns": {"backends": backends}}, PASSWORD).settings
     first, second = parse_settings({
         "nodes": {"0": {"raft_loc": "127.0.0.1:1", "query_loc": "127.0.0.1:2"}},
         "backends": {"servers": settings["backends.servers"]},

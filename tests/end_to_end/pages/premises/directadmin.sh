@@ -11,7 +11,7 @@ save_a_zone() {
 install_directdnsonly() {
     mkdir /etc/directdnsonly
     cat >/etc/directdnsonly/app.yml <<'END'
-app: {auth_username: directdnsonly, auth_password: changeme}
+app: {auth_username: directdnsonly, auth_password: kept-secret}
 datastore: {db_location: /etc/directdnsonly/directdns.db}
 END
     tests_python - <<'END'
