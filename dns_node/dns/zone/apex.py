@@ -1,6 +1,7 @@
 """Choose the zone for a name that has no enclosing zone, and the records that the zone starts
 with."""
 
+import re
 from collections.abc import Sequence
 from functools import cache
 from typing import Final
@@ -24,9 +25,10 @@ _PRIVATE: Final = ("home.arpa", "onion")
 """Public suffixes below which no domain can be registered (RFC 8375, RFC 7686)."""
 
 
-def candidate_apex(owner: WireName) -> WireName:
+def candidate_apex(owner: WireName, *, may_be_classless: bool = True) -> WireName:
     """Return the apex of the zone to create for *owner*: one label below its public suffix, or the
-    /24 or /64 for reverse names.
+    /24 or /64 for reverse names. With *may_be_classless*, a name in a delegated part of a /24
+    (RFC 2317) gets the zone of that part.
 
     Both sections of the public suffix list count; an unlisted top-level domain is a suffix by the
     list's rule ``*``.  Raises InputError for a public suffix, a single label, the root, and reverse
@@ -41,6 +43,8 @@ def candidate_apex(owner: WireName) -> WireName:
             raise _refusal(
                 owner, f"is above the {length} level at which zones in {kind} are created"
             )
+        if may_be_classless and digits == 3 and _is_classless(parts[:-5]):
+            digits += 1
         return _without_wildcard(owner, parts[-digits - 2 :])
     if len(parts) < 2:
         raise _refusal(owner, "is a single label" if parts else "is the root")
@@ -48,6 +52,14 @@ def candidate_apex(owner: WireName) -> WireName:
     if found is None:
         raise _refusal(owner, "is a public suffix")
     return _without_wildcard(owner, parts[-len(found) :])
+
+
+def _is_classless(parts: tuple[bytes, ...]) -> bool:
+    """Return whether *parts*, the labels below a /24, end in a range such as ``0/25`` or ``0-127``,
+    or are a host number below any other label (RFC 2317 section 4)."""
+    if len(parts) == 2 and parts[0].isdigit():
+        return True
+    return bool(parts) and re.fullmatch(rb"\d+[/-]\d+", parts[-1]) is not None
 
 
 def public_suffix(name: str) -> str:

@@ -143,7 +143,8 @@ def _split(
         apex: WireName | None = next((above for above in ancestors(owner) if above in apexes), None)
         if apex is None and not apexes:
             try:
-                apex = candidate_apex(owner)
+                # The file may be the provider's, whose delegations belong in the /24.
+                apex = candidate_apex(owner, may_be_classless=False)
             except InputError as error:
                 problems.add(where, str(error))
                 continue

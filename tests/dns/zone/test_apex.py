@@ -86,3 +86,12 @@ def test_a_template_has_soa_and_ns_from_the_settings():
 def test_a_template_with_a_bad_name_is_refused():
     with pytest.raises(InputError):
         template(parse_name("example.com"), name_servers=["a..b"])
+
+
+@pytest.mark.parametrize(
+    ("host", "part"),
+    [("5.", "0/25."), ("", "0-127."), ("130.", "128."), ("5.", "net."), ("b._dns-sd._udp.0.", "")],
+)
+def test_rfc2317_a_classless_name_gets_the_delegated_zone(host, part):
+    zone = f"{part}2.0.192.in-addr.arpa"
+    assert candidate_apex(parse_name(host + zone)) == parse_name(zone)
