@@ -7,7 +7,8 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
 
-from dns_node.wire.names import name_text, parse_name, reverse_name
+from dns_node.diagnostics.utf8 import escape_non_ascii
+from dns_node.wire.names import name_text, parse_name, reverse_name, split_instance
 
 _Network = ipaddress.IPv4Network | ipaddress.IPv6Network
 
@@ -143,6 +144,9 @@ def ascii_pattern(pattern: str) -> str:
     names are compared.  Raises ValueError if a label can't be converted."""
     if pattern.isascii():
         return pattern.lower()
+    instance, rest = split_instance(pattern)
+    if instance:
+        return f"{name_text(parse_name(escape_non_ascii(instance)))}{ascii_pattern(rest)}"
     return ".".join(map(_ascii_label, re.split("[.\u3002\uff0e\uff61]", pattern)))
 
 

@@ -39,6 +39,11 @@ def escape_octets(record: str) -> str:
     ``\DDD``, so that the octets are served unchanged.  Otherwise return *record* as it is."""
     if record.isascii() or not _OCTET.search(record):
         return record
-    octets = record.encode("utf-8", "surrogateescape")
+    return escape_non_ascii(record)
+
+
+def escape_non_ascii(text: str) -> str:
+    r"""Return the master file *text* with every non-ASCII octet written as ``\DDD``."""
+    octets = text.encode("utf-8", "surrogateescape")
     written = _BEYOND_ASCII.sub(lambda found: found[1] or b"\\%03d" % found[2][0], octets)
     return written.decode("ascii")

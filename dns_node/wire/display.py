@@ -9,7 +9,7 @@ import unicodedata
 from functools import lru_cache
 from typing import Final
 
-from dns_node.wire.names import ParseError, name_text, spell_name
+from dns_node.wire.names import ParseError, name_text, spell_name, split_instance
 from dns_node.wire.plain_record import ADDRESSES
 from dns_node.wire.rdata import rdata_text, spell_master_rdata
 
@@ -33,11 +33,15 @@ def may_differ(octets: bytes) -> bool:
 
 
 def display_name(name: bytes) -> str:
-    """Return the absolute text of *name*, with U-labels in place of A-labels (RFC 5890)."""
+    """Return the absolute text of *name*, with U-labels in place of A-labels (RFC 5890), and with
+    a DNS-SD instance decoded from UTF-8."""
     plain = name_text(name)
-    if "xn--" not in plain:
+    if not may_differ(name):
         return plain
-    text = _A_LABEL.sub(lambda label: _u_label(label[0]), plain)
+    instance, rest = split_instance(plain)
+    text = _A_LABEL.sub(lambda label: _u_label(label[0]), rest)
+    if instance:
+        text = f"{_decode_escapes(instance)}.{text}"
     try:
         # Escapes have another meaning in Unicode text; without any, the labels were checked.
         return text if "\\" not in text or spell_name(text) == name else plain
@@ -90,8 +94,13 @@ def display_text(text: str) -> str:
 
 def _display_word(word: str) -> str:
     if word.startswith('"'):
-        return _ESCAPES.sub(lambda found: _unescape(found[1]) if found[1] else found[0], word)
-    return display_name(spell_name(word)) if "xn--" in word and word.endswith(".") else word
+        return _decode_escapes(word)
+    is_encoded = "xn--" in word or ("\\" in word and "._" in word)
+    return display_name(spell_name(word)) if is_encoded and word.endswith(".") else word
+
+
+def _decode_escapes(text: str) -> str:
+    return _ESCAPES.sub(lambda found: _unescape(found[1]) if found[1] else found[0], text)
 
 
 def _unescape(escapes: str) -> str:

@@ -3,18 +3,23 @@
 Internally a name is always a `WireName`: uncompressed, ASCII letters in lower case (RFC 4343
 section 3), with the final zero octet.  `spelling` describes how the original case is stored
 separately.  Text is read as in master files (RFC 1035 section 5.1); non-ASCII labels are mapped
-with UTS 46 and converted to IDNA 2008 A-labels (RFC 5891).
+with UTS 46 and converted to IDNA 2008 A-labels (RFC 5891), except in DNS-SD instance names, which
+stay UTF-8 (RFC 6763 section 4.1.3).
 """
 
 import ipaddress
 import re
 import string
 from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING
 
 import msgspec
 
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
 from dns_node.wire.rrset import WireName
+
+if TYPE_CHECKING:
+    import dns.name
 
 ROOT: WireName = b"\0"
 NAME_OCTETS_MAX = 255
@@ -22,6 +27,8 @@ LABEL_OCTETS_MAX = 63
 
 _PLAIN = re.compile(r"[A-Za-z0-9_*/-]{1,63}(?:\.[A-Za-z0-9_*/-]{1,63})*\.?")
 _SPELLED = re.compile(r"(?:\\.|[^\\\s\"();])+", re.DOTALL)
+_LABEL = re.compile(r"(?:\\.|[^\\.])++", re.DOTALL)
+_SERVICE = re.compile(r"\._[^.]+\._(?:tcp|udp)(?:\.|$)", re.IGNORECASE)
 _LENGTH_OCTETS = [bytes((octets,)) for octets in range(256)]
 _LOWER = bytes(range(65)) + bytes(range(97, 123)) + bytes(range(91, 256))
 _LABEL_PLAIN = frozenset(f"{string.ascii_letters}{string.digits}-_*/".encode())
@@ -73,9 +80,31 @@ def spell_name(text: str, origin: bytes | None = None) -> bytes:
     return wire
 
 
+def split_instance(text: str, origin: bytes | None = None) -> tuple[str, str]:
+    """Split the name *text* into its DNS-SD instance or subtype, and the rest.
+
+    The instance precedes a service such as ``_ipp._tcp`` (RFC 6763 sections 4.1 and 7.1), which may
+    be a part of *origin*. It is empty if the name has no service.
+    """
+    whole = text if origin is None or text.endswith(".") else f"{text}.{name_text(origin)}"
+    for label in _LABEL.finditer(whole):
+        if _SERVICE.match(whole, label.end()):
+            return text[: label.end()], text[label.end() + 1 :]
+    return "", text
+
+
+def dnspython_name(text: str, origin: bytes | None = None) -> "dns.name.Name":
+    """Parse *text* with dnspython, and raise its exceptions. A relative name stays relative;
+    *origin* only helps to recognize a DNS-SD instance."""
+    import dns.name
+
+    instance, rest = ("", text) if text.isascii() else split_instance(text, origin)
+    name = dns.name.from_text(rest, None, dns.name.IDNA_2008_Practical)
+    return dns.name.from_text(instance.encode(), name) if instance else name
+
+
 def _parse_with_dnspython(text: str, origin: bytes | None) -> bytes:
     import dns.exception  # most processes never need it, and it takes long to load
-    import dns.name
 
     if not text:
         raise NameParseError("the name is empty")
@@ -88,7 +117,7 @@ def _parse_with_dnspython(text: str, origin: bytes | None) -> bytes:
     if why := describe_invalid_utf8(text):
         raise NameParseError(f"{_shown(text)} is not a domain name: {why}")
     try:
-        name = dns.name.from_text(text, None, dns.name.IDNA_2008_Practical)
+        name = dnspython_name(text, origin)
     except (dns.exception.DNSException, ValueError) as error:
         raise NameParseError(f"{_shown(text)} {_describe_error(error)}") from None
     own = tuple(label for label in name.labels if label)

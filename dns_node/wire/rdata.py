@@ -22,7 +22,7 @@ import dns.rdtypes.ANY.LOC
 import dns.tokenizer
 
 from dns_node.diagnostics.utf8 import describe_invalid_utf8, escape_octets
-from dns_node.wire.names import ROOT, NameParseError, ParseError, spell_name
+from dns_node.wire.names import ROOT, NameParseError, ParseError, dnspython_name, spell_name
 from dns_node.wire.own_types import REPLACED_BY_MX
 from dns_node.wire.pasted_text import is_quoted, straighten_quotes
 from dns_node.wire.plain_record import ADDRESSES, TYPED, plain_rdata
@@ -44,6 +44,7 @@ from dns_node.wire.rrtypes import (
     A,
     RRType,
 )
+from dns_node.wire.service_bindings import BINDING_TYPES, binding_from_text, binding_from_wire
 from dns_node.wire.signature_text import SIGNER_TEXTS
 from dns_node.wire.spelling import SPELLED_TYPES, fold_rdata
 
@@ -69,6 +70,23 @@ class TypeParseError(ParseError):
 
 class RdataParseError(ParseError):
     """The text or octets are not valid rdata for their type."""
+
+
+class _Tokenizer(dns.tokenizer.Tokenizer):
+    """A tokenizer that reads non-ASCII names in record data like owner names."""
+
+    def as_name(
+        self,
+        token: dns.tokenizer.Token,
+        origin: dns.name.Name | None = None,
+        relativize: bool = False,
+        relativize_to: dns.name.Name | None = None,
+    ) -> dns.name.Name:
+        """Return the name in *token*."""
+        if not token.value.isascii():
+            name = dnspython_name(token.value, None if origin is None else origin.to_wire())
+            token = dns.tokenizer.Token(token.ttype, name.to_text())
+        return super().as_name(token, origin, relativize, relativize_to)
 
 
 def parse_type(text: str) -> int:
@@ -172,10 +190,7 @@ def spell_master_rdata(
         raise RdataParseError(f"{what} (RFC 1035 section 3.3.4)")
     base = dns.name.root if origin is None else dns.name.from_wire(origin, 0)[0]
     try:
-        rdata = dns.rdata.from_text(
-            _IN, dns.rdatatype.RdataType.make(rrtype), text, base, False,
-            idna_codec=dns.name.IDNA_2008_Practical,
-        )  # fmt: skip
+        rdata = _from_text(rrtype, text, base)
         is_spelled = rrtype in SPELLED_TYPES
         octets = (rdata.to_wire() or b"") if is_spelled else canonical(rdata)
         if isinstance(rdata, dns.rdtypes.ANY.LOC.LOC):
@@ -243,10 +258,22 @@ def make_rrset(
     return RRset(rrtype, ttl_s, tuple(sorted(set(rdatas))), tuple(sorted(set(signatures))))
 
 
+def _from_text(rrtype: int, text: str, origin: dns.name.Name) -> dns.rdata.Rdata:
+    kind = dns.rdatatype.RdataType.make(rrtype)
+
+    def parse(data: str) -> dns.rdata.Rdata:
+        return dns.rdata.from_text(_IN, kind, _Tokenizer(data), origin, False)
+
+    return binding_from_text(kind, text, parse) if kind in BINDING_TYPES else parse(text)
+
+
 def _from_wire(rrtype: int, octets: bytes) -> dns.rdata.Rdata:
     kind = dns.rdatatype.RdataType.make(rrtype)
     try:
-        rdata = dns.rdata.from_wire(_IN, kind, octets, 0, len(octets))
+        if kind in BINDING_TYPES:
+            rdata = binding_from_wire(kind, octets)
+        else:
+            rdata = dns.rdata.from_wire(_IN, kind, octets, 0, len(octets))
         # A compression pointer into the rdata itself would be followed silently.
         if rdata.to_wire() == octets:
             return rdata

@@ -14,6 +14,7 @@ import dns.reversename
 
 from dns_node.config.address import parse_address
 from dns_node.wire.edns import UDP_SIZE_OCTETS
+from dns_node.wire.names import dnspython_name
 
 DEFAULT_HOST: Final = "127.0.0.1"
 DEFAULT_PORT: Final = 10_053
@@ -144,7 +145,7 @@ def _question(state: _ParserState) -> QueryOptions:
     if _is_address(positional[0]):
         raise UsageError(f"{positional[0]} is an IP address; -x {positional[0]} asks for its name")
     try:
-        name = dns.name.from_text(positional[0], idna_codec=dns.name.IDNA_2008_Practical)
+        name = dnspython_name(positional[0]).derelativize(dns.name.root)
     except (dns.exception.DNSException, ValueError) as error:
         raise UsageError(f"{positional[0]} is not a domain name: {error}") from None
     rdtype, rdclass = dns.rdatatype.A, dns.rdataclass.IN

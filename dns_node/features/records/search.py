@@ -140,7 +140,9 @@ class _UnicodePart:
         """The ASCII characters, which Punycode copies contiguously (RFC 3492 section 3.1)."""
 
     def is_in_key(self, key: bytes) -> bool:
-        """Return whether the text may occur in an A-label of the owner name stored as *key*."""
+        """Return whether the text may occur in the owner name stored as *key*."""
+        if self._is_in_utf8(key):
+            return True
         for label in _A_LABEL_IN_KEY.findall(key):  # noqa: SIM110  # A loop is twice as fast.
             if self._is_in_label(label):
                 return True
