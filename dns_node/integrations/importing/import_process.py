@@ -1,0 +1,105 @@
+"""Helper process that runs an import for the HTTP API.
+
+It reads an `ImportRequest` from standard input, because the request holds secrets. It writes an
+`ImportReport` to standard output, or a list of problems if the import could not begin. Both are in
+MessagePack.
+"""
+
+import os
+import sys
+from contextlib import suppress
+from typing import Final
+
+import msgspec
+
+from dns_node.config.address import parse_address
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.integrations.importing.import_run import ImportRun
+from dns_node.integrations.importing.import_steps import import_all
+from dns_node.integrations.importing.node_client import RunningNode
+from dns_node.integrations.importing.powerdns.api import open_powerdns
+from dns_node.integrations.importing.report import ImportSection, Topic
+from dns_node.integrations.importing.request import ImportReport, ImportRequest, UploadSource
+from dns_node.integrations.importing.source import Source, open_in_folder
+from dns_node.integrations.importing.uploaded_folder import UploadedFiles, UploadedFolder
+from dns_node.integrations.importing.zone_plan import read_zone
+from dns_node.system.process import init_helper
+
+NICENESS: Final = 10
+"""Imports run at a lower priority than answering queries."""
+
+
+class Start(msgspec.Struct, frozen=True):
+    """The parameters of the process. The node removes *upload_dir* afterwards."""
+
+    node_id: str
+    data_dir: str
+    query_address: str
+    upload_dir: str
+
+    def shown(self, text: str) -> str:
+        """Return *text* as valid Unicode, with the old server's paths instead of temporary ones."""
+        return text.replace(self.upload_dir, "").encode(errors="backslashreplace").decode()
+
+
+def main() -> None:
+    """Run the import, and write its outcome."""
+    start = msgspec.convert(init_helper("dns-import"), Start)
+    os.nice(NICENESS)
+    request = msgspec.msgpack.decode(sys.stdin.buffer.read(), type=ImportRequest)
+    outcome: ImportReport | list[Problem]
+    try:
+        outcome = _import(request, start)
+    except InputError as error:
+        outcome = [
+            Problem(start.shown(each.where), start.shown(each.what), start.shown(each.hint))
+            for each in error.problems
+        ]
+    sys.stdout.buffer.write(msgspec.msgpack.encode(outcome))
+
+
+def open_upload(upload: UploadSource, root: str) -> tuple[Source, UploadedFiles]:
+    """Return a source for *upload*, which keeps its files in the empty directory *root*. Raises
+    InputError if the configuration can't be read, or any path is ambiguous."""
+    files = UploadedFiles({file.path: file.content for file in upload.files})
+    path = os.path.join("/", upload.configuration)
+    source = open_in_folder(UploadedFolder(root, files=files), path, None)
+    # Match all paths before anything is imported: the wrong file could publish an inner view.
+    for zone in source.configuration.zones:
+        if zone.file:
+            with suppress(InputError):  # The import reports it.
+                read_zone(zone, source.read)
+    if files.ambiguities:
+        raise InputError(list(dict.fromkeys(files.ambiguities)))
+    return source, files
+
+
+def _import(request: ImportRequest, start: Start) -> ImportReport:
+    given, files = request.source, None
+    if isinstance(given, UploadSource):
+        source, files = open_upload(given, start.upload_dir)
+        name = f"upload:{given.server}"
+    else:
+        source, name = open_powerdns(given.url, given.key.strip()), given.url.rstrip("/")
+    node = RunningNode(start.data_dir, None, request.replace, request.force, request.dry_run)
+    run = ImportRun(node, parse_address(start.query_address), source, name, has_questions=False)
+    topics: dict[Topic, list[str]] = {"not_imported": []}
+    with node.locked():
+        try:
+            for section in import_all(run, source.configuration, start.node_id):
+                topics.setdefault(section.topic, []).extend(section.lines)
+        except InputError as error:  # Some zones may have been imported, so this is no refusal.
+            topics["not_imported"] += (f"The import stopped: {each}" for each in error.problems)
+    if files is not None:
+        topics["files"] = list(files.lines())
+    sections = [
+        ImportSection(topic, list(map(start.shown, lines)))
+        for topic, lines in topics.items()
+        if lines
+    ]
+    is_complete = not topics["not_imported"]
+    return ImportReport(is_complete, sorted(run.changed), sorted(run.taken - run.changed), sections)
+
+
+if __name__ == "__main__":
+    main()

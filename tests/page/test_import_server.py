@@ -1,0 +1,32 @@
+"""Importing another nameserver on the page."""
+
+import pytest
+
+from tests.integrations.importing.test_uploads import ZONE, zone_statement
+
+pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
+
+
+def test_a_folder_is_checked_and_then_imported(person, api, tmp_path):
+    def has_zone() -> bool:
+        return "moved.test." in [zone["name"] for zone in api("GET", "/v1/zones")["zones"]]
+
+    (tmp_path / "zones").mkdir()
+    (tmp_path / "zones" / "db.moved").write_text(ZONE)
+    (tmp_path / "named.conf").write_text(
+        zone_statement("moved.test", "/etc/bind/zones/db.moved")
+        + zone_statement("lost.test", "/etc/bind/zones/db.lost")
+    )
+    person.open("zones")
+    person.click("Import")
+    person.click("Import a whole server")
+    dialog = person.page.locator("dialog")
+    dialog.get_by_label("Add a folder").set_input_files(tmp_path)
+    person.click("Check")
+    dialog.get_by_text("/etc/bind/zones/db.lost").wait_for(timeout=60_000)
+    person.page.screenshot(path="/tmp/t/page.png")
+    assert not has_zone()
+    assert not person.find_barriers()
+    person.click(dialog.get_by_role("button", name="Import", exact=True))
+    dialog.get_by_role("status").get_by_text("1 zone imported").wait_for(timeout=60_000)
+    assert has_zone()
