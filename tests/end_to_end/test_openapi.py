@@ -20,10 +20,14 @@ CHECKS = (
 ZONES = "^/v1/(zones|rrsets|records|deleted-zones|changes|history)"
 SLOW = "^/v1/(events|queries|debug|resolver/explain)"
 """What takes its time by design."""
+IMPORTS = "^/v1/imports"
+"""An import would connect to the random address in the request."""
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("paths", [("--include", ZONES), ("--exclude", f"{ZONES}|{SLOW}")])
+@pytest.mark.parametrize(
+    "paths", [("--include", ZONES), ("--exclude", f"{ZONES}|{SLOW}|{IMPORTS}")]
+)
 def test_the_document_keeps_its_word(cluster_of: ClusterOf, paths: tuple[str, str]) -> None:
     if importlib.util.find_spec("schemathesis") is None:
         assert "CI" not in os.environ

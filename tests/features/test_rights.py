@@ -93,6 +93,9 @@ REFUSED = {
     "PUT /v1/session/password": Case([SESSION], {"new": "a long password"}),
     "PUT /v1/session/totp": Case([SESSION], {"secret": "A" * 32, "code": "000000"}),
     "DELETE /v1/session/totp": Case([SESSION]),
+    "POST /v1/imports": Case(
+        [ADMINISTRATOR], {"source": {"kind": "upload", "configuration": "named.conf", "files": []}}
+    ),
     "GET /v1/backups": Case([READ_ALL]),
     "POST /v1/backups": Case([ADMINISTRATOR]),
     "GET /v1/backups/{name}": Case([ADMINISTRATOR]),

@@ -148,7 +148,7 @@ export const t = {
     states: { trying: "Checking …", ready: "Ready", refused: "Can’t be imported", done: "Published" },
     publish: (zones: number) => (zones ? `Publish ${count(zones, "zone")}` : "Publish"),
     remarks: "The comments after “;” are not imported. You can add comments to the records afterwards.",
-    whole: "To take over a whole server with its keys and settings, run dns-node import on a node.",
+    whole: "Administrators can also import a whole server, with its views, keys and rights.",
   },
   resolver: {
     title: "Resolver", servers: "Name servers",

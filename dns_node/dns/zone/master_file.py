@@ -60,6 +60,7 @@ def read_master_file(
     *,
     zone_dir: str | None = None,
     include_dir: str | None = None,
+    place_included: Callable[[str], str] = os.fspath,
     origin: WireName | None = None,
     limits: ZoneLimits = DEFAULT_LIMITS,
     is_evaluated: bool = True,
@@ -75,7 +76,7 @@ def read_master_file(
     reports whether a zone was previously loaded from *path*.  The SOA's owner is the apex, and must
     equal *origin* if that is given.  Included files must be in or below *zone_dir* (None forbids
     includes).  Relative include paths start at *include_dir*, or else at the including file's
-    directory.
+    directory.  *place_included* maps the resulting path to the place of the file.
 
     A record without a TTL gets the ``$TTL`` value (RFC 2308 section 4), else the last explicit TTL
     (RFC 1035 section 5.1), else the SOA's minimum.  The zone as a whole is validated too, unless
@@ -89,11 +90,13 @@ def read_master_file(
     draft = ZoneBuilder() if records is None else PackedBuilder(records)
     folders, names = (zone_dir, include_dir), ZoneNaming(path, text, origin, was_loaded)
     allowance = allowance or ReadBudget()
-    reader = MasterFileReader(draft, folders, names, allowance, keeps_lua)
+    reader = MasterFileReader(draft, folders, names, allowance, keeps_lua, None, place_included)
     reader.read(path, text)
     contents = reader.finish(path, limits if is_evaluated else None)
     if is_evaluated and has_names_without_dots(contents.origin, contents.nodes):
-        reader = MasterFileReader(ZoneBuilder(), folders, names, allowance, keeps_lua, contents)
+        reader = MasterFileReader(
+            ZoneBuilder(), folders, names, allowance, keeps_lua, contents, place_included
+        )
         reader.read(path, text)
         contents = reader.finish(path, limits)
     return contents
@@ -149,9 +152,11 @@ class MasterFileReader:
         allowance: ReadBudget,
         keeps_lua: bool,
         first_pass: ZoneContents | None = None,
+        place_included: Callable[[str], str] = os.fspath,
     ) -> None:
         self.draft, self.problems = draft, Problems()
         self.zone_dir, self.include_dir = include_dirs
+        self.place_included = place_included
         self.names, self.configured = names, names.given
         self.first_pass = first_pass
         """The zone from a first pass over the file, if that pass showed that its absolute names
@@ -396,7 +401,7 @@ class MasterFileReader:
         if self.zone_dir is None:
             raise ParseError("$INCLUDE is not allowed here")
         path = os.path.join(self.include_dir or os.path.dirname(self.path), name)
-        real, root = os.path.realpath(path), os.path.realpath(self.zone_dir)
+        real, root = os.path.realpath(self.place_included(path)), os.path.realpath(self.zone_dir)
         if os.path.commonpath((real, root)) != root:
             raise ParseError(f"$INCLUDE {name} is outside the zone directory {self.zone_dir}")
         if real in map(os.path.realpath, self.stack):

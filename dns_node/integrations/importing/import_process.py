@@ -82,7 +82,7 @@ def _import(request: ImportRequest, start: Start) -> ImportReport:
     else:
         source, name = open_powerdns(given.url, given.key.strip()), given.url.rstrip("/")
     node = RunningNode(start.data_dir, None, request.replace, request.force, request.dry_run)
-    run = ImportRun(node, parse_address(start.query_address), source, name, has_questions=False)
+    run = ImportRun(node, parse_address(start.query_address), source, name)
     topics: dict[Topic, list[str]] = {"not_imported": []}
     with node.locked():
         try:

@@ -81,6 +81,15 @@ class Folder:
         """Return the actual path of the file that the old server knows as *path*."""
         return f"{self.root}{path}" if self.root else path
 
+    def place_included(self, path: str) -> str:
+        """Return the actual path of the file that ``$INCLUDE`` names. A relative name has already
+        been joined to an actual directory."""
+        return path
+
+    def configuration_dir(self, path: str) -> str:
+        """Return the old server's directory of the main configuration file *path*."""
+        return os.path.dirname(path)
+
 
 def _read_configuration(place: str) -> str:
     if os.path.isdir(place):
@@ -105,7 +114,7 @@ def open_in_folder(folder: Folder, path: str, view: str | None) -> Source:
     found = _read_other(path, text, folder, view)
 
     def read(zone: ConfiguredZone) -> ZoneContents:
-        return _read_file(zone, folder, os.path.dirname(path))
+        return _read_file(zone, folder, folder.configuration_dir(path))
 
     return Source(found, read)
 
@@ -142,11 +151,12 @@ def _read_file(zone: ConfiguredZone, folder: Folder, configuration_dir: str) -> 
         zone.text or read_text(file),
         zone_dir=next((root for root in roots if os.path.commonpath((root, own)) == root), own),
         include_dir=folder.place(zone.include_dir) if zone.include_dir else None,
+        place_included=folder.place_included,
         origin=zone.apex,
         records=None if native is None else native.ZoneRecords(),
         keeps_lua=True,
     )
-    if os.path.exists(f"{file}.jnl"):
+    if os.path.exists(folder.place(f"{zone.file}.jnl")):
         what = "later dynamic updates may be only in its journal; run rndc sync, and import again."
         contents.warnings.append(f"{file}: {what}")
     return contents

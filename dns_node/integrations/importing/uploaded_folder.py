@@ -114,6 +114,14 @@ class UploadedFolder(Folder):
                 raise InputError([Problem(path, what)]) from None
         return str(place)
 
+    def place_included(self, path: str) -> str:
+        """Return the place of an included file, like `place`."""
+        return self.place(path.removeprefix(self.root))
+
+    def configuration_dir(self, path: str) -> str:
+        """Return the root, because an upload does not say where the configuration was."""
+        return "/"
+
 
 def _split(path: str) -> Parts:
     """Split *path* as in a chroot, where the parent of the root is the root."""

@@ -23,6 +23,7 @@ from dns_node.features.views.feature import FEATURE as VIEWS
 from dns_node.features.zone_files.feature import FEATURE as ZONE_FILES
 from dns_node.integrations.backends.feature import FEATURE as BACKENDS
 from dns_node.integrations.directadmin.feature import FEATURE as DIRECTADMIN
+from dns_node.integrations.importing.feature import FEATURE as IMPORTING
 from dns_node.integrations.shared_cache.feature import FEATURE as SHARED_CACHE
 from dns_node.interfaces.http.feature import FEATURE as HTTP
 from dns_node.processes.node.interfaces import Listeners
@@ -49,6 +50,7 @@ FEATURES: Final = (
     ZONE_FILES,
     BACKENDS,
     DIRECTADMIN,
+    IMPORTING,
     SHARED_CACHE,
     STATISTICS,  # It writes to disk when it stops, so child processes are stopped first.
     HTTP,

@@ -1,10 +1,12 @@
 // Makes zones of zone files: each is tried out first, and no zone is replaced.
 import { useState } from "preact/hooks";
-import { askLong, ONLY_NEW, sentence, type Changed } from "../api";
+import { askLong, may, ONLY_NEW, sentence, type Changed } from "../api";
 import { nameOf, readZone, shownName } from "../reading";
 import { link } from "../route";
 import { t } from "../texts";
+import { texts as server } from "../texts/import_server";
 import { Dialog } from "./dialog";
+import { ImportServer } from "./import_server";
 import { problemsOf, useAction } from "./loading";
 
 /** *typed* is the text of the field, and *zone* the absolute name that the node reads in it. */
@@ -46,6 +48,7 @@ async function load(item: Item, isTrial: boolean): Promise<Item> {
 
 export function ImportZones({ onClose }: { onClose: () => void }) {
   const [items, setItems] = useState<Item[]>([]);
+  const [isServer, setServer] = useState(false);
   const { isBusy, run } = useAction();
   const put = (item: Item) => setItems((all) => all.map((each) => (each.file === item.file ? item : each)));
   const loadAll = async (some: Item[], isTrial: boolean) => {
@@ -76,6 +79,7 @@ export function ImportZones({ onClose }: { onClose: () => void }) {
     });
   };
   const ready = items.filter(({ state }) => state === "ready");
+  if (isServer) return <ImportServer onClose={onClose} />;
   return (
     <Dialog title={t.imports.title} onClose={onClose} isWide>
       <div class="imports" onDragOver={(event) => event.preventDefault()} onDrop={(event) => (event.preventDefault(), take(event.dataTransfer?.files))}>
@@ -98,7 +102,7 @@ export function ImportZones({ onClose }: { onClose: () => void }) {
             </div>
           </article>
         ))}
-        <p class="dim">{t.imports.whole}</p>
+        <p class="dim">{may("all") ? <button onClick={() => setServer(true)}>{server.title}</button> : t.imports.whole}</p>
         <button class="main" disabled={isBusy || !ready.length} onClick={() => run(() => loadAll(ready, false))}>
           {t.imports.publish(ready.length)}
         </button>

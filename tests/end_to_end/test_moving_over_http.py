@@ -1,0 +1,61 @@
+"""Importing another nameserver with POST /v1/imports."""
+
+import json
+from base64 import b64encode
+from typing import Any
+
+import pytest
+
+from dns_node.integrations.importing.actions import UPLOAD_DIR
+from dns_node.integrations.importing.request import FILES_MAX, UPLOAD_OCTETS_MAX
+from dns_node.transports.http.client import fetch
+from tests.end_to_end.conftest import ClusterOf
+from tests.end_to_end.ports import free_ports
+from tests.integrations.importing.test_uploads import ZONE, zone_statement
+
+FILES = {
+    "named.conf": 'include "/etc/bind/zones.conf";',
+    "zones.conf": zone_statement("a.test", "/srv/db.a") + zone_statement("b.test", "/srv/db.b"),
+    "db.a": ZONE,
+}
+
+
+@pytest.mark.long
+def test_an_upload_is_checked_imported_and_removed(cluster_of: ClusterOf) -> None:
+    (port,) = free_ports(1)
+    cluster = cluster_of(nodes=1, node_settings={0: {"http_loc": f"127.0.0.1:{port}"}})
+    cluster.start_all(zones=False)
+    token = cluster.done(0, "ACCOUNT", "mover", "administrator").lines[0]
+
+    def upload(texts: dict[str, str], status: int = 200, **options: bool) -> Any:
+        files = [
+            {"path": path, "content": b64encode(text.encode()).decode()}
+            for path, text in texts.items()
+        ]
+        source = {"kind": "upload", "configuration": "named.conf", "files": files}
+        reply = fetch(
+            f"http://127.0.0.1:{port}/v1/imports",
+            {"Authorization": f"Bearer {token}", "Content-Type": "application/json"},
+            json.dumps({"source": source, **options}).encode(),
+            timeout_s=120,
+            size_octets_max=1 << 20,
+        )
+        assert reply.status == status, reply.body
+        assert UPLOAD_DIR.encode() not in reply.body
+        assert not list(cluster.folder.rglob(UPLOAD_DIR))
+        return json.loads(reply.body)
+
+    upload(FILES | {"../db.b": ZONE}, 422)
+    upload(FILES | {"large": "x" * UPLOAD_OCTETS_MAX}, 413)
+    upload(FILES | {str(number): "" for number in range(FILES_MAX)}, 413)
+    assert "/etc/bind/zones.conf" in str(upload({"named.conf": FILES["named.conf"]}, 422))
+
+    report = upload(FILES, dry_run=True)
+    assert (report["complete"], report["changed"]) == (False, ["a.test."])
+    topics = {section["topic"]: section["lines"] for section in report["sections"]}
+    assert "/srv/db.b" in topics["not_imported"][0]
+    assert "a.test" not in str(cluster.done(0, "ZONES").lines)
+
+    report = upload(FILES | {"db.b": ZONE})
+    assert (report["complete"], report["changed"]) == (True, ["a.test.", "b.test."])
+    assert "a.test" in str(cluster.done(0, "ZONES").lines)
