@@ -24,7 +24,6 @@ def test_a_folder_is_checked_and_then_imported(person, api, tmp_path):
     dialog.get_by_label("Add a folder").set_input_files(tmp_path)
     person.click("Check")
     dialog.get_by_text("/etc/bind/zones/db.lost").wait_for(timeout=60_000)
-    person.page.screenshot(path="/tmp/t/page.png")
     assert not has_zone()
     assert not person.find_barriers()
     person.click(dialog.get_by_role("button", name="Import", exact=True))

@@ -8,6 +8,7 @@ MessagePack.
 import os
 import sys
 from contextlib import suppress
+from dataclasses import replace
 from typing import Final
 
 import msgspec
@@ -20,6 +21,7 @@ from dns_node.integrations.importing.node_client import RunningNode
 from dns_node.integrations.importing.powerdns.api import open_powerdns
 from dns_node.integrations.importing.report import ImportSection, Topic
 from dns_node.integrations.importing.request import ImportReport, ImportRequest, UploadSource
+from dns_node.integrations.importing.settings import without_file_settings
 from dns_node.integrations.importing.source import Source, open_in_folder
 from dns_node.integrations.importing.uploaded_folder import UploadedFiles, UploadedFolder
 from dns_node.integrations.importing.zone_plan import read_zone
@@ -71,7 +73,7 @@ def open_upload(upload: UploadSource, root: str) -> tuple[Source, UploadedFiles]
                 read_zone(zone, source.read)
     if files.ambiguities:
         raise InputError(list(dict.fromkeys(files.ambiguities)))
-    return source, files
+    return replace(source, configuration=without_file_settings(source.configuration)), files
 
 
 def _import(request: ImportRequest, start: Start) -> ImportReport:

@@ -2,6 +2,7 @@
 dns-node configuration file."""
 
 from collections.abc import Mapping
+from copy import deepcopy
 from dataclasses import fields, replace
 from typing import Any, Final
 
@@ -12,6 +13,8 @@ from dns_node.integrations.importing.model.configuration import OtherConfigurati
 
 _OF_NODE: Final = frozenset(field.name for field in fields(NodeEntry))
 _NEEDED: Final = {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:53"}
+_FILE_SETTINGS: Final = ("recursion.root_hints", "recursion.trust_anchors")
+"""The settings whose validation reads the file that they name."""
 
 
 def in_file(settings: Mapping[str, Any], node_id: str) -> dict[str, Any]:
@@ -37,6 +40,19 @@ def with_valid_settings(found: OtherConfiguration, node_id: str) -> OtherConfigu
                 break
     own = settings.pop("nodes", {}).get(node_id, {})
     return replace(found, settings={**own, **settings}, left=tuple(left))
+
+
+def without_file_settings(found: OtherConfiguration) -> OtherConfiguration:
+    """Return *found* without the settings that would make the importer read a file of this machine;
+    each of them is added to its problems."""
+    settings = deepcopy(dict(found.settings))
+    hint = "Copy the file to the node, and set this key in its configuration."
+    left = [
+        Problem(name, "not imported: it names a file.", hint)
+        for name in _FILE_SETTINGS
+        if _remove(settings, name.split("."))
+    ]
+    return replace(found, settings=settings, left=(*found.left, *left))
 
 
 def _remove(settings: dict[str, Any], path: list[str]) -> bool:

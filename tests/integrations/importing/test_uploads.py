@@ -1,5 +1,6 @@
 """How the paths in an uploaded configuration are matched to the uploaded files."""
 
+import json
 from pathlib import Path
 
 import pytest
@@ -79,3 +80,15 @@ def test_an_upload_reads_no_file_of_the_node(tmp_path, way):
             names_in(root, {"named.conf": text, "db": ZONE + included})
     files = {"named.conf": f'{plain}include "{outside}/own*.conf";', "db": ZONE}
     assert names_in(tmp_path / "upload", files) == {"a.test."}
+
+
+def test_a_setting_that_names_a_file_is_reported_instead_of_validated(tmp_path):
+    document = {
+        "server": {"address": "127.0.0.1", "port": 53},
+        "resolver": {"root_hints_file": str(tmp_path / "own.hints")},
+        "cache": {},
+    }
+    upload = UploadSource("go.json", [UploadedFile("go.json", json.dumps(document).encode())])
+    found = open_upload(upload, str(tmp_path / "upload"))[0].configuration
+    assert "own.hints" not in str(found.settings)
+    assert "recursion.root_hints" in [problem.where for problem in found.left]

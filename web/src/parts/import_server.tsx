@@ -27,7 +27,14 @@ const FILES_MAX = 5000;
 const UPLOAD_MIB_MAX = 10;
 const MAIN_FILE = /(^|\/)(named|nsd|knot)\.conf$/;
 const EMPTY: Form = {
-  kind: "upload", files: new Map(), configuration: "", server: "", url: "", key: "", replace: false, force: false,
+  kind: "upload",
+  files: new Map(),
+  configuration: "",
+  server: "",
+  url: "",
+  key: "",
+  replace: false,
+  force: false,
 };
 
 function encode([path, file]: [string, File]): Promise<Schemas["UploadedFile"]> {
@@ -45,7 +52,12 @@ async function sourceOf({ kind, files, configuration, server, url, key }: Form):
   if (files.size > FILES_MAX || octets > UPLOAD_MIB_MAX * 2 ** 20) {
     throw new ApiError(413, [{ detail: texts.tooLarge }]);
   }
-  return { kind, configuration, server: server.trim(), files: await Promise.all([...files].map(encode)) };
+  return {
+    kind,
+    configuration,
+    server: server.trim(),
+    files: await Promise.all([...files].map(encode)),
+  };
 }
 
 export function ImportServer({ onClose }: { onClose: () => void }) {
@@ -76,7 +88,12 @@ export function ImportServer({ onClose }: { onClose: () => void }) {
           <div class="tools">
             {(["upload", "powerdns"] as const).map((kind) => (
               <label key={kind}>
-                <input type="radio" name="kind" checked={form.kind === kind} onChange={() => change({ kind })} />
+                <input
+                  type="radio"
+                  name="kind"
+                  checked={form.kind === kind}
+                  onChange={() => change({ kind })}
+                />
                 {texts.kinds[kind]}
               </label>
             ))}
@@ -84,7 +101,11 @@ export function ImportServer({ onClose }: { onClose: () => void }) {
           <Fields form={form} change={change} />
           {(["replace", "force"] as const).map((option) => (
             <label key={option}>
-              <input type="checkbox" checked={form[option]} onChange={(event) => change({ [option]: event.currentTarget.checked })} />
+              <input
+                type="checkbox"
+                checked={form[option]}
+                onChange={(event) => change({ [option]: event.currentTarget.checked })}
+              />
               {texts[option]}
             </label>
           ))}
@@ -98,9 +119,13 @@ export function ImportServer({ onClose }: { onClose: () => void }) {
           </section>
         ))}
         <div class="tools">
-          <button type="submit" class={outcome ? "" : "main"} disabled={isBusy}>{texts.check}</button>
+          <button type="submit" class={outcome ? "" : "main"} disabled={isBusy}>
+            {texts.check}
+          </button>
           {outcome?.isDryRun && (
-            <button type="button" class="main" onClick={() => send(false)}>{texts.run}</button>
+            <button type="button" class="main" onClick={() => send(false)}>
+              {texts.run}
+            </button>
           )}
         </div>
       </form>
@@ -131,21 +156,42 @@ function UploadFields({ form, change }: FieldsProps) {
         </label>
         <label>
           {texts.addFolder}
-          <input type="file" ref={(field) => field?.setAttribute("webkitdirectory", "")} onChange={add} />
+          <input
+            type="file"
+            ref={(field) => field?.setAttribute("webkitdirectory", "")}
+            onChange={add}
+          />
         </label>
         <span>{t.count(form.files.size, "file")}</span>
-        <button type="button" class="quiet" onClick={() => change({ files: new Map(), configuration: "" })}>{texts.clear}</button>
+        <button
+          type="button"
+          class="quiet"
+          onClick={() => change({ files: new Map(), configuration: "" })}
+        >
+          {texts.clear}
+        </button>
       </div>
       <div class="fields">
         <label>
           {texts.configuration}
-          <select required value={form.configuration} onChange={(event) => change({ configuration: event.currentTarget.value })}>
-            {["", ...form.files.keys()].sort().map((path) => <option key={path} value={path}>{path}</option>)}
+          <select
+            required
+            value={form.configuration}
+            onChange={(event) => change({ configuration: event.currentTarget.value })}
+          >
+            {["", ...form.files.keys()].sort().map((path) => (
+              <option key={path} value={path}>
+                {path}
+              </option>
+            ))}
           </select>
         </label>
         <label>
           {texts.server}
-          <input value={form.server} onInput={(event) => change({ server: event.currentTarget.value })} />
+          <input
+            value={form.server}
+            onInput={(event) => change({ server: event.currentTarget.value })}
+          />
         </label>
       </div>
     </>
@@ -157,11 +203,23 @@ function PowerDnsFields({ form, change }: FieldsProps) {
     <div class="fields">
       <label>
         {texts.url}
-        <input type="url" required placeholder="http://192.0.2.53:8081" value={form.url} onInput={(event) => change({ url: event.currentTarget.value })} />
+        <input
+          type="url"
+          required
+          placeholder="http://192.0.2.53:8081"
+          value={form.url}
+          onInput={(event) => change({ url: event.currentTarget.value })}
+        />
       </label>
       <label>
         {texts.key}
-        <input type="password" required autocomplete="off" value={form.key} onInput={(event) => change({ key: event.currentTarget.value })} />
+        <input
+          type="password"
+          required
+          autocomplete="off"
+          value={form.key}
+          onInput={(event) => change({ key: event.currentTarget.value })}
+        />
       </label>
     </div>
   );
