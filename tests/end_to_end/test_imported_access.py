@@ -25,7 +25,7 @@ from tests.end_to_end.waiting import eventually
 
 pytestmark = pytest.mark.long
 
-ACTIONS = ("SOA", "AXFR", "www A", "www TXT", "a.www A", "mail TXT")
+ACTIONS = ("SOA", "AXFR", "www A", "www TXT", "a.www A", "mail TXT", "sub NS")
 """Query types, and the RRsets that updates add to."""
 
 
@@ -36,24 +36,24 @@ class Request(NamedTuple):
     key: str
 
 
-def is_allowed(port: int, request: Request) -> bool:
-    """Return whether the server at *port* carries out *request*."""
+def successful_reply(port: int, request: Request) -> bytes:
+    """Return the first message from the server at *port* if it carries out *request*, else b''."""
     if " " in request.action:
         message = dns.update.UpdateMessage(request.zone)
         name, rrtype = request.action.split()
         # Each client adds its own record: an update that changes nothing proves no right.
         value = f"10.0.{SOURCES.index(request.source)}.{('', *KEYS).index(request.key)}"
-        message.add(name, 60, rrtype, value)
+        message.add(name, 60, rrtype, f"{value}.invalid." if rrtype == "NS" else value)
     else:
         message = dns.message.make_query(request.zone, request.action, flags=0)
     if request.key:
         message.use_tsig(dns.tsig.Key(request.key, SECRET))
     with socket.create_connection(("127.0.0.1", port), 10, (request.source, 0)) as connection:
         connection.sendall(message.to_wire(prepend_length=True))
-        # Only the length, ID and flags are read, since some servers don't sign their refusals.
+        # The reply is not parsed, since some servers don't sign their refusals.
         with connection.makefile("rb") as stream:
-            start = stream.read(6)
-    return len(start) == 6 and start[5] & 0x0F == dns.rcode.NOERROR
+            reply = stream.read(int.from_bytes(stream.read(2)))
+    return reply if reply and reply[3] & 0x0F == dns.rcode.NOERROR else b""
 
 
 def is_reported(request: Request, report: str, old: OldServer, allowed: set[Request]) -> bool:
@@ -89,15 +89,15 @@ def test_clients_gain_nothing_and_losses_are_reported(newcomer, tmp_path, progra
     old.start()
     try:
         done = newcomer.bring(*arguments)
-        there = {each for each in requests if is_allowed(old.port, each)}
+        there = {each for each in requests if successful_reply(old.port, each)}
     finally:
         old.stop()
     assert done.returncode == 0, done.stdout + done.stderr
     # Keys and rules take effect together, so the imported ones are in force once a later key is.
     newcomer.cluster.done(0, f"ACCOUNT last tsig hmac-sha256:{SECRET} allow transfer")
     port, last = newcomer.cluster.ports[0], Request(OPEN_ZONE, "AXFR", "127.0.0.1", "last")
-    eventually(lambda: is_allowed(port, last), 20, "the keys to be known")
-    here = {each for each in requests if is_allowed(port, each)}
+    eventually(lambda: successful_reply(port, last), 20, "the keys to be known")
+    here = {each for each in requests if successful_reply(port, each)}
     print(old.file.read_text(), done.stdout)
     # A signed query reveals nothing new to a client that could ask without its key.
     public = {each for each in here if each.action == "SOA" and each._replace(key="") in there}
