@@ -4,7 +4,7 @@ import glob
 import os
 import re
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final
 
 from dns_node.config.load import parse_document
@@ -57,6 +57,8 @@ class Source:
     folder: str = "import"
     has_unknown_view: bool = False
     """Whether the old server chooses which view's contents *read* returns."""
+    files: "Folder" = field(default_factory=lambda: Folder())
+    """The old server's files, which include its DNSSEC keys."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,7 +118,7 @@ def open_in_folder(folder: Folder, path: str, view: str | None) -> Source:
     def read(zone: ConfiguredZone) -> ZoneContents:
         return _read_file(zone, folder, folder.configuration_dir(path))
 
-    return Source(found, read)
+    return Source(found, read, files=folder)
 
 
 def _read_other(path: str, text: str, folder: Folder, view: str | None) -> OtherConfiguration:
