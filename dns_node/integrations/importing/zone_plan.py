@@ -20,7 +20,7 @@ from dns_node.wire.names import name_text
 from dns_node.wire.rdata import spell_master_rdata
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import NS, SOA, ZONEMD
-from dns_node.wire.soa import with_serial
+from dns_node.wire.soa import is_later, serial_from, soa_serial, with_serial
 from dns_node.wire.spelling import spelled_rrset
 
 Nodes = Mapping[WireName, Node]
@@ -120,6 +120,18 @@ def plan_zone(read: ReadZone, groups: Sequence[Group]) -> ZonePlan:
     return ZonePlan(contents, differences, pools, tuple(notes))
 
 
+def _with_latest_serial(read: ReadZone, base: Nodes) -> Nodes:
+    """Return *base* with the latest serial of all views, so that the secondary servers of each view
+    keep following. A signed zone is returned unchanged."""
+    apex = read.zone.apex
+    soa = base[apex][SOA]
+    serials = {soa_serial(each.nodes[apex][SOA].rdatas[0]) for each, _ in read.files.values()}
+    if len(serials) == 1 or is_signed(base[apex]):
+        return base
+    latest = serial_from(soa_serial(soa.rdatas[0]), *sorted(serials))
+    return {**base, apex: {**base[apex], SOA: with_serial(soa, latest)}}
+
+
 def _apply_geo_records(
     contents: ZoneContents, tailoring: DynamicAnswers, group: Group | None
 ) -> Nodes:
@@ -185,9 +197,9 @@ def _find_losses(
             continue
         if with_serial(without_signing(top)[SOA], 0) != with_serial(soa, 0):
             yield f"{name}: views share one SOA, so its names or times change for {view}."
-        elif top[SOA].rdatas != soa.rdatas:
+        elif is_later(soa_serial(top[SOA].rdatas[0]), soa_serial(soa.rdatas[0])):
             yield (
-                f"{name}: views share one serial. If that of the view {view} was higher, make its "
+                f"{name}: views share one serial, and that of the view {view} was higher. Make its "
                 "secondary servers transfer the zone again."
             )
         for owner, pool in tailoring.pools:
