@@ -130,7 +130,7 @@ class PowerDns:
         except FetchError as error:
             raise InputError([Problem(self.url, f"PowerDNS does not answer: {error}.")]) from None
         if reply.status == 401:
-            hint = "Give the file that holds the value of api-key with --key."
+            hint = "Give the value of api-key; on the command line, in a file with --key."
             raise InputError([Problem(self.url, "PowerDNS refuses the key.", hint)])
         if reply.status != 200:
             what = f"PowerDNS answers {path} with {reply.status} {reply.reason}."
