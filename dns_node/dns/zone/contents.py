@@ -73,6 +73,12 @@ def read_text(path: str, allowance: ReadBudget | None = None) -> str:
     Raises InputError when the file can't be read, is not a regular file, or exceeds the
     *allowance*.
     """
+    text = decode(read_octets(path, allowance))
+    return text.replace("\r\n", "\n") if "\r" in text else text
+
+
+def read_octets(path: str, allowance: ReadBudget | None = None) -> bytes:
+    """Return the contents of the file at *path*; raises InputError like `read_text`."""
     try:
         # O_NONBLOCK: opening a named pipe must not wait for a writer.
         descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
@@ -83,12 +89,10 @@ def read_text(path: str, allowance: ReadBudget | None = None) -> str:
             if allowance is not None:
                 allowance.take_file(path, status.st_size)
             # Read no more than the allowance was charged for: the file may be growing.
-            octets = file.read(status.st_size)
+            return file.read(status.st_size)
     except OSError as error:
         reason = error.strerror or str(error)
         raise InputError([Problem(path, f"cannot read it: {reason}.")]) from None
-    text = decode(octets)
-    return text.replace("\r\n", "\n") if "\r" in text else text
 
 
 def find_invalid_utf8(text: str) -> tuple[int, int] | None:
