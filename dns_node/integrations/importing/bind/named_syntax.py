@@ -12,6 +12,9 @@ from dns_node.integrations.importing.model.configuration import FILES_MAX, ReadF
 DEPTH_MAX: Final = 64
 """Maximum nesting depth of blocks and of includes."""
 
+YES: Final = ("yes", "true", "1")
+NO: Final = ("no", "false", "0")
+
 _TOKEN: Final = re.compile(
     r"""
       (?P<blank>   [^\S\n]+ | \n | /\*.*?\*/ | //[^\n]* | \#[^\n]* )
@@ -42,6 +45,11 @@ class Statement:
         return self.words[1] if len(self.words) > 1 else ""
 
     @property
+    def is_off(self) -> bool:
+        """Whether the statement's value is the boolean false."""
+        return self.value.lower() in NO
+
+    @property
     def items(self) -> tuple["Statement", ...]:
         """The statements inside this statement's last block."""
         return self.blocks[-1] if self.blocks else ()
@@ -49,7 +57,7 @@ class Statement:
     def word_after(self, keyword: str) -> str:
         """Return the word that follows *keyword*, such as ``port``, or '' if there is none."""
         words = iter(self.words)
-        return next(words, "") if keyword in words else ""
+        return next(words, "") if keyword in map(str.lower, words) else ""
 
 
 @dataclass(frozen=True, slots=True)
