@@ -19,10 +19,11 @@ from dns_node.config.other_programs import (
     name_by_text,
 )
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.dns.zone.contents import ZoneContents, read_text
+from dns_node.dns.zone.contents import ZoneContents, read_octets, read_text
 from dns_node.dns.zone.master_file import read_master_file
 from dns_node.integrations.importing.bind.interfaces import list_interfaces
 from dns_node.integrations.importing.bind.named_conf import read_named_conf
+from dns_node.integrations.importing.bind.zone_data import apply_journal, parse_raw_zone
 from dns_node.integrations.importing.dns_go import read_dns_go
 from dns_node.integrations.importing.knot.knot_conf import read_knot_conf
 from dns_node.integrations.importing.model.configuration import ConfiguredZone, OtherConfiguration
@@ -79,6 +80,18 @@ class Folder:
         places = sorted(glob.glob(glob.escape(self.root) + pattern))
         return [place.removeprefix(self.root) for place in places]
 
+    def read_octets(self, path: str) -> bytes | None:
+        """Return the contents of the file at *path*, or None if there is none. Raises InputError
+        if it can't be read."""
+        place = self.place(path)
+        try:
+            os.lstat(place)
+        except (FileNotFoundError, ValueError):
+            return None
+        except OSError:
+            pass  # The file may exist; reading it reports the reason.
+        return read_octets(place)
+
     def place(self, path: str) -> str:
         """Return the actual path of the file that the old server knows as *path*."""
         return f"{self.root}{path}" if self.root else path
@@ -97,7 +110,7 @@ def _read_configuration(place: str) -> str:
     if os.path.isdir(place):
         hint = "Name the configuration in it, such as named.conf."
         raise InputError([Problem(place, "this is a directory.", hint)])
-    return read_text(place).removeprefix("\ufeff")
+    return read_text(place).removeprefix("\ufeff").replace("\r", "\n")
 
 
 def open_configuration(path: str, root: str, view: str | None) -> Source:
@@ -137,18 +150,21 @@ def _read_other(path: str, text: str, folder: Folder, view: str | None) -> Other
         what = f"this is the configuration of {program}."
         raise InputError([Problem(path, what, _HINTS[program])])
     if not is_keyed:
-        return read_named_conf(path, folder.read, view, None if folder.root else list_interfaces())
+        interfaces = None if folder.root else list_interfaces()
+        return read_named_conf(path, folder.read, view, interfaces, folder.read_octets)
     is_knot = program == KNOT or os.path.basename(path).startswith("knot")
     return (read_knot_conf if is_knot else read_nsd_conf)(path, folder.read)
 
 
 def _read_file(zone: ConfiguredZone, folder: Folder, configuration_dir: str) -> ZoneContents:
     file = folder.place(zone.file)
+    if zone.is_raw:
+        return parse_raw_zone(file, read_octets(file), zone.apex)
     # A zone file may come from a customer: it must not include just any file.
     roots = [folder.place(one) for one in (zone.include_dir, configuration_dir) if one]
     own = os.path.dirname(file)
     native = find_module()
-    contents = read_master_file(
+    return read_master_file(
         file,
         zone.text or read_text(file),
         zone_dir=next((root for root in roots if os.path.commonpath((root, own)) == root), own),
@@ -158,7 +174,14 @@ def _read_file(zone: ConfiguredZone, folder: Folder, configuration_dir: str) -> 
         records=None if native is None else native.ZoneRecords(),
         keeps_lua=True,
     )
-    if os.path.exists(folder.place(f"{zone.file}.jnl")):
-        what = "later dynamic updates may be only in its journal; run rndc sync, and import again."
-        contents.warnings.append(f"{file}: {what}")
+
+
+def _with_journal(contents: ZoneContents, zone: ConfiguredZone, folder: Folder) -> ZoneContents:
+    if not zone.journal:
+        return contents
+    if octets := folder.read_octets(zone.journal):
+        return apply_journal(zone.journal, octets, contents)
+    if folder.root and any(one.verb == "update" and not one.is_denial for one in zone.grants):
+        what = "if the old server has this journal, copy it too, or recent updates are missing."
+        contents.warnings.append(f"{zone.journal}: {what}")
     return contents

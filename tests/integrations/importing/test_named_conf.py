@@ -40,6 +40,7 @@ def test_zones_have_their_files_below_the_working_directory():
         "signed.example.": "/var/named/signed.example",
         "closed.example.": "/var/named/closed",
         "0/25.2.0.192.in-addr.arpa.": "/var/named/reverse",
+        "raw.example.": "/var/named/raw",
         "partner.example.": "",
     }
 
@@ -96,7 +97,7 @@ def test_what_can_not_be_taken_is_said_with_its_place():
         places.setdefault(problem.where.rpartition(":")[2], str(problem))
     text = (FILES / "named.conf").read_text().split("\n")
     expected = [
-        "version", "rate-limit", "krb5-self", "dnssec-policy", "allow-recursion", "raw.example",
+        "rate-limit", "krb5-self", "partner.example", "dnssec-policy", "allow-recursion",
     ]  # fmt: skip
     numbers = [next(n for n, line in enumerate(text, 1) if word in line) for word in expected]
     assert sorted(map(int, places)) == sorted(numbers)

@@ -7,8 +7,10 @@ from dataclasses import dataclass, replace
 from itertools import chain
 from typing import Final
 
+from dns_node.config.load import merged
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted
+from dns_node.integrations.importing.bind.added_zones import with_added_zones
 from dns_node.integrations.importing.bind.match_lists import MatchLists
 from dns_node.integrations.importing.bind.named_access import Access
 from dns_node.integrations.importing.bind.named_clients import (
@@ -17,18 +19,20 @@ from dns_node.integrations.importing.bind.named_clients import (
     find_clients,
     find_reaches,
 )
+from dns_node.integrations.importing.bind.named_options import read_node_settings
+from dns_node.integrations.importing.bind.named_servers import RemoteServers
 from dns_node.integrations.importing.bind.named_settings import NamedSettings
+from dns_node.integrations.importing.bind.named_statements import check_statements
 from dns_node.integrations.importing.bind.named_syntax import Statement, read_statements
 from dns_node.integrations.importing.bind.named_views import NamedView, join_views
 from dns_node.integrations.importing.model.clients import EVERYBODY, NOBODY, Clients
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     OtherConfiguration,
-    OtherServer,
     ProblemReporter,
     ReadFiles,
+    ReadOctets,
     read_apex,
-    read_server,
     report_into,
     signing_problem,
     view_name,
@@ -43,10 +47,10 @@ _WITH_FILE: Final = ("primary", "master", "native")
 """The zone types whose contents are in a file. ``native`` comes from PowerDNS, which also reads
 ``named.conf``."""
 _PRIMARIES: Final = ("primaries", "masters")
-_SERVER_LISTS: Final = (*_PRIMARIES, "remote-servers", "parental-agents")
+_BUILT_IN_DATABASES: Final = ("rbt", "rbt64", "qpzone")
 _INHERITED: Final = (
     "allow-transfer", "allow-update", "allow-notify", "also-notify", "dnssec-policy",
-    "auto-dnssec", "masterfile-format",
+    "auto-dnssec", "masterfile-format", "notify",
 )  # fmt: skip
 """The zone options that can be inherited from an `options` or `view` statement."""
 
@@ -59,34 +63,35 @@ _OPEN_TRANSFER_HINT: Final = (
     """dns-node ctl SETTINGS transfers.rules add '"allow transfer from 192.0.2.53"'"""
 )
 
-_DIFFERENT_ANSWERS: Final = {
-    "response-policy": "recursion.policy.zones does the same.",
-    "dns64": "recursion.policy.dns64 does the same.",
-    "rate-limit": "rate_limit does the same, and is on by default.",
-    "catalog-zones": "name the catalog zone with --catalog.",
-    "sortlist": "", "rrset-order": "", "deny-answer-addresses": "",
-    "server-id": "identity.server_id does the same.",
-    "version": "identity.version does the same.",
-}  # fmt: skip
-"""Options that affect answers but are not imported, each with a hint for the operator."""
-
 
 def read_named_conf(
-    path: str, read: ReadFiles, view: str | None = None, interfaces: Sequence[str] | None = None
+    path: str,
+    read: ReadFiles,
+    view: str | None = None,
+    interfaces: Sequence[str] | None = None,
+    read_octets: ReadOctets = lambda path: None,
 ) -> OtherConfiguration:
     """Parse the ``named.conf`` at *path* and all files that it includes. Raises InputError if a
     file can't be read or is invalid.
 
     If *view* is given, only that view is imported, and applies to all clients. *interfaces* are the
-    old server's addresses with their prefix lengths, or None if they are unknown.
+    old server's addresses with their prefix lengths, or None if they are unknown. *read_octets*
+    reads the root hints and the lists of zones added at run time.
     """
     statements, directory = read_statements(path, read)
     if not statements:
         hint = "Name the main configuration file of the old server."
         raise InputError([Problem(path, "this file has no statements.", hint)])
-    views = [one for one in statements if one.name == "view" and _is_internet(one)]
+    directory = directory or os.path.dirname(path)
+    left: list[Problem] = []
+    statements = with_added_zones(statements, directory, read_octets, left)
+    statements = tuple(_of_class_in(statements, report_into(left)))
+    chosen = [one for one in statements if one.name != "view" or view in (None, one.value)]
+    left += check_statements(chosen)
+    left += _check_root_hints(chosen, directory, read_octets)
+    views = [one for one in statements if one.name == "view"]
     general = [one for one in statements if one.name != "view"]
-    whole = _NamedConf(general, views, directory or os.path.dirname(path), [])
+    whole = _NamedConf(general, views, directory, left)
     inner = chain.from_iterable(one.items for one in views)
     acls = {one.value.lower(): one.items for one in chain(general, inner) if one.name == "acl"}
     lists = MatchLists(acls, interfaces, whole.leave)
@@ -94,13 +99,36 @@ def read_named_conf(
         found = join_views(*whole.read_views(lists), lists)
     else:
         found = join_views(whole.read_view(whole.choose(view, lists), lists), (), lists)
-    return replace(found, left=tuple(dict.fromkeys(whole.left)))
+    settings = merged(found.settings, read_node_settings(chosen, whole.leave))
+    return replace(found, settings=settings, left=tuple(dict.fromkeys(left)))
 
 
-def _is_internet(view: Statement) -> bool:
-    """Return whether *view* is of class IN. Views of other classes only answer for names such as
-    ``version.bind``."""
-    return len(view.words) < 3 or view.words[2].upper() in ("IN", "INTERNET")
+def _of_class_in(statements: Sequence[Statement], leave: ProblemReporter) -> Iterator[Statement]:
+    """Yield *statements* without the views and zones of other classes than IN."""
+    for one in statements:
+        rrclass = one.words[2].upper() if len(one.words) > 2 else "IN"
+        if one.name in ("view", "zone") and rrclass not in ("IN", "INTERNET"):
+            leave(one.where, f'{one.name} "{one.value}" is left out: only class IN is imported.')
+        else:
+            yield one
+
+
+def _check_root_hints(
+    statements: Sequence[Statement], directory: str, read: ReadOctets
+) -> Iterator[Problem]:
+    """Yield a report for each file of root hints that lacks the public root servers."""
+    for one in statements:
+        parts = {part.name: part.value for part in one.items}
+        if one.name == "view":
+            yield from _check_root_hints(one.items, directory, read)
+        elif one.name == "zone" and parts.get("type", "").lower() == "hint":
+            try:
+                hints = read(os.path.join(directory, parts.get("file", "")))
+            except InputError:
+                hints = b""  # Such as /dev/null, which keeps BIND from asking the root servers.
+            if hints is not None and b"root-servers.net" not in hints.lower():
+                what = "these root hints are not imported: the public root servers are asked."
+                yield Problem(one.where, what, "See the setting recursion.root_hints.")
 
 
 @dataclass(slots=True)
@@ -172,12 +200,12 @@ class _NamedConf:
     ) -> NamedView:
         """Return the configuration of *view* (None for the statements outside of views), under the
         dns-node view name *name*."""
-        merged = [*self.general, *(_with_shared(view, self.views, self.general) if view else ())]
-        options = tuple(chain.from_iterable(one.items for one in merged if one.name == "options"))
+        visible = [*self.general, *(_with_shared(view, self.views, self.general) if view else ())]
+        options = tuple(chain.from_iterable(one.items for one in visible if one.name == "options"))
         options += view.items if view else ()
-        servers = {one.value: one for one in merged if one.name in _SERVER_LISTS}
-        zones = {read_apex(one.value, one.where): one for one in merged if one.name == "zone"}
-        found = _Reader(merged, options, lists, servers, self.directory, self.left).read(name)
+        servers = RemoteServers(visible, options, self.leave)
+        zones = {read_apex(one.value, one.where): one for one in visible if one.name == "zone"}
+        found = _Reader(visible, options, lists, servers, self.directory, self.left).read(name)
         access = Access({one.name: one for one in options}, reach, lists)
         return NamedView(name, view.where if view else "", clients, access, zones, found)
 
@@ -211,16 +239,17 @@ class _Reader:
     statements: list[Statement]
     options: tuple[Statement, ...]
     lists: MatchLists
-    servers: Mapping[str, Statement]
+    servers: RemoteServers
     directory: str
     left: list[Problem]
 
     def read(self, view: str) -> OtherConfiguration:
         """Return the configuration as seen by the clients of *view* ('' for all other clients)."""
-        self._note_statements(view)
+        if not view:
+            self._note_response_policy()
         zones = tuple(chain.from_iterable(map(self._zone, self._all("zone"))))
         keys = tuple(map(_read_key, self._all("key")))
-        settings = NamedSettings(self.options, self.lists, self._servers, self._report)
+        settings = NamedSettings(self.options, self.lists, self.servers.expand, self._report)
         return OtherConfiguration(zones, keys, settings.read(self._all("zone")))
 
     def _all(self, *names: str) -> Iterator[Statement]:
@@ -229,14 +258,11 @@ class _Reader:
     def _report(self, where: str, what: str, hint: str = "") -> None:
         self.left.append(Problem(where, what, hint))
 
-    def _note_statements(self, view: str) -> None:
-        for one in self._all("dlz", "dyndb", "plugin", "template"):
-            self._report(one.where, f"{' '.join(one.words[:2])}: there is no counterpart.")
+    def _note_response_policy(self) -> None:
         for one in self.options:
-            if one.name in _DIFFERENT_ANSWERS and not (view and one.name == "response-policy"):
-                self._report(
-                    one.where, f"{one.name} was not imported.", _DIFFERENT_ANSWERS[one.name]
-                )
+            if one.name == "response-policy":
+                what = "response-policy is not imported: nothing is blocked outside of views."
+                self._report(one.where, what, "See the setting recursion.policy.zones.")
 
     # ---- zones
 
@@ -247,21 +273,22 @@ class _Reader:
         parts = {one.name: one for one in self.options if one.name in _INHERITED} | own
         kind = own["type"].value.lower() if "type" in own else ""
         if kind in ("hint", "forward", "stub", "static-stub"):
-            return  # Forward and stub zones become routes in the settings; hints are ignored.
+            return  # Forward and stub zones become routes in the settings.
         if kind not in (*_WITH_FILE, "secondary", "slave", "mirror"):
             what = f"type {kind}" if kind else "a zone without a type"
             self.left.append(zone_problem(zone.where, apex, f"{what} has no counterpart."))
             return
-        found = ConfiguredZone(
-            apex, zone.where, include_dir=self.directory,
-            notified=tuple(self._servers(parts.get("also-notify"))),
-        )  # fmt: skip
-        if kind not in _WITH_FILE:
-            primaries = chain.from_iterable(self._servers(own.get(name)) for name in _PRIMARIES)
-            yield replace(found, primaries=tuple(primaries))
+        if "template" in own:
+            self.left.append(zone_problem(zone.where, apex, "its template is not imported."))
             return
-        file = own["file"].value if "file" in own else ""
-        if not file or parts.get("masterfile-format", zone).value.lower() in ("raw", "map"):
+        is_silent = "notify" in parts and parts["notify"].is_off
+        notified = () if is_silent else tuple(self.servers.expand(parts.get("also-notify")))
+        found = ConfiguredZone(apex, zone.where, include_dir=self.directory, notified=notified)
+        if kind not in _WITH_FILE:
+            yield from self._secondary(found, parts)
+            return
+        found = self._with_files(found, parts)
+        if not found.file:
             what = "it has no zone file that can be read."
             hint = f"Transfer it: dns-node import @SERVER {name[:-1] or name}."
             self.left.append(zone_problem(zone.where, apex, what, hint))
@@ -269,7 +296,39 @@ class _Reader:
         if "allow-transfer" not in parts and kind != "native":
             self.left.append(zone_problem(zone.where, apex, _OPEN_TRANSFER, _OPEN_TRANSFER_HINT))
         self._note_signing(zone, parts, apex)
-        yield replace(found, file=os.path.join(self.directory, file))
+        yield found
+
+    def _secondary(
+        self, zone: ConfiguredZone, parts: Mapping[str, Statement]
+    ) -> Iterator[ConfiguredZone]:
+        leave = report_into(self.left)
+        primaries = [one for name in _PRIMARIES for one in self.servers.expand(parts.get(name))]
+        if not primaries:
+            leave(zone.where, "it names no primaries, so it is left out.", zone.apex)
+            return
+        if len({server.key for server in primaries}) > 1:
+            what = "its primaries have different keys; here all are asked like the first."
+            leave(zone.where, what, zone.apex)
+        if parts["type"].value.lower() == "mirror":
+            what = "this mirror becomes a secondary zone, which is not validated."
+            leave(zone.where, what, zone.apex)
+        if "notify" in parts and parts["notify"].value.lower() in ("primary-only", "master-only"):
+            zone = replace(zone, notified=())
+        yield replace(zone, primaries=tuple(primaries))
+
+    def _with_files(self, zone: ConfiguredZone, parts: Mapping[str, Statement]) -> ConfiguredZone:
+        """Return *zone* with its file and journal, or unchanged if they can't be read."""
+        values = {name: one.value for name, one in parts.items()}
+        file, file_format = values.get("file"), values.get("masterfile-format", "text").lower()
+        is_external = "dlz" in values or values.get("database", "rbt") not in _BUILT_IN_DATABASES
+        if not file or is_external or file_format not in ("text", "raw"):
+            return zone
+        return replace(
+            zone,
+            file=os.path.join(self.directory, file),
+            is_raw=file_format == "raw",
+            journal=os.path.join(self.directory, values.get("journal", f"{file}.jnl")),
+        )
 
     def _note_signing(
         self, zone: Statement, parts: Mapping[str, Statement], apex: WireName
@@ -278,32 +337,6 @@ class _Reader:
         is_signed = policy is not None and policy.value.lower() not in ("none", "insecure")
         if is_signed or parts.get("auto-dnssec", zone).value.lower() in ("maintain", "allow"):
             self.left.append(signing_problem((policy or zone).where, apex, "BIND"))
-
-    def _report_once(self, where: str, what: str) -> None:
-        """Record a problem only once, even if it affects many zones."""
-        if (problem := Problem(where, what)) not in self.left:
-            self.left.append(problem)
-
-    def _servers(
-        self, servers: Statement | None, read: set[str] | None = None, depth_left: int = 8
-    ) -> Iterator[OtherServer]:
-        """Yield the servers in a list such as ``primaries port 53 { 192.0.2.1 key k; others; }``.
-        Named lists are expanded, except those already in *read*."""
-        read = set() if read is None else read
-        for item in (one for one in (servers.items if servers else ()) if one.words):
-            said = dict(zip(item.words[1::2], item.words[2::2], strict=False))
-            port = said.get("port", servers.word_after("port") if servers else "")
-            if server := read_server(item.words[0], port, said.get("key", "")):
-                yield server
-                continue
-            named = self.servers.get(item.words[0])
-            if named is None or not depth_left:
-                self._report_once(
-                    item.where, f"{item.words[0]} is neither an address nor a known list."
-                )
-            elif item.words[0] not in read:
-                read.add(item.words[0])
-                yield from self._servers(named, read, depth_left - 1)
 
 
 def _read_key(key: Statement) -> TsigKeyText:

@@ -9,7 +9,13 @@ from dns_node.integrations.importing.bind.named_syntax import Statement
 from dns_node.integrations.importing.model.clients import Addresses
 from dns_node.integrations.importing.model.configuration import OtherServer
 
-_NO: Final = ("no", "false", "0")
+_LISTEN_OPTIONS: Final = {"listen-on": "0.0.0.0/0", "listen-on-v6": "::/0"}
+_PORTS: Final = {
+    "query_loc": ("port", "53"),
+    "tls_loc": ("tls-port", "853"),
+    "https_loc": ("https-port", "443"),
+}
+"""For each kind of listener, the option that sets its default port, and that option's default."""
 _PRIMARIES: Final = ("primaries", "masters", "server-addresses")
 
 
@@ -28,12 +34,10 @@ class NamedSettings:
         routes."""
         options = {one.name: one for one in self.options}
         found: dict[str, Any] = {}
-        if "listen-on" in options or "listen-on-v6" in options:
-            places = [
-                *self._places("listen-on", "0.0.0.0/0"),
-                *self._places("listen-on-v6", "::/0"),
-            ]
-            found["query_loc"] = places
+        if options.keys() & {*_LISTEN_OPTIONS, "port"}:
+            found["query_loc"] = []
+            for setting, place in self._listeners(options):
+                found.setdefault(setting, []).append(place)
         recursion = dict(self._recursion(options))
         if routes := list(self._routes(zones)):
             recursion["routes"] = routes
@@ -45,7 +49,7 @@ class NamedSettings:
             yield "upstreams", upstreams
             is_only = "forward" in options and options["forward"].value.lower() == "only"
             yield "fallback", not is_only
-        if "dnssec-validation" in options and options["dnssec-validation"].value.lower() in _NO:
+        if "dnssec-validation" in options and options["dnssec-validation"].is_off:
             yield "validation", False
         if "validate-except" in options:
             names = [one.words[0] for one in options["validate-except"].items if one.words]
@@ -53,23 +57,38 @@ class NamedSettings:
 
     # ---- addresses
 
-    def _places(self, option: str, everywhere: str) -> Iterator[str]:
-        """Yield the listen addresses in *option*, or the wildcard address if the option is
-        absent."""
-        options = [one for one in self.options if one.name == option]
-        wildcard = "[::]" if ":" in everywhere else "0.0.0.0"
-        if not options:
-            yield f"{wildcard}:53"
-        for one in options:
-            port = one.word_after("port") or "53"
-            listed = self.lists.allowed(one.items)
-            if Addresses.of(everywhere) <= listed:
-                yield f"{wildcard}:{port}"  # It includes all others.
-            else:
-                hosts = self._hosts(one, listed, is_ipv6=":" in everywhere)
-                yield from (
-                    f"[{host}]:{port}" if ":" in host else f"{host}:{port}" for host in hosts
-                )
+    def _listeners(self, options: Mapping[str, Statement]) -> Iterator[tuple[str, str]]:
+        """Yield the setting and the address of each listener."""
+        ports = {
+            setting: options[name].value if name in options else default
+            for setting, (name, default) in _PORTS.items()
+        }
+        for name, everywhere in _LISTEN_OPTIONS.items():
+            wildcard = "[::]" if ":" in everywhere else "0.0.0.0"
+            if name not in options:
+                yield "query_loc", f"{wildcard}:{ports['query_loc']}"
+            for one in self.options:
+                if one.name != name or not (setting := self._setting_of(one)):
+                    continue
+                port = one.word_after("port") or ports[setting]
+                listed = self.lists.allowed(one.items)
+                if Addresses.of(everywhere) <= listed:
+                    yield setting, f"{wildcard}:{port}"  # It includes all others.
+                    continue
+                for host in self._hosts(one, listed, is_ipv6=":" in everywhere):
+                    yield setting, f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+
+    def _setting_of(self, listener: Statement) -> str | None:
+        """Return the setting for the transport of *listener*, or None after reporting it."""
+        has_tls = listener.word_after("tls").lower() not in ("", "none")
+        has_http = bool(listener.word_after("http"))
+        if listener.word_after("proxy") or (has_http and not has_tls):
+            what = "a listener for proxies is not imported. See access.proxy and http.proxies."
+            self.leave(listener.where, f"{listener.name}: {what}")
+            return None
+        if has_http:
+            return "https_loc"
+        return "tls_loc" if has_tls else "query_loc"
 
     def _hosts(self, option: Statement, listed: Addresses, *, is_ipv6: bool) -> Iterator[str]:
         link_local = Addresses.of("fe80::/10")  # These need an interface name.
@@ -87,6 +106,7 @@ class NamedSettings:
         for zone in zones:
             own = {one.name: one for one in zone.items}
             kind = own["type"].value.lower() if "type" in own else ""
+            self._note_forwarding(zone, own, kind)
             if kind not in ("forward", "stub", "static-stub"):
                 continue
             names = ("forwarders",) if kind == "forward" else _PRIMARIES
@@ -94,6 +114,21 @@ class NamedSettings:
             if addresses := _addresses(servers):
                 route = {"suffix": zone.value, "servers": addresses}
                 yield route if kind == "forward" else {**route, "kind": "stub"}
+
+    def _note_forwarding(self, zone: Statement, own: Mapping[str, Statement], kind: str) -> None:
+        """Report the forwarding options of *zone* that a route can't express."""
+        stated = own.get("forwarders", zone)
+        if "forwarders" in own and stated.items:
+            if kind != "forward":
+                self.leave(stated.where, "forwarders is imported only for zones of type forward.")
+            elif "forward" in own and own["forward"].value.lower() == "first":
+                what = "forward first is not imported: only the forwarders of this zone are asked."
+                self.leave(own["forward"].where, what)
+        elif (kind == "forward" or ("forwarders" in own and "stub" not in kind)) and any(
+            one.name == "forwarders" and one.items for one in self.options
+        ):
+            what = "names below it are not exempt from forwarding here. See recursion.routes."
+            self.leave(stated.where, f"zone {zone.value}: {what}")
 
 
 def _addresses(servers: Iterable[OtherServer]) -> list[str]:

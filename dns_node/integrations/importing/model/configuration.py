@@ -20,6 +20,9 @@ FILES_MAX: Final = 10_000
 ReadFiles = Callable[[str], Sequence[tuple[str, str]]]
 """Returns the path and text of each file that matches a glob pattern. Raises InputError if a file
 can't be read, or if a path without wildcards does not exist."""
+ReadOctets = Callable[[str], bytes | None]
+"""Returns the contents of a file, or None if it does not exist. Raises InputError if it can't be
+read."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,6 +87,10 @@ class ConfiguredZone:
     versions: tuple["Version", ...] = ()
     is_private: bool = False
     tailoring: DynamicAnswers = DynamicAnswers()
+    is_raw: bool = False
+    """Whether *file* is in BIND's raw format."""
+    journal: str = ""
+    """The path at which BIND keeps changes that are not yet in *file*."""
 
 
 @dataclass(frozen=True, slots=True)
