@@ -129,7 +129,8 @@ def open_in_folder(folder: Folder, path: str, view: str | None) -> Source:
     found = _read_other(path, text, folder, view)
 
     def read(zone: ConfiguredZone) -> ZoneContents:
-        return _read_file(zone, folder, folder.configuration_dir(path))
+        contents = _read_file(zone, folder, folder.configuration_dir(path))
+        return _with_journal(contents, zone, folder)
 
     return Source(found, read, files=folder)
 
