@@ -412,12 +412,18 @@ zone:
     module: [ mod-geoip/near, mod-geoip/drawn, mod-geoip/places ]
 """
 KNOT_FILES = {
-    "zone": HEAD + 'www A 192.0.2.80\nwww TXT "public"\neu A 192.0.2.81\n',
+    "zone": HEAD + 'www A 192.0.2.80\nwww TXT "public"\neu A 192.0.2.81\nown.x.w A 192.0.2.82\n',
     "near.conf": """www.a.example:
   - net: 127.1.0.0/16
     A: [ 10.0.0.1, 10.0.0.2 ]
   - net: 127.1.7.0/24  # They get the zone's address.
     TXT: "for\\ admins"
+*.w.a.example:
+  - net: 127.1.0.0/16
+    A: 10.0.0.3
+listed.w.a.example:
+  - net: 127.1.0.0/16
+    A: 10.0.0.4
 new.a.example:
   - net: 127.1.9.0/24
     CNAME: elsewhere.example.
@@ -455,6 +461,8 @@ def test_the_geoip_module_of_knot_is_answered_the_same(tmp_path):
         port = node.cluster.ports[0]
         eventually(lambda: "192.0.2.10" in values(ask(port, "127.5.0.1", "eu.a.example")), 20, "EU")
         asked = [(f"{name}.a.example", "A") for name in ("www", "new", "eu", "de")]
+        below_wildcard = "any", "x", "own.x", "any.own.x", "listed", "any.listed"
+        asked += [(f"{name}.w.a.example", "A") for name in below_wildcard]
         for source in INSIDE, ADMIN, GUEST, OUTSIDE, "127.4.0.1", "127.5.0.1":
             compare(old, node, source, [*asked, ("www.a.example", "TXT")])
         there, here = (answers(each, OUTSIDE, "drawn.a.example") for each in (old.port, port))

@@ -15,6 +15,7 @@ from dns_node.integrations.importing.groups import Group, Split
 from dns_node.integrations.importing.model.clients import Clients
 from dns_node.integrations.importing.model.configuration import ConfiguredZone
 from dns_node.integrations.importing.model.geo_records import DynamicAnswers, complete_pools
+from dns_node.integrations.importing.model.geo_wildcards import expand_wildcards
 from dns_node.integrations.importing.powerdns.lua_records import read_lua_records
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import spell_master_rdata
@@ -67,7 +68,8 @@ def read_zone(zone: ConfiguredZone, read: Callable[[ConfiguredZone], ZoneContent
         if each.file not in files:
             contents = read(each)
             scripted = read_lua_records(contents, contents.warnings.append)
-            files[each.file] = contents, each.tailoring + scripted
+            configured = expand_wildcards(each.tailoring, zone.apex, contents.nodes)
+            files[each.file] = contents, configured + scripted
     return ReadZone(zone, files)
 
 

@@ -127,10 +127,11 @@ class _Module:
 
     def tailoring(self) -> DynamicAnswers:
         """Return the module's answers as geo records and pools."""
+        answers = DynamicAnswers(modules=(frozenset(self.names),))
         if self._mode == "weighted":
-            return sum((self._weighted(*each) for each in self.names.items()), DynamicAnswers())
+            return sum((self._weighted(*each) for each in self.names.items()), answers)
         tailor = self._by_subnet if self._mode == "subnet" else self._by_place
-        return DynamicAnswers(tuple(tailor(*each) for each in self.names.items()))
+        return answers + DynamicAnswers(tuple(tailor(*each) for each in self.names.items()))
 
     def _node(self, owner: WireName, entry: _Entry) -> Node:
         return {t: spelled_rrset(owner, t, self.ttl_s, rdatas) for t, rdatas in entry.node.items()}

@@ -39,19 +39,22 @@ class DynamicAnswers:
 
     records: tuple[GeoRecords, ...] = ()
     pools: tuple[tuple[WireName, Pool], ...] = ()
+    modules: tuple[frozenset[WireName], ...] = ()
+    """The owners in each module that the old server consults before the zone (`geo_wildcards`)."""
 
     def __bool__(self) -> bool:
         return bool(self.records or self.pools)
 
     def __add__(self, other: "DynamicAnswers") -> "DynamicAnswers":
-        return DynamicAnswers(self.records + other.records, self.pools + other.pools)
+        return DynamicAnswers(
+            self.records + other.records, self.pools + other.pools, self.modules + other.modules
+        )
 
     def within(self, apex: WireName) -> "DynamicAnswers":
         """Return only the records and pools at or below *apex*."""
         records = tuple(each for each in self.records if is_subdomain(each.owner, apex))
-        return DynamicAnswers(
-            records, tuple(each for each in self.pools if is_subdomain(each[0], apex))
-        )
+        pools = tuple(each for each in self.pools if is_subdomain(each[0], apex))
+        return DynamicAnswers(records, pools, self.modules)
 
 
 def complete_pools(

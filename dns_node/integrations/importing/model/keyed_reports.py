@@ -14,7 +14,7 @@ CATALOG: Final = Reported(
     'Set transfers.catalog to generate it, or "catalog" in transfers.secondaries to follow it.',
     OFF,
 )
-CERTIFICATE: Final = Reported("the node uses its own certificate.", "See encrypted_dns.")
+CERTIFICATE: Final = Reported("the node uses its own certificate.", "Set http.certificate.")
 DNSTAP: Final = Reported("queries are not logged.", "Set logging.dnstap.", OFF)
 IDENTITY: Final = Reported(
     "the node reports its own name and version.",

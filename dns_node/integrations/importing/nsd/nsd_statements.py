@@ -34,7 +34,7 @@ _SERVER: Final = classify(
     (shared.IDENTITY, "identity version nsid hide-version hide-identity"),
     (shared.TCP_LIMITS, "tcp-count tcp-reject-overflow tcp-query-count tcp-timeout"),
     (shared.UDP_SIZE, "ipv4-edns-size ipv6-edns-size"),
-    (shared.STATISTICS, "statistics metrics-enable"),
+    (shared.STATISTICS, "statistics zone-stats-file metrics-enable"),
     (shared.ROTATION, "round-robin"),
     (shared.ANSWER_FORM, "minimal-responses confine-to-zone refuse-any"),
     (
