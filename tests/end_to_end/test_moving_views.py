@@ -286,7 +286,7 @@ def test_updates_stay_in_their_view_and_no_key_is_made_without_it(newcomer, tmp_
     cluster, port = newcomer.cluster, newcomer.cluster.ports[0]
     cluster.done(0, "SETTINGS", "views", '[{"name": "office", "networks": ["127.1.0.0/16"]}]')
     views = f"""key inside-key {{ algorithm hmac-sha256; secret "{SECRET}"; }};
-        view in {{ match-clients {{ !127.1.9.0/24; 127.1.0.0/16; }};
+        view in {{ match-clients {{ key inside-key; !127.1.9.0/24; 127.1.0.0/16; }};
             allow-update {{ key inside-key; }}; Z(a.example, in) }};
         view out {{ Z(a.example, out) }};"""
     path = write_views(tmp_path / "bind", views, **{"out": "", "in": "www A 10.0.0.1\n"})
