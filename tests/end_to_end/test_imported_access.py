@@ -65,6 +65,8 @@ def is_reported(request: Request, report: str, old: OldServer, allowed: set[Requ
         return True
     if request.action == "AXFR" and "allow-axfr-ips:" in report:
         return True
+    if " " in request.action and "lua-dnsupdate-policy-script" in report:
+        return True
     lines = old.file.read_text().splitlines()
     for line in report.splitlines():
         if place := re.search(r"\.conf:(\d+)", line):
