@@ -2,6 +2,8 @@
 
 import json
 from base64 import b64encode
+from collections.abc import Callable
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -9,9 +11,15 @@ import pytest
 from dns_node.integrations.importing.actions import UPLOAD_DIR
 from dns_node.integrations.importing.request import FILES_MAX, UPLOAD_OCTETS_MAX
 from dns_node.transports.http.client import fetch
+from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.ports import free_ports
+from tests.end_to_end.powerdns_server import KEY, ZONES, PowerDns, ask
 from tests.integrations.importing.test_uploads import ZONE, zone_statement
+
+pytestmark = pytest.mark.long
+
+Node = tuple[Cluster, Callable[..., Any]]
 
 FILES = {
     "named.conf": 'include "/etc/bind/zones.conf";',
@@ -20,19 +28,15 @@ FILES = {
 }
 
 
-@pytest.mark.long
-def test_an_upload_is_checked_imported_and_removed(cluster_of: ClusterOf) -> None:
+@pytest.fixture
+def node(cluster_of: ClusterOf) -> Node:
+    """A cluster of one node, and a function that posts an import and checks the status."""
     (port,) = free_ports(1)
     cluster = cluster_of(nodes=1, node_settings={0: {"http_loc": f"127.0.0.1:{port}"}})
     cluster.start_all(zones=False)
     token = cluster.done(0, "ACCOUNT", "mover", "administrator").lines[0]
 
-    def upload(texts: dict[str, str], status: int = 200, **options: bool) -> Any:
-        files = [
-            {"path": path, "content": b64encode(text.encode()).decode()}
-            for path, text in texts.items()
-        ]
-        source = {"kind": "upload", "configuration": "named.conf", "files": files}
+    def post(source: dict[str, Any], status: int = 200, **options: bool) -> Any:
         reply = fetch(
             f"http://127.0.0.1:{port}/v1/imports",
             {"Authorization": f"Bearer {token}", "Content-Type": "application/json"},
@@ -44,6 +48,20 @@ def test_an_upload_is_checked_imported_and_removed(cluster_of: ClusterOf) -> Non
         assert UPLOAD_DIR.encode() not in reply.body
         assert not list(cluster.folder.rglob(UPLOAD_DIR))
         return json.loads(reply.body)
+
+    return cluster, post
+
+
+def test_an_upload_is_checked_imported_and_removed(node: Node) -> None:
+    cluster, post = node
+
+    def upload(texts: dict[str, str], status: int = 200, **options: bool) -> Any:
+        files = [
+            {"path": path, "content": b64encode(text.encode()).decode()}
+            for path, text in texts.items()
+        ]
+        source = {"kind": "upload", "configuration": "named.conf", "files": files}
+        return post(source, status, **options)
 
     upload(FILES | {"../db.b": ZONE}, 422)
     upload(FILES | {"large": "x" * UPLOAD_OCTETS_MAX}, 413)
@@ -59,3 +77,17 @@ def test_an_upload_is_checked_imported_and_removed(cluster_of: ClusterOf) -> Non
     report = upload(FILES | {"db.b": ZONE})
     assert (report["complete"], report["changed"]) == (True, ["a.test.", "b.test."])
     assert "a.test" in str(cluster.done(0, "ZONES").lines)
+
+
+@pytest.mark.needs("pdns_server")
+def test_powerdns_is_imported_with_its_key(node: Node, tmp_path: Path) -> None:
+    _, post = node
+    old = PowerDns(tmp_path)
+    try:
+        zone = {"name": "p.test.", "kind": "Native", "nameservers": ["ns.test."]}
+        ask(old.port, KEY, "POST", ZONES, zone)
+        source = {"kind": "powerdns", "url": f"http://127.0.0.1:{old.port}"}
+        post(source | {"key": "wrong"}, 422)
+        assert post(source | {"key": KEY})["changed"] == ["p.test."]
+    finally:
+        old.stop()
