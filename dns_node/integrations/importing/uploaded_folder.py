@@ -54,16 +54,16 @@ class UploadedFiles:
 
     def glob(self, pattern: Parts) -> list[str]:
         """Return the old server's paths of the uploaded files that *pattern* matches."""
-        has_star = "*" in _join(pattern)
+        takes_any_name = os.path.basename(_join(pattern)).startswith("*")
         paths = []
         for file in self._best(self._contents, pattern, _matches):
             common = _common_end(file, pattern, _matches)
             path = pattern[:-common] + file[-common:]
             # A pattern such as conf.d/* must not match the files beside conf.d.
-            is_in_other_folder = has_star and common == 1 and len(file) > 1
+            is_in_other_folder = takes_any_name and common == 1 and len(file) > 1
             if not is_in_other_folder and self._used_as.get(file, path) == path:
                 paths.append(_join(path))
-        if has_star and not paths:
+        if "*" in _join(pattern) and not paths:
             self._unmatched_patterns.add(_join(pattern))
         return sorted(paths)
 

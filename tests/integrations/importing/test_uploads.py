@@ -37,6 +37,7 @@ def names_in(root: Path, files: dict[str, str]) -> set[str]:
         ("old/etc/bind/db old/var/bind/db", "/var/bind/db", "old/var/bind/db"),
         ("k/main.conf k/d/a.conf k/d/b.conf k/d/.c.conf", "/k/d/*.conf", "k/d/a.conf k/d/b.conf"),
         ("k/main.conf k/old.conf", "/etc/k/d/*.conf", ""),
+        ("copy/main.conf copy/Ka.+1.key", "/etc/bind/Ka.+*", "copy/Ka.+1.key"),
     ],
 )
 def test_a_path_gets_the_file_with_the_longest_common_end(tmp_path, uploaded, path, expected):
