@@ -1,8 +1,9 @@
 """Runs one import of many zones into the running node, and collects its results."""
 
+import time
 from collections.abc import Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Final
 
 from dns_node.config.address import Address
@@ -19,9 +20,17 @@ from dns_node.integrations.importing.import_state import (
     save_remembered,
 )
 from dns_node.integrations.importing.model.configuration import ConfiguredZone
-from dns_node.integrations.importing.node_client import RunningNode
+from dns_node.integrations.importing.node_client import Loaded, RunningNode
 from dns_node.integrations.importing.overlay_import import Overlays
+from dns_node.integrations.importing.printed import in_groups
+from dns_node.integrations.importing.signed_zones import (
+    OtherKeysError,
+    Takeover,
+    plan_takeover,
+    without_signatures,
+)
 from dns_node.integrations.importing.source import Source
+from dns_node.integrations.importing.transferred_view import find_inner_name
 from dns_node.integrations.importing.verify.comparison import find_signed
 from dns_node.integrations.importing.view_import import ViewsSetting
 from dns_node.integrations.importing.views_setting import Listing
@@ -38,6 +47,7 @@ from dns_node.service.changes.extent import Extent
 from dns_node.system.privileges import acting_as
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import DNSKEY, NSEC3PARAM
 
 AT_ONCE: Final = 500
 """Number of zones loaded into the node per batch."""
@@ -63,21 +73,30 @@ class ImportRun:
     problems: list[Problem] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
     told: list[str] = field(default_factory=list)
+    takeovers: dict[WireName, Takeover] = field(default_factory=dict)
+    """The zones that have yet to be signed with the old server's keys."""
+    signed: int = 0
+    """The number of zones whose keys were taken over."""
+    key_warnings: list[Problem] = field(default_factory=list)
 
     def run(self, zones: Sequence[ConfiguredZone]) -> None:
         """Import *zones*. Zones with variants, geo records or pools are loaded last, once all views
         are known."""
         with acting_as(self.node.user):
             remembered = read_remembered(self.node.data_dir)
-        if self.source.has_unknown_view and self.node.is_replacing and not self.node.is_forced:
-            zones = list(self._without_split_zones(zones, remembered))
         files, waiting = [zone for zone in zones if zone.file], []
         with ThreadPoolExecutor(READERS) as pool:
             for at in range(0, len(files), AT_ONCE):
                 plain = []
                 for read in self._noted(pool.map(self._read, files[at : at + AT_ONCE])):
-                    if read.is_plain and name_text(read.zone.apex) not in remembered.zones:
-                        plain.append(ZonePlan(read.files[read.zone.file][0]))
+                    last = remembered.zones.get(name_text(read.zone.apex))
+                    contents, _ = read.files[read.zone.file]
+                    if last and self._may_be_inner_view(contents, last):
+                        continue
+                    if read.is_plain and last is None:
+                        plain.append(ZonePlan(contents))
+                    elif read.is_plain and last and self._keeps_overlays(contents, last):
+                        self._load([ZonePlan(contents)], self.node.zone_names())
                     else:
                         waiting.append(read)
                 self._load(plain)
@@ -91,23 +110,29 @@ class ImportRun:
                 if not self.node.is_dry_run:
                     with acting_as(self.node.user):
                         save_remembered(self.node.data_dir, remembered)
+        self.notes += map(str, in_groups(self.key_warnings))
 
-    def _without_split_zones(
-        self, zones: Iterable[ConfiguredZone], remembered: Remembered
-    ) -> Iterator[ConfiguredZone]:
-        """Yield *zones*, but report those instead that another source imported with views."""
-        for zone in zones:
-            name = name_text(zone.apex)
-            last = remembered.zones.get(name)
-            if last and last.source != self.name and any(last.views.values()):
-                what = (
-                    f"it has views in {last.source}. A transfer may contain an inner view, "
-                    "which all clients would then get."
-                )
-                hint = "Check that the server transfers the public version, then add --force."
-                self.problems.append(Problem(name, what, hint))
-            else:
-                yield zone
+    def _is_other_transfer(self, last: RememberedZone) -> bool:
+        """Return whether a transfer replaces a zone that another source imported (*last*)."""
+        return self.source.has_unknown_view and self.node.is_replacing and last.source != self.name
+
+    def _keeps_overlays(self, contents: ZoneContents, last: RememberedZone) -> bool:
+        """Return whether *contents* replace only the base zone, and leave its views and pools."""
+        has_signatures = is_signed(contents.nodes[contents.origin])
+        return self._is_other_transfer(last) and (has_signatures or not self.node.is_forced)
+
+    def _may_be_inner_view(self, contents: ZoneContents, last: RememberedZone) -> bool:
+        """Return whether *contents* could publish an inner view, and report that as a problem."""
+        if self.node.is_forced or not self._is_other_transfer(last):
+            return False
+        if name := find_inner_name(self.node, contents, last):
+            what = (
+                f"it has views in {last.source}, and the transfer differs from the public one at "
+                f"{name} It may contain an inner view, which all clients would then get."
+            )
+            hint = "Check that the server transfers the public version, then add --force."
+            self.problems.append(Problem(name_text(contents.origin), what, hint))
+        return name is not None
 
     def _read(self, zone: ConfiguredZone) -> ReadZone | InputError:
         try:
@@ -121,7 +146,13 @@ class ImportRun:
                 self.problems += result.problems
             else:
                 self.notes += (note for each, _ in result.files.values() for note in each.warnings)
-                yield result
+                read, takeover, warnings = plan_takeover(
+                    result, self.source.files, int(time.time())
+                )
+                self.key_warnings += warnings
+                if takeover is not None:
+                    self.takeovers[takeover.apex] = takeover
+                yield read
 
     def _run_with_views(
         self, reads: Sequence[ReadZone], copied: Sequence[ConfiguredZone], remembered: Remembered
@@ -243,7 +274,8 @@ class ImportRun:
         else:
             suspects = {apex for apex in plain if name_text(apex) in there}
         # Zones that the cluster signs itself are signed again after the import.
-        signed = set(filter(self.node.is_signed_elsewhere, suspects))
+        signed = {apex for apex in suspects if self.node.signer(apex) == "elsewhere"}
+        signed = {apex for apex in signed if not self._take_keys(apex)}
         for apex in signed:
             what = "it is signed here, but the imported contents are not."
             hint = "To end its signatures, remove its DS record first, and add --force."
@@ -255,16 +287,73 @@ class ImportRun:
         if not zones:
             return
         loaded = self.node.load(zones, self.source.folder)
+        if not self._has_refused_signatures(zones, loaded):
+            self._note_loaded(zones, loaded)
+            return
+        refused = [zone for zone in zones if name_text(zone.origin) in loaded.refused]
+        self._note_loaded(zones, replace(loaded, problems=[]))
+        for zone in refused:
+            self._note_loaded([zone], self._load_for_keys(zone))
+
+    def _has_refused_signatures(self, zones: Sequence[ZoneContents], loaded: Loaded) -> bool:
+        """Return whether the node refused to replace a zone with a signed transfer."""
+        signed = (name_text(zone.origin) for zone in zones if is_signed(zone.nodes[zone.origin]))
+        is_transfer = self.source.has_unknown_view and self.node.is_replacing
+        return is_transfer and not loaded.refused.isdisjoint(signed)
+
+    def _load_for_keys(self, zone: ZoneContents) -> Loaded:
+        """Load *zone* alone. If it is unsigned here and can't have another signer's signatures,
+        because of its overlays or its serial, keep only what ``import-keys`` needs of them."""
+        name, loaded = name_text(zone.origin), self.node.load([zone], self.source.folder)
+        if not self._has_refused_signatures([zone], loaded):
+            return loaded
+        if name not in self.node.zone_names() or self.node.signer(zone.origin) != "no":
+            return loaded
+        unsigned = without_signatures(zone, kept=(DNSKEY, NSEC3PARAM))
+        loaded = self.node.load([unsigned], self.source.folder)
+        if not loaded.refused:
+            loaded.notes.append(
+                f"zone {name} stays unsigned until you import its keys with import-keys: the old "
+                "signatures don't fit the views, pools or serial that it has here."
+            )
+        return loaded
+
+    def _take_keys(self, apex: WireName) -> bool:
+        """Have the cluster sign the zone at *apex*, if the old server's keys were found; return
+        whether that succeeded."""
+        if (takeover := self.takeovers.pop(apex, None)) is None:
+            return False
+        name = name_text(apex)
+        try:
+            is_absent = self.node.is_dry_run and name not in self.node.zone_names()
+            if is_absent or takeover.carry_out(self.node):
+                self.changed.add(name)
+                self.signed += 1
+        except OtherKeysError as error:
+            self.key_warnings += error.problems
+        except InputError as error:
+            self.problems += (
+                Problem(f"the keys of {name}", e.what, e.hint) for e in error.problems
+            )
+            return False
+        return True
+
+    def _note_loaded(self, zones: Sequence[ZoneContents], loaded: Loaded) -> None:
         self.taken |= {name_text(zone.origin) for zone in zones} - loaded.refused
         self.changed |= {name.lower() for name in loaded.changed}
         self.extent += loaded.extent
         self.problems += loaded.problems
         self.notes += loaded.notes
+        for zone in zones:
+            if name_text(zone.origin) in self.taken:
+                self._take_keys(zone.origin)
 
     def lines(self) -> Iterator[str]:
         """Yield the lines of the import's summary."""
         yield from describe_extent(self.extent)
         yield from self.told
+        if self.signed:
+            yield f"{counted(self.signed, 'zone')} signed with the keys of the old server."
         more = " (dry run: nothing was changed)" if self.node.is_dry_run else ""
         same = len(self.taken - self.changed)
         yield f"{counted(len(self.changed), 'zone')} imported, {same} unchanged{more}."

@@ -23,18 +23,26 @@ import msgspec
 from dns_node.config.address import Address
 from dns_node.config.nodes import NodeSettings
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.dns.dnssec.signing import SigningKey
 from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.pool import Pool
 from dns_node.dns.zone.zone_text import zone_file_lines
-from dns_node.integrations.importing.plan_lines import address_lines, difference_lines, pool_line
+from dns_node.integrations.importing.plan_lines import (
+    address_lines,
+    difference_lines,
+    key_record_lines,
+    pool_line,
+    private_key_word,
+)
 from dns_node.interfaces.console.ctl import DONE, NO_NODE, run_ctl
 from dns_node.service.changes.extent import Extent
 from dns_node.service.reading import rrsets_of
 from dns_node.system.privileges import User, acting_as
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import canonical_key, name_text, parse_name
-from dns_node.wire.rdata import parse_type
+from dns_node.wire.rdata import parse_rdata, parse_type
 from dns_node.wire.rrset import Node, RRset, WireName
+from dns_node.wire.rrtypes import DNSKEY
 
 Reply = TypeVar("Reply")
 
@@ -86,6 +94,7 @@ class _View(_Named, frozen=True):
 
 class _RRset(_Named, frozen=True):
     type: str
+    records: list[str]
 
 
 class _Account(_Named, frozen=True):
@@ -135,9 +144,30 @@ class RunningNode:
         """Return the names of all zones, in lower case."""
         return {zone.name.lower() for zone in self._get("ZONES", "zones", list[_Named])}
 
-    def is_signed_elsewhere(self, apex: WireName) -> bool:
-        """Return whether the zone at *apex* has signatures that the cluster did not make."""
-        return self._get(f"DNSSEC {name_text(apex)}", "signed", str) == "elsewhere"
+    def signer(self, apex: WireName) -> str:
+        """Return where the zone at *apex* is signed: ``here``, ``elsewhere`` or ``no``."""
+        return self._get(f"DNSSEC {name_text(apex)}", "signed", str)
+
+    def dnskeys(self, apex: WireName) -> list[bytes]:
+        """Return the rdatas of the DNSKEY records of the zone at *apex*."""
+        zone = name_text(apex)
+        rrsets = self._get(f"SHOW zone={zone} {zone} DNSKEY", "rrsets", list[_RRset])
+        return [parse_rdata(DNSKEY, text) for rrset in rrsets for text in rrset.records]
+
+    def record_texts(self, zone: str) -> dict[WireName, dict[int, list[str]]]:
+        """Return the data of the records of the base zone *zone*, by owner and type."""
+        found: dict[WireName, dict[int, list[str]]] = {}
+        for rrset in self._get(f"SHOW zone={zone} {zone} AXFR", "rrsets", list[_RRset]):
+            found.setdefault(parse_name(rrset.name), {})[parse_type(rrset.type)] = rrset.records
+        return found
+
+    def put_key_records(self, apex: WireName, node: Node) -> None:
+        """Replace the DNSKEY and NSEC3PARAM records of an unsigned zone with those in *node*."""
+        self._change("BEGIN", *key_record_lines(name_text(apex), node), "COMMIT force")
+
+    def order_signing(self, apex: WireName, order: str, keys: Sequence[SigningKey] = ()) -> None:
+        """Give the DNSSEC *order* for the zone at *apex*, with the private *keys*."""
+        self._change(" ".join(["DNSSEC", name_text(apex), order, *map(private_key_word, keys)]))
 
     def differing_zones(self) -> dict[str, list[str]]:
         """Return, for each view, the names of the zones in which it has overlay records."""

@@ -4,9 +4,11 @@ An import remembers digests of these lines, so changing their text makes the nex
 everything again.
 """
 
+import base64
 from collections.abc import Iterable, Iterator
 from hashlib import sha256
 
+from dns_node.dns.dnssec.signing import ALGORITHMS, SigningKey
 from dns_node.dns.zone.differences import hidden_types, own_records
 from dns_node.dns.zone.pool import Pool
 from dns_node.wire.names import name_text
@@ -28,6 +30,18 @@ def address_lines(zone: str, owner: WireName, node: Node) -> Iterator[str]:
     name = name_text(owner)
     yield from (f"REMOVE: zone={zone} {name} {kind}" for kind in ("A", "AAAA"))
     yield from _adding_lines(f"zone={zone}", name, (node[t] for t in (A, AAAA) if t in node))
+
+
+def key_record_lines(zone: str, node: Node) -> Iterator[str]:
+    """Yield the commands that replace the DNSKEY and NSEC3PARAM records of *zone* with *node*."""
+    yield from (f"REMOVE: zone={zone} {zone} {kind}" for kind in ("DNSKEY", "NSEC3PARAM"))
+    yield from _adding_lines(f"zone={zone}", zone, node.values())
+
+
+def private_key_word(key: SigningKey) -> str:
+    """Return *key* in the ``ALGORITHM:BASE64`` form of the command DNSSEC."""
+    names = {number: name for name, number in ALGORITHMS.items()}
+    return f"{names[key.algorithm]}:{base64.b64encode(key.private).decode()}"
 
 
 def _adding_lines(scope: str, name: str, rrsets: Iterable[RRset]) -> Iterator[str]:

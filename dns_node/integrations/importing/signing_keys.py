@@ -1,6 +1,5 @@
 """``dns-node import-keys``: continues signing a zone with the DNSSEC keys of another nameserver."""
 
-import base64
 import os
 import re
 import sys
@@ -16,8 +15,8 @@ from dns_node.config.secret_input import STANDARD_INPUT
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import say
 from dns_node.diagnostics.utf8 import decode_text_file
-from dns_node.dns.dnssec.signing import ALGORITHMS
 from dns_node.integrations.importing.model.key_files import FoundKey, parse_key_files
+from dns_node.integrations.importing.plan_lines import private_key_word
 from dns_node.interfaces.console.ctl import run_ctl
 
 _NAME_OF_BIND: Final = re.compile(r"K(.+)\.\+\d{3}\+\d{5}\.\w+")
@@ -62,14 +61,12 @@ def _choose(paths: Sequence[str], now_s: int) -> Iterator[str]:
     """Yield the keys in the files at *paths* that are active at *now_s*, in the
     ``ALGORITHM:BASE64`` form of the console command DNSSEC. Raises InputError if no key is
     active."""
-    names = {number: name for name, number in ALGORITHMS.items()}
     is_used = False
     for path in paths:
         for key in _read(path):
             if key.signs_at(now_s):
                 is_used = True
-                text = base64.b64encode(key.pair.private).decode()
-                yield f"{names[key.pair.algorithm]}:{text}"
+                yield private_key_word(key.pair)
             else:
                 say(f"{path}: left out, because it does not sign at present.")
     if not is_used:

@@ -115,6 +115,7 @@ def plan_zone(read: ReadZone, groups: Sequence[Group]) -> ZonePlan:
         for name, nodes in seen.items()
         if nodes is not base and (put := compare_view(apex, name, base.items(), nodes)).rrsets
     }
+    base = _with_latest_serial(read, base)
     notes = list(_find_losses(read, files, base, pools))
     pools = complete_pools(pools, base, notes.append)
     if base is not contents.nodes:

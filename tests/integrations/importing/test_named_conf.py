@@ -97,7 +97,7 @@ def test_what_can_not_be_taken_is_said_with_its_place():
         places.setdefault(problem.where.rpartition(":")[2], str(problem))
     text = (FILES / "named.conf").read_text().split("\n")
     expected = [
-        "rate-limit", "krb5-self", "partner.example", "dnssec-policy", "allow-recursion",
+        "rate-limit", "krb5-self", "partner.example", "allow-recursion",
     ]  # fmt: skip
     numbers = [next(n for n, line in enumerate(text, 1) if word in line) for word in expected]
     assert sorted(map(int, places)) == sorted(numbers)
@@ -143,14 +143,11 @@ ZONE = 'zone "a.example" { type master; file "a"; };'
 
 
 @pytest.mark.parametrize("place", ["options { %s };", "view v { %s " + ZONE + " };"])
-def test_a_policy_that_signs_all_zones_is_said_of_each(place):
+def test_a_policy_that_signs_all_zones_applies_to_each(place):
     text = place % "allow-transfer { none; }; dnssec-policy default;"
-    (problem,) = main(text if ZONE in text else text + ZONE).left
-    assert "a.example." in problem.what and "DS record" in problem.what
+    assert main(text if ZONE in text else text + ZONE).zones[0].key_store
     unsigned = ZONE.replace("type", "dnssec-policy none; type")
-    assert not main(
-        f"options {{ allow-transfer {{ none; }}; dnssec-policy default; }}; {unsigned}"
-    ).left
+    assert not main(f"options {{ dnssec-policy default; }}; {unsigned}").zones[0].key_store
 
 
 def test_where_everybody_could_transfer_the_consequence_is_said():

@@ -11,6 +11,7 @@ from dns_node.config.load import merged
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted
 from dns_node.integrations.importing.bind.added_zones import with_added_zones
+from dns_node.integrations.importing.bind.key_directory import find_key_directory
 from dns_node.integrations.importing.bind.match_lists import MatchLists
 from dns_node.integrations.importing.bind.named_access import Access
 from dns_node.integrations.importing.bind.named_clients import (
@@ -34,13 +35,11 @@ from dns_node.integrations.importing.model.configuration import (
     ReadOctets,
     read_apex,
     report_into,
-    signing_problem,
     view_name,
     zone_problem,
 )
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import name_text
-from dns_node.wire.rrset import WireName
 
 _ALL: Final = Clients(EVERYBODY)
 _WITH_FILE: Final = ("primary", "master", "native")
@@ -50,7 +49,7 @@ _PRIMARIES: Final = ("primaries", "masters")
 _BUILT_IN_DATABASES: Final = ("rbt", "rbt64", "qpzone")
 _INHERITED: Final = (
     "allow-transfer", "allow-update", "allow-notify", "also-notify", "dnssec-policy",
-    "auto-dnssec", "masterfile-format", "notify",
+    "auto-dnssec", "key-directory", "masterfile-format", "notify",
 )  # fmt: skip
 """The zone options that can be inherited from an `options` or `view` statement."""
 
@@ -295,8 +294,8 @@ class _Reader:
             return
         if "allow-transfer" not in parts and kind != "native":
             self.left.append(zone_problem(zone.where, apex, _OPEN_TRANSFER, _OPEN_TRANSFER_HINT))
-        self._note_signing(zone, parts, apex)
-        yield found
+        key_store = find_key_directory(parts, self.statements, self.directory, found.file)
+        yield replace(found, key_store=key_store)
 
     def _secondary(
         self, zone: ConfiguredZone, parts: Mapping[str, Statement]
@@ -329,14 +328,6 @@ class _Reader:
             is_raw=file_format == "raw",
             journal=os.path.join(self.directory, values.get("journal", f"{file}.jnl")),
         )
-
-    def _note_signing(
-        self, zone: Statement, parts: Mapping[str, Statement], apex: WireName
-    ) -> None:
-        policy = parts.get("dnssec-policy")
-        is_signed = policy is not None and policy.value.lower() not in ("none", "insecure")
-        if is_signed or parts.get("auto-dnssec", zone).value.lower() in ("maintain", "allow"):
-            self.left.append(signing_problem((policy or zone).where, apex, "BIND"))
 
 
 def _read_key(key: Statement) -> TsigKeyText:

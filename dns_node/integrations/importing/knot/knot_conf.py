@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.integrations.importing.knot.kasp import KaspDatabase, KaspKeys
 from dns_node.integrations.importing.knot.knot_access import ZoneAccess, find_remotes, is_on
 from dns_node.integrations.importing.knot.knot_geoip import GEOIP, read_modules
 from dns_node.integrations.importing.knot.knot_statements import MODULES, TABLES, WHOLE_SECTIONS
@@ -23,6 +24,7 @@ from dns_node.integrations.importing.model.configuration import (
     zone_problem,
 )
 from dns_node.integrations.importing.model.geo_records import DynamicAnswers
+from dns_node.integrations.importing.model.key_store import Denial
 from dns_node.integrations.importing.model.keyed_addresses import listen_setting, source_setting
 from dns_node.integrations.importing.model.keyed_lines import (
     Block,
@@ -54,7 +56,9 @@ def read_knot_conf(path: str, read: ReadFiles) -> OtherConfiguration:
     left = list(check_blocks(blocks, TABLES, WHOLE_SECTIONS))
     server = merge_section(blocks, "server")
     modules = read_modules(known.get(GEOIP, {}), read, os.path.dirname(path), left)
-    reader = _Reader(known, server, modules, left)
+    database = merge_section(blocks, "database")
+    kasp_dir = os.path.join(database.value("storage", _STORAGE), database.value("kasp-db", "keys"))
+    reader = _Reader(known, server, modules, KaspDatabase(kasp_dir), left)
     stated = [reader.with_template(one) for one in blocks if one.section == "zone" and one.lines]
     if not stated:
         hint = "If Knot DNS uses a configuration database, import what knotc conf-export writes."
@@ -89,6 +93,7 @@ class _Reader:
     server: Block
     modules: Mapping[str, DynamicAnswers]
     """The geo records and pools of each geoip module, by names like ``mod-geoip/ID``."""
+    kasp: KaspDatabase
     left: list[Problem]
 
     def with_template(self, zone: Block) -> Block:
@@ -104,7 +109,7 @@ class _Reader:
     def zone(self, zone: Block) -> ConfiguredZone:
         """Return the configured zone; *zone* includes the defaults from its template."""
         apex = read_apex(zone.value("domain"), zone.where)
-        if is_on(zone, "dnssec-signing"):
+        if is_on(zone, "dnssec-signing") and zone.value("master"):
             self.left.append(signing_problem(zone.where, apex, "Knot DNS"))
         primaries = tuple(self._servers(zone, "master"))
         default = self.known.get("template", {}).get("default")
@@ -116,9 +121,23 @@ class _Reader:
             apex, zone.where, "" if primaries else os.path.join(storage, file), "", primaries,
             access.grants(), tuple(self._servers(zone, "notify")),
             tailoring=self._dynamic_answers(zone, apex, modules),
+            key_store=self._key_store(zone) if is_on(zone, "dnssec-signing") else None,
         )  # fmt: skip
         version = Version("", found, access.query_clients(modules))
         return join_versions([version], report_into(self.left))
+
+    def _key_store(self, zone: Block) -> KaspKeys:
+        policy = self._named("policy", zone.value("dnssec-policy", "default"))
+        keystore = self._named("keystore", policy.value("keystore", "default"))
+        denial: Denial = "nsec"
+        if is_on(policy, "nsec3"):
+            denial = "opt-out" if is_on(policy, "nsec3-opt-out") else "nsec3"
+        has_files = keystore.value("backend", "pem").lower() == "pem"
+        return KaspKeys(self.kasp, keystore.value("config", "keys") if has_files else None, denial)
+
+    def _named(self, section: str, name: str) -> Block:
+        """Return the block of *section* with the id *name*, or an empty one."""
+        return self.known.get(section, {}).get(name, Block(section, "", {}))
 
     def _dynamic_answers(
         self, zone: Block, apex: WireName, modules: Sequence[str]

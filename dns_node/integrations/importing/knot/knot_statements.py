@@ -49,7 +49,7 @@ _ZONE: Final = classify(
         "notify-delay update-delay",
     ),
     (
-        Reported("its key lifetimes and other parameters don't apply.", "See docs/dnssec.md."),
+        Reported("its key and signature lifetimes don't apply.", "See docs/dnssec.md."),
         "dnssec-policy",
     ),
     (Reported("updates are not forwarded to this server.", "", ("",)), "ddns-master"),

@@ -10,6 +10,7 @@ from typing import Any, Final, Protocol
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.integrations.importing.model.clients import Addresses, Clients
 from dns_node.integrations.importing.model.geo_records import DynamicAnswers
+from dns_node.integrations.importing.model.key_store import KeyStore
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
@@ -87,6 +88,8 @@ class ConfiguredZone:
     versions: tuple["Version", ...] = ()
     is_private: bool = False
     tailoring: DynamicAnswers = DynamicAnswers()
+    key_store: KeyStore | None = None
+    """The location of the DNSSEC keys, if the old server signs the zone."""
     is_raw: bool = False
     """Whether *file* is in BIND's raw format."""
     journal: str = ""
@@ -194,16 +197,13 @@ def report_into(left: list[Problem]) -> ProblemReporter:
 
 
 def signing_problem(where: str, apex: WireName, program: str) -> Problem:
-    """Return the warning for a zone that *program* signs itself, so that only its unsigned contents
-    can be imported."""
-    name = name_text(apex)
+    """Return the warning for a zone that *program* signs, but whose keys are not imported."""
     return zone_problem(
         where,
         apex,
         f"signed by {program}, and only the unsigned contents are imported. If there "
         "is a DS record, validating resolvers will reject the answers after the switch.",
-        "To keep it signed, import it from the running server, then its keys: "
-        f"dns-node import @127.0.0.1 {name[:-1] or name} --replace",
+        'To keep it signed, see "Take over a signed zone" in docs/dnssec.md.',
     )
 
 

@@ -9,7 +9,7 @@ import base64
 import binascii
 import re
 from calendar import timegm
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from time import strptime
 from typing import Any, Final
 
@@ -46,7 +46,7 @@ def parse_key_files(text: str) -> list[FoundKey]:
     """Return the private keys in *text*, which may be several files one after the other.  Raises
     ValueError, which says why, if there is none or one can't be used."""
     found = [FoundKey(pair_of(_load_pem(pem))) for pem in _PEM.findall(text)]
-    found += [_read_fields(dict(_split(part))) for part in text.split(_START)[1:]]
+    found += [_parse_key(read_fields(part)) for part in text.split(_START)[1:]]
     if not found:
         raise ValueError("there is no private key of BIND, Knot DNS or PowerDNS")
     return found
@@ -61,13 +61,13 @@ def _load_pem(text: str) -> Any:
         raise ValueError("the PEM key is encrypted, damaged, or of an unknown kind") from None
 
 
-def _split(text: str) -> Iterator[tuple[str, str]]:
-    for line in text.splitlines():
-        name, _, value = line.partition(":")
-        yield name.strip(), value.strip()
+def read_fields(text: str) -> dict[str, str]:
+    """Return the values of the ``Name: value`` lines in one of BIND's key files."""
+    parts = (line.partition(":") for line in text.splitlines())
+    return {name.strip(): value.strip() for name, _, value in parts}
 
 
-def _read_fields(fields: Mapping[str, str]) -> FoundKey:
+def _parse_key(fields: Mapping[str, str]) -> FoundKey:
     """Return the key described by the *fields* of a BIND private key file."""
     algorithm = fields.get("Algorithm", "").partition(" ")[0]
     if algorithm not in map(str, ALGORITHMS.values()):
@@ -90,12 +90,17 @@ def _read_fields(fields: Mapping[str, str]) -> FoundKey:
             pair = read_key(int(algorithm), secret)
     except (KeyError, binascii.Error):
         raise ValueError("the private part is missing or damaged") from None
-    times = {name: _read_time(value) for name, value in fields.items() if name in _TIMES}
+    times = read_times(fields)
     ends = [times[name] for name in ("Inactive", "Revoke", "Delete") if name in times]
     return FoundKey(pair, times.get("Activate") if times else 0, min(ends, default=None))
 
 
 _TIMES: Final = ("Created", "Publish", "Activate", "Revoke", "Inactive", "Delete")
+
+
+def read_times(fields: Mapping[str, str]) -> dict[str, int]:
+    """Return the Unix times among a key's *fields*; raises ValueError if one is invalid."""
+    return {name: _read_time(value) for name, value in fields.items() if name in _TIMES}
 
 
 def _read_time(text: str) -> int:

@@ -1,6 +1,7 @@
 """Reads zones, keys and rights from PowerDNS by its HTTP API."""
 
 from collections.abc import Iterable
+from dataclasses import replace
 from urllib.parse import quote
 
 from dns_node.diagnostics.errors import InputError, Problem
@@ -23,6 +24,7 @@ from dns_node.integrations.importing.powerdns.client import (
     View,
     Views,
 )
+from dns_node.integrations.importing.powerdns.cryptokeys import Cryptokeys
 from dns_node.integrations.importing.powerdns.metadata import ZoneReader
 from dns_node.integrations.importing.powerdns.records import read_records
 from dns_node.integrations.importing.powerdns.settings import Settings
@@ -44,7 +46,9 @@ def open_powerdns(url: str, key: str) -> Source:
     }
     variants = {name: reader.read() for name, reader in readers.items()}
     for name, reader in readers.items():
-        if reader.listed.dnssec:
+        if reader.listed.dnssec and variants[name].file:
+            variants[name] = replace(variants[name], key_store=Cryptokeys(api, reader.listed))
+        elif reader.listed.dnssec:
             left.append(signing_problem(name, reader.apex, "PowerDNS"))
     networks, listed = _read_views(api) if settings.is_on("views") else ({}, {})
     zones, views = join_variants(variants, networks, listed, left)

@@ -187,8 +187,9 @@ METADATA: Final[StatementTable] = {
     ),
     **_each("gss-acceptor-principal gss-allow-axfr-principal", _GSS),
     **_each("publish-cdnskey publish-cds", _CDS),
+    "nsec3param": Imported(),
     **_each(
-        "nsec3narrow nsec3param",
+        "nsec3narrow",
         Reported("if the cluster signs the zone, its own DNSSEC options apply.", "", ("", "0")),
     ),
     **_each(

@@ -1,0 +1,147 @@
+"""Continues the signing of imported zones with the old server's keys.
+
+Such a zone is loaded without signatures, so that it can have views and pools. It then gets the old
+DNSKEY records, and the cluster signs it. Private keys pass only through the control socket.
+"""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.dns.dnssec.signing import as_published
+from dns_node.dns.zone.contents import ZoneContents
+from dns_node.dns.zone.nodes import PlainNodes
+from dns_node.dns.zone.nsec3_chain import PARAMETERS_RRSET
+from dns_node.dns.zone.nsec_chain import without_signing
+from dns_node.dns.zone.signed import is_signed
+from dns_node.integrations.importing.model.configuration import zone_problem
+from dns_node.integrations.importing.model.key_store import (
+    ServerFiles,
+    StoredKeys,
+    denial_of,
+)
+from dns_node.integrations.importing.node_client import RunningNode
+from dns_node.integrations.importing.zone_plan import ReadZone
+from dns_node.service.signing.zone_keys import KEY_TTL_S, take_over
+from dns_node.wire.names import name_text
+from dns_node.wire.rrset import RRset, WireName
+from dns_node.wire.rrtypes import DNSKEY, NSEC3PARAM, SOA, ZONEMD
+from dns_node.wire.soa import serial_from, soa_serial, with_serial
+
+
+@dataclass(frozen=True, slots=True)
+class Takeover:
+    """The *keys* to sign the zone at *apex* with, and whether it keeps a ZONEMD record."""
+
+    apex: WireName
+    keys: StoredKeys
+    has_digest: bool
+
+    def carry_out(self, node: RunningNode) -> bool:
+        """Have *node* sign the zone; return False if it already does. Raises InputError if it
+        refuses, or signs with other keys."""
+        apex, keys = self.apex, self.keys
+        signer = node.signer(apex)
+        if signer == "here":
+            self._check_published(node)
+            return False
+        if node.is_dry_run:
+            return True
+        if signer == "no":
+            records = {DNSKEY: RRset(DNSKEY, KEY_TTL_S, tuple(sorted(keys.published)))}
+            if keys.denial != "nsec":
+                records[NSEC3PARAM] = PARAMETERS_RRSET
+            node.put_key_records(apex, records)
+        node.order_signing(apex, "on", keys.active)
+        if keys.denial == "opt-out":
+            node.order_signing(apex, "opt-out")
+        if self.has_digest:
+            node.order_signing(apex, "zonemd")
+        return True
+
+    def _check_published(self, node: RunningNode) -> None:
+        published = {dnskey[2:] for dnskey in node.dnskeys(self.apex)}
+        if any(key.dnskey[2:] not in published for key in self.keys.active):
+            raise OtherKeysError([Problem(
+                name_text(self.apex),
+                "the old server signs it with a key that the cluster does not publish.",
+                "To take over its keys while resolvers don't ask the cluster yet, give the order "
+                f"DNSSEC {name_text(self.apex)} off force, and import again.",
+            )])  # fmt: skip
+
+
+class OtherKeysError(InputError):
+    """The cluster and the old server sign a zone with different keys."""
+
+
+def plan_takeover(
+    read: ReadZone, files: ServerFiles, now_s: int
+) -> tuple[ReadZone, Takeover | None, list[Problem]]:
+    """Return the zone to load, its takeover, and warnings. If the old server does not sign the
+    zone, or its keys can't be used, the zone is unchanged and there is no takeover."""
+    zone = read.zone
+    signed = [each for each in (zone, *(one.zone for one in zone.versions)) if each.key_store]
+    if not signed:
+        return read, None, []
+    contents, _ = read.files[signed[0].file]
+    found: dict[str, StoredKeys] = {}
+    differing = []
+    for each in signed:
+        assert each.key_store is not None
+        try:
+            found[each.file] = each.key_store.read(zone.apex, files, now_s)
+            if each is signed[0]:
+                keys = _completed(found[each.file], contents)
+        except InputError as error:
+            if each is signed[0]:
+                return read, None, list(_without_keys(each.where, contents, error))
+        if each.file not in found or not found[each.file].published <= keys.published:
+            what = f"views share their DNSSEC keys, so this one gets those of {signed[0].where}."
+            differing.append(zone_problem(each.where, zone.apex, what, "Update its trust anchors."))
+    unsigned = {
+        file: (without_signatures(each, found[file].serial if file in found else 0), tailoring)
+        for file, (each, tailoring) in read.files.items()
+    }
+    takeover = Takeover(zone.apex, keys, has_digest=ZONEMD in contents.nodes[zone.apex])
+    return replace(read, files=unsigned), takeover, differing
+
+
+def _completed(keys: StoredKeys, contents: ZoneContents) -> StoredKeys:
+    """Return *keys* with what only the zone's *contents* show. Raises InputError if the cluster
+    can't take them over."""
+    top = contents.nodes[contents.origin]
+    published = keys.published.union(top[DNSKEY].rdatas if DNSKEY in top else ())
+    if sum(dnskey[1] & 1 for dnskey in published) > 1:
+        what = "It has several key-signing keys, and the DS record may refer to any of them."
+        raise InputError([Problem("", what, "End their rollover on the old server.")])
+    active = tuple(as_published(key, published) for key in keys.active)
+    take_over(contents.origin, active, published, 0, 0)
+    return StoredKeys(active, published, keys.denial or denial_of(contents))
+
+
+def _without_keys(where: str, contents: ZoneContents, error: InputError) -> Iterator[Problem]:
+    is_kept = is_signed(contents.nodes[contents.origin])
+    what = (
+        "its DNSSEC keys were not imported. If there is a DS record, validating resolvers will "
+        f"reject the answers {'when the signatures expire' if is_kept else 'after the switch'}."
+    )
+    hint = (
+        "Correct that, and import again. If the keys are not available, see "
+        '"Move between signers that keep their keys" in docs/dnssec.md.'
+    )
+    for problem in error.problems:
+        yield zone_problem(where, contents.origin, f"{what} {problem}", hint)
+
+
+def without_signatures(
+    contents: ZoneContents, serial_min: int = 0, kept: tuple[int, ...] = ()
+) -> ZoneContents:
+    """Return *contents* without the signer's records, except for the types *kept* at the apex, and
+    with a serial of at least *serial_min*."""
+    stripped = ((owner, without_signing(node)) for owner, node in contents.nodes.items())
+    nodes: dict[WireName, Mapping[int, RRset]] = {owner: node for owner, node in stripped if node}
+    signed, top = contents.nodes[contents.origin], dict(nodes[contents.origin])
+    top |= {rrtype: signed[rrtype].with_signatures(()) for rrtype in kept if rrtype in signed}
+    top[SOA] = with_serial(top[SOA], serial_from(soa_serial(top[SOA].rdatas[0]), serial_min))
+    nodes[contents.origin] = top
+    return replace(contents, nodes=PlainNodes(nodes))
