@@ -13,7 +13,8 @@ from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.dnssec.key_options import KeyOptions
 from dns_node.features.dnssec.other_signers import (
-    foreign_dnskeys,
+    WARNINGS_MAX,
+    find_foreign_keys,
     plan_adding_key,
     plan_off_if_alone,
     plan_removing_key,
@@ -49,7 +50,6 @@ ORDERS = (
     "on", "roll", "step", "manual", "automatic", "nsec3", "opt-out", "nsec", "zonemd",
     "no-zonemd", "off", *KEY_ORDERS,
 )  # fmt: skip
-WARNINGS_MAX: Final = 20
 DS_TTL_S: Final = 86_400
 """The TTL assumed for the parent's DS record when a forced rollover step skips the DS query."""
 
@@ -103,13 +103,14 @@ async def change_signing(
         if order == "on":
             make_plan = partial(plan_signing, is_forced=options.is_forced)
         plan = partial(make_plan, apex=apex, wish=wish, keys=keys, now_s=now_s)
-    with store.snapshot() as snapshot:
-        foreign = foreign_dnskeys(snapshot, apex, keys)
+    foreign = []
+    if order in ("on", "off"):
+        foreign = await store.plan(actor.name, partial(find_foreign_keys, apex=apex, keys=keys))
     try:
         answer = await change_zone(store, actor, apex, plan, options, note_progress)
     except InputError as error:
         return Refused(Code.CONFLICT, error.problems)
-    if order in ("on", "off") and isinstance(answer, Done):
+    if foreign and isinstance(answer, Done):
         with store.snapshot() as snapshot:
             removed = warn_of_removed(snapshot, apex, foreign)
         answer = structs.replace(answer, notes=(*answer.notes, *removed))

@@ -1,31 +1,69 @@
 """Publishes the DNSKEY records of other signers of a zone (RFC 8901 model 2)."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 from msgspec.structs import replace
 
+from dns_node.cluster.operations.records import Add, Remove
+from dns_node.cluster.operations.zones import PutSigned
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.dnssec.keys import ZoneKey
 from dns_node.dns.dnssec.signing import FLAGS, name_of
 from dns_node.features.dnssec.delegation_steps import plan_off
 from dns_node.features.dnssec.signing_plans import plan_keys, require_zone_keys
 from dns_node.service.changes.request import Edits
+from dns_node.service.changes.rights import authorize
+from dns_node.service.changes.validation import PendingChange, rewrite
 from dns_node.service.changes.zone_signing import find_keys
 from dns_node.service.signing.parent_ds import ParentDs
-from dns_node.service.signing.zone_keys import ENDING, ZoneKeys
+from dns_node.service.signing.zone_keys import ENDING, KEY_TTL_S, ZoneKeys
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
-from dns_node.wire.rdata import rdata_text
+from dns_node.wire.rdata import rdata_text, type_text
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import DNSKEY
+from dns_node.wire.rrtypes import CDNSKEY, CDS, DNSKEY
 
 OTHER_KEYS_SINCE: Final = 5
 OTHER_KEYS_MAX: Final = 8
+WARNINGS_MAX: Final = 20
+
+KeyRecord = tuple[WireName, int, bytes]
+"""The owner, type and rdata of a DNSKEY, CDS or CDNSKEY record."""
+
+
+@rewrite
+def edit_other_key(change: PendingChange) -> Edits:
+    """Treat a forced change that only adds or removes one DNSKEY record, at the apex of a zone that
+    is signed here, as ``add-key`` or ``remove-key``."""
+    snapshot, edits = change.snapshot, change.edits
+    if not change.options.is_forced or len(edits.operations) != 1 or edits.preconditions:
+        return edits
+    (edit,) = edits.operations
+    if not isinstance(edit, Add | Remove) or edit.rrtype != DNSKEY:
+        return edits
+    apex, dnskeys = edit.owner, edit.rdatas or ()
+    if len(dnskeys) != 1 or edit.zone not in (None, apex):
+        return edits
+    if find_keys(snapshot, apex, change.keys) is None or not _may_sign(change, edit):
+        return edits
+    if isinstance(edit, Add) and edit.ttl_s not in (None, KEY_TTL_S):
+        what = f"its DNSKEY records always have the TTL {KEY_TTL_S}."
+        raise InputError([Problem(name_text(apex), what, "Leave out the TTL.")])
+    plan = plan_adding_key if isinstance(edit, Add) else plan_removing_key
+    return plan(snapshot, apex, dnskeys[0], change.keys, change.now_ms // 1000) or Edits(())
+
+
+def _may_sign(change: PendingChange, edit: Add | Remove) -> bool:
+    # Rewrites run before authorization, and their errors describe the zone's keys.
+    operations = (edit, PutSigned(edit.owner, ()))
+    rights = authorize(change.snapshot, change.actor, operations, change.now_ms, is_forced=True)
+    return not rights.problems
 
 
 def plan_adding_key(
-    snapshot: LmdbReader, apex: WireName, dnskey: bytes, keys: Mapping[str, bytes], now_s: int
+    snapshot: LmdbSnapshot, apex: WireName, dnskey: bytes, keys: Mapping[str, bytes], now_s: int
 ) -> Edits | None:
     """Return the edits that publish another signer's *dnskey*, or None if it is published already.
     Raises InputError if the key does not fit the zone."""
@@ -60,7 +98,7 @@ def _find_problem(name: str, zone_keys: ZoneKeys, dnskey: bytes) -> Problem | No
 
 
 def plan_removing_key(
-    snapshot: LmdbReader, apex: WireName, dnskey: bytes, keys: Mapping[str, bytes], now_s: int
+    snapshot: LmdbSnapshot, apex: WireName, dnskey: bytes, keys: Mapping[str, bytes], now_s: int
 ) -> Edits:
     """Return the edits that withdraw another signer's *dnskey*; InputError if it is unknown."""
     zone_keys, name = require_zone_keys(snapshot, apex, keys), name_text(apex)
@@ -84,22 +122,43 @@ def plan_off_if_alone(
     return plan_off(snapshot, apex=apex, keys=keys, now_s=now_s, parent=parent)
 
 
-def foreign_dnskeys(snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes]) -> set[bytes]:
-    """Return the DNSKEY rdatas at *apex* that this cluster does not sign with."""
-    zone_keys = find_keys(snapshot, apex, keys)
-    return _dnskeys(snapshot, apex) if zone_keys is None else set(zone_keys.other_keys)
-
-
-def warn_of_removed(snapshot: LmdbReader, apex: WireName, before: set[bytes]) -> list[str]:
-    """Return a warning for each of the DNSKEY rdatas *before* that the zone no longer has."""
+def find_foreign_keys(
+    snapshot: LmdbSnapshot, apex: WireName, keys: Mapping[str, bytes]
+) -> list[KeyRecord]:
+    """Return the key records in the zone at *apex* that this cluster's signer did not make."""
+    if (zone_keys := find_keys(snapshot, apex, keys)) is not None:
+        return [(apex, DNSKEY, dnskey) for dnskey in zone_keys.other_keys]
+    if (header := snapshot.zone(apex)) is None:
+        return []
     return [
-        f"warning: a DNSKEY record was removed. To publish it in the signed zone: "
-        f"DNSSEC {name_text(apex)} add-key {rdata_text(DNSKEY, dnskey)}"
-        for dnskey in sorted(before - _dnskeys(snapshot, apex))
+        (owner, rrtype, rdata)
+        for owner, node in snapshot.walk(header.zone_id)
+        for rrtype in (DNSKEY, CDS, CDNSKEY)
+        if rrtype in node
+        for rdata in node[rrtype].rdatas
     ]
 
 
-def _dnskeys(snapshot: LmdbReader, apex: WireName) -> set[bytes]:
-    header = snapshot.zone(apex)
-    node = None if header is None else snapshot.node(header.zone_id, apex)
-    return set(node[DNSKEY].rdatas) if node and DNSKEY in node else set()
+def warn_of_removed(
+    snapshot: LmdbSnapshot, apex: WireName, before: Iterable[KeyRecord]
+) -> list[str]:
+    """Return warnings about the records in *before* that the zone at *apex* no longer has."""
+    if (header := snapshot.zone(apex)) is None:
+        return []
+    removed = []
+    for owner, rrtype, rdata in before:
+        node = snapshot.node(header.zone_id, owner) or {}
+        if rrtype not in node or rdata not in node[rrtype].rdatas:
+            removed.append((owner, rrtype, rdata))
+    warnings = [_describe_removed(apex, *each) for each in removed[:WARNINGS_MAX]]
+    if more := removed[WARNINGS_MAX:]:
+        warnings.append(f"warning: further key records removed: {len(more)}")
+    return warnings
+
+
+def _describe_removed(apex: WireName, owner: WireName, rrtype: int, rdata: bytes) -> str:
+    name, kind, data = name_text(owner), type_text(rrtype), rdata_text(rrtype, rdata)
+    if (owner, rrtype) == (apex, DNSKEY):
+        hint = f"To publish it in the signed zone: DNSSEC {name} add-key {data}"
+        return f"warning: a DNSKEY record was removed. {hint}"
+    return f"warning: the signer manages all {kind} records, and removed {name} {kind} {data}"

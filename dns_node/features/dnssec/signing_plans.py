@@ -58,6 +58,7 @@ from dns_node.service.signing.zone_keys import (
     next_step,
     take_over,
 )
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.dnssec_codes import ED448, P384, RSASHA512
 from dns_node.wire.names import labels, name_text
@@ -73,7 +74,7 @@ _ALGORITHM_SCHEMAS: Final = {RSASHA512: 5, P384: 5, ED448: 5}
 """The schema from which all members can sign with an algorithm that older releases lack."""
 
 
-def find_zone(snapshot: LmdbReader, apex: WireName) -> ZoneHeader:
+def find_zone(snapshot: LmdbSnapshot, apex: WireName) -> ZoneHeader:
     """Return the header of the zone at *apex*; InputError when there is none."""
     header = snapshot.zone(apex)
     if header is None:
@@ -193,7 +194,7 @@ def _published(snapshot: LmdbReader, apex: WireName, header: ZoneHeader) -> tupl
 
 
 def plan_keys(
-    snapshot: LmdbReader,
+    snapshot: LmdbSnapshot,
     apex: WireName,
     zone_keys: ZoneKeys,
     keys: Mapping[str, bytes],
@@ -229,7 +230,7 @@ def plan_keys(
 
 
 def _plan_large(
-    snapshot: LmdbReader, apex: WireName, zone_keys: ZoneKeys | None, now_s: int, reason: str
+    snapshot: LmdbSnapshot, apex: WireName, zone_keys: ZoneKeys | None, now_s: int, reason: str
 ) -> Edits:
     """Return the edits that sign a large zone with *zone_keys*, or unsign it if that is None."""
     header, secret = find_zone(snapshot, apex), snapshot.secret(secret_name(apex))
@@ -241,7 +242,9 @@ def _plan_large(
     return Edits(operations, reason=reason, large=(large,))
 
 
-def require_zone_keys(snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes]) -> ZoneKeys:
+def require_zone_keys(
+    snapshot: LmdbSnapshot, apex: WireName, keys: Mapping[str, bytes]
+) -> ZoneKeys:
     """Return the keys of the zone at *apex*. Raises InputError unless this cluster signs it."""
     header, name = find_zone(snapshot, apex), name_text(apex)
     if not is_ours(snapshot, apex, header, keys):

@@ -6,8 +6,10 @@ from typing import Final
 import msgspec
 
 from dns_node.cluster.operations.needs import secret_name
+from dns_node.cluster.operations.note_keys import REPLACING, signing_key
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.diagnostics.errors import NeedsReplace, Problem
+from dns_node.dns.dnssec.signing import name_of
 from dns_node.dns.zone.chunks import clear_in_steps
 from dns_node.dns.zone.node_row import (
     DIGEST_MODULUS,
@@ -30,6 +32,7 @@ from dns_node.wire.spelling import part_of, spell_like
 MODES = ("merge", "replace")
 STAGED_NAMES_MIN: Final = 20_000
 """A zone with at least this many names is replicated in chunks, then published in one step."""
+_LISTED_MAX: Final = 10
 _ROWS_AT_ONCE: Final = 2000
 
 Rows = tuple[tuple[WireName, RRset], ...]
@@ -82,23 +85,52 @@ def plan_import(
     plan = _choose_import(
         snapshot, key, contents, digest, mode, is_asked, is_listed, is_undone, may_stage
     )
-    if plan.operation is not None and (warning := _warn_of_keys(snapshot, key, contents)):
+    if plan.operation is None:
+        return plan
+    added = contents.rrsets() if plan.is_staged else plan.operation.adds
+    if warning := _warn_of_keys(snapshot, key, contents, added):
         return msgspec.structs.replace(plan, warning=warning)
     return plan
 
 
-def _warn_of_keys(snapshot: LmdbSnapshot, key: SourceKey, contents: ZoneNodes) -> Problem | None:
-    """Return a warning if an unsigned file has key records that signing will leave out."""
+def _warn_of_keys(
+    snapshot: LmdbSnapshot,
+    key: SourceKey,
+    contents: ZoneNodes,
+    added: Iterable[tuple[WireName, RRset]],
+) -> Problem | None:
+    """Return a warning if signing will leave out key records among the *added* RRsets."""
     apex, zone = key.origin, snapshot.zone(key.origin)
     if zone is None or not _is_signed_here(snapshot, zone, apex):
         return None
-    given, stored = contents.get(apex) or {}, snapshot.node(zone.zone_id, apex) or {}
-    types = [each.rrtype for each in _gone(given, stored) if each.rrtype in (DNSKEY, CDS, CDNSKEY)]
-    if not types or is_signed(given):
+    if _keeps_signatures(snapshot, zone, apex, contents.get(apex) or {}):
         return None
-    name, listed = name_text(apex), ", ".join(map(type_text, types))
-    what = f"{name} is signed here, so the file's {listed} records are left out."
+    lost = [
+        f"{name_text(owner)} {type_text(rrset.rrtype)}"
+        for owner, rrset in added
+        if rrset.rrtype in (DNSKEY, CDS, CDNSKEY)
+        and any(_gone({rrset.rrtype: rrset}, snapshot.node(zone.zone_id, owner) or {}))
+    ]
+    if not lost:
+        return None
+    name, listed = name_text(apex), ", ".join(lost[:_LISTED_MAX])
+    if more := lost[_LISTED_MAX:]:
+        listed += f" and {len(more)} more"
+    what = f"{name} is signed here, so key records of the file are left out: {listed}."
     return Problem(key.path, what, f"DNSSEC {name} add-key publishes another signer's key.")
+
+
+def _keeps_signatures(
+    snapshot: LmdbSnapshot, zone: ZoneHeader, apex: WireName, given: Node
+) -> bool:
+    """Return whether a file with the apex node *given* would end the signing of *zone* here, as far
+    as the stored signatures tell without decrypting the keys."""
+    if not is_signed(given) or snapshot.value(signing_key(apex)) == REPLACING:
+        return False
+    stored = snapshot.node(zone.zone_id, apex) or {}
+    # An RRSIG names its key by algorithm and key tag (RFC 4034 section 3.1).
+    signers = {each[2:3] + each[16:18] for rrset in stored.values() for each in rrset.signatures}
+    return DNSKEY not in given or signers.isdisjoint(map(name_of, given[DNSKEY].rdatas))
 
 
 def _choose_import(

@@ -116,14 +116,14 @@ def prepare(
     actor, assumed = _refresh_actor(snapshot, actor)
     asked, meta, validation = _edits_for(snapshot, request), snapshot.meta(), given.validation
     edits = _for_schema(snapshot, asked, meta.schema)
-    if not edits.operations and (asked.operations or isinstance(request, BringBack)):
-        return Done(snapshot.revision(), has_changed=False)
     change = PendingChange(
-        snapshot, actor, edits, options, given.settings, given.now_ms, given.host
+        snapshot, actor, edits, options, given.settings, given.now_ms, given.host, given.keys
     )
     for rewrite in validation.rewrites:
         if (edits := rewrite(change)) is not change.edits:
             change = structs.replace(change, edits=edits)
+    if not edits.operations and (asked.operations or isinstance(request, BringBack)):
+        return Done(snapshot.revision(), has_changed=False)
 
     rights = authorize(
         snapshot, actor, edits.operations, given.now_ms,
@@ -142,14 +142,14 @@ def prepare(
         if isinstance(verdict := validation.check(Stage.NOT_SMALL, change), Refused):
             return verdict
         assumed += verdict
-        change = _seal_and_find_large(change, given.keys)
+        change = _seal_and_find_large(change)
     if isinstance(verdict := validation.check(Stage.EVERY_CHANGE, change), Refused):
         return verdict
     if change.edits.large:
         return _defer_to_signing(change)
 
     # Outside the leader's order, rights, zones or views may change before the command is applied.
-    command = _sign(change, operation_id, (*assumed, *verdict, *rights.conditions), given.keys)
+    command = _sign(change, operation_id, (*assumed, *verdict, *rights.conditions))
     if not isinstance(command, Command):
         return command
     for guard in validation.command_guards:
@@ -182,10 +182,10 @@ def _answer_without_effect(change: PendingChange, validation: Validation) -> Ans
     return Done(change.snapshot.revision(), has_changed=False, notes=notes)
 
 
-def _seal_and_find_large(change: PendingChange, keys: Mapping[str, bytes]) -> PendingChange:
+def _seal_and_find_large(change: PendingChange) -> PendingChange:
     """Return *change* with the passwords in its settings encrypted, and with `Edits.large` listing
     the zones that must be signed in advance."""
-    snapshot, now_s = change.snapshot, change.now_ms // 1000
+    snapshot, keys, now_s = change.snapshot, change.keys, change.now_ms // 1000
     edits = seal_settings(snapshot, change.edits, keys)
     edits = find_large(snapshot, edits, keys, now_s, is_forced=change.options.is_forced)
     return structs.replace(change, edits=edits)
@@ -206,9 +206,8 @@ def _defer_to_signing(change: PendingChange) -> Answer | Edits:
 
 
 def _sign(
-    change: PendingChange, operation_id: bytes, assumed: tuple[Precondition, ...],
-    keys: Mapping[str, bytes],
-) -> Command | Answer | Edits:  # fmt: skip
+    change: PendingChange, operation_id: bytes, assumed: tuple[Precondition, ...]
+) -> Command | Answer | Edits:
     """Build the log command for *change*, with DNSSEC signatures. Returns an `Answer` instead if
     the change is rejected or a no-op, and `Edits` if whole zones must first be signed in the
     background."""
@@ -217,13 +216,13 @@ def _sign(
         snapshot, edits.operations, change.settings, change.host, is_name_only=options.is_name_only
     )
     command = compose(change.actor, edits, options, now_ms, operation_id, assumed, *new_zones)
-    signed = sign_command(snapshot, command, keys, now_ms // 1000)
+    signed = sign_command(snapshot, command, change.keys, now_ms // 1000)
     if isinstance(signed, Edits):
         signed = replace(signed, loss=edits.loss or signed.loss)
         return _refuse_mass_removal(change, signed.loss or NO_LOSS) or signed
     if not isinstance(signed, Command):
         return answer_to(signed)
-    return sign_overlays(snapshot, signed, keys, now_ms // 1000)
+    return sign_overlays(snapshot, signed, change.keys, now_ms // 1000)
 
 
 def _simulate(change: PendingChange, command: Command, validation: Validation) -> Answer | None:

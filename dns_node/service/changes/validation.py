@@ -6,7 +6,7 @@ then in feature order, then in source order. Set an order only where it matters 
 warning comes first.
 """
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Any, Final
@@ -40,6 +40,8 @@ class PendingChange(msgspec.Struct, frozen=True):
     settings: Settings
     now_ms: int
     host: Host
+    keys: Mapping[str, bytes] = {}
+    """The cluster keys by id."""
 
 
 class AcceptedChange(msgspec.Struct, frozen=True):
