@@ -14,6 +14,7 @@ ZONES = tuple(f"zone{n}.example" for n in range(6))
 KEYS = ("red", "blue")
 SOURCES = ("127.0.1.1", "127.0.1.2", "127.0.2.1", "127.1.0.1")
 NETWORKS = ("127.0.1.1", "127.0.1.0/24", "127.0.2.0/24", "127.0.0.0/16", "127.0.0.0/8")
+RANGES = ("127.0.1.2-127.0.1.9", "127.0.1.2-127.0.2.1")
 OPEN_ZONE = "open.example"
 """A zone that everybody may query."""
 RECORDS = (("SOA", "ns.invalid. admin.invalid. 1 3600 600 86400 60"), ("NS", "ns.invalid."))
@@ -69,30 +70,51 @@ def bind(rng: Random, folder: Path) -> Generated:
     return _with_files(folder, "named.conf", "\n".join(lines))
 
 
+def _some_lines(rng: Random, odds: dict[str, float]) -> str:
+    return "".join(f"    {line}\n" for line, each in odds.items() if rng.random() < each)
+
+
+def _knot_acl(rng: Random, remotes: list[str]) -> str:
+    clients = {f"address: {rng.choice((*NETWORKS, *RANGES))}": 0.8, f"key: {rng.choice(KEYS)}": 0.6}
+    if rng.random() < 0.3:
+        clients = {f"remote: [{', '.join(rng.sample(remotes, 2))}]": 1}
+    options = {
+        f"action: {rng.choice(('transfer', 'update', '[transfer, update]'))}": 0.9,
+        "deny: on": 0.3,
+        "update-type: TXT": 0.2,
+        f"update-owner: {rng.choice(('name', 'name', 'zone', 'key'))}": 0.4,
+        "update-owner-name: www": 0.9,
+        f"update-owner-match: {rng.choice(('sub', 'equal'))}": 0.6,
+    }
+    return _some_lines(rng, clients | options)
+
+
 def knot(rng: Random, folder: Path) -> Generated:
-    """Return a Knot DNS with ordered ACLs."""
-    text = KNOT_CONF.partition("include:")[0] + "key:\n"
+    """Return a Knot DNS with ordered and automatic ACLs, remotes and the module queryacl."""
+    text = KNOT_CONF.partition("include:")[0]
+    text += f"server:\n    automatic-acl: {rng.choice(('on', 'on', 'off'))}\nkey:\n"
     for key in KEYS:
         text += f"  - id: {key}\n    algorithm: hmac-sha256\n    secret: {SECRET}\n"
+    text += "remote:\n"
+    for source in SOURCES:
+        text += f"  - id: {source}\n    address: {source}@PORT\n"
+        text += _some_lines(rng, {f"key: {rng.choice(KEYS)}": 0.5, "automatic-acl: off": 0.2})
+    text += f"remotes:\n  - id: group\n    remote: [{', '.join(rng.sample(SOURCES, 2))}]\n"
+    text += f"mod-queryacl:\n  - id: some\n    address: {rng.choice((*NETWORKS, *RANGES))}\n"
+    remotes = [*SOURCES, "group"]
     acls, zones = "acl:\n", "zone:\n"
     for zone in ZONES:
         names = [f"{zone}-{n}" for n in range(rng.randint(1, 4))]
+        acls += "".join(f"  - id: {name}\n{_knot_acl(rng, remotes)}" for name in names)
         zones += f"  - domain: {zone}\n    acl: [{', '.join(names)}]\n"
-        for name in names:
-            action = rng.choice(("transfer", "update", "[transfer, update]"))
-            acls += f"  - id: {name}\n    action: {action}\n"
-            options = {
-                f"address: {rng.choice(NETWORKS)}": 0.8,
-                f"key: {rng.choice(KEYS)}": 0.6,
-                "deny: on": 0.3,
-                "update-type: TXT": 0.2,
-            }
-            acls += "".join(f"    {one}\n" for one, odds in options.items() if rng.random() < odds)
+        options = {f"notify: {rng.choice(remotes)}": 0.4, "module: mod-queryacl/some": 0.2}
+        zones += _some_lines(rng, options)
     return _with_files(folder, "knot.conf", f"{text}{acls}{zones}  - domain: {OPEN_ZONE}\n")
 
 
 def nsd(rng: Random, folder: Path) -> Generated:
     """Return an NSD with keys and blocked networks."""
+    masked = "127.0.1.0&255.255.255.0", "127.0.0.1&255.255.0.255"
     text = NSD_CONF.partition("include:")[0]
     for key in KEYS:
         text += f'key:\n  name: {key}\n  algorithm: hmac-sha256\n  secret: "{SECRET}"\n'
@@ -101,7 +123,10 @@ def nsd(rng: Random, folder: Path) -> Generated:
         for _ in range(rng.randint(1, 4)):
             option = "allow-query" if rng.random() < 0.15 else "provide-xfr"
             key = rng.choice((*KEYS, "NOKEY", "NOKEY", "BLOCKED"))
-            text += f"  {option}: {rng.choice(NETWORKS)} {key}\n"
+            clients = rng.choice((*NETWORKS, *NETWORKS, *RANGES, *masked, "127.0.1.1@5300"))
+            text += f"  {option}: {clients} {key}\n"
+        if rng.random() < 0.2:
+            text += "  allow-query: 0.0.0.0/0 NOKEY\n  allow-query: 127.0.1.2 BLOCKED\n"
     text += f"zone:\n  name: {OPEN_ZONE}\n  include-pattern: ours\n"
     return _with_files(folder, "nsd.conf", text)
 

@@ -13,7 +13,11 @@ from dns_node.diagnostics.errors import Problem
 from dns_node.integrations.importing.knot.knot_statements import QUERYACL, TABLES
 from dns_node.integrations.importing.model.clients import EVERYBODY, NOBODY, Addresses
 from dns_node.integrations.importing.model.configuration import Grant, zone_problem
-from dns_node.integrations.importing.model.keyed_addresses import read_networks
+from dns_node.integrations.importing.model.keyed_addresses import (
+    UNRELIABLE_RANGE,
+    is_unreliable_range,
+    read_networks,
+)
 from dns_node.integrations.importing.model.keyed_lines import Block
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import is_meta_type, parse_type
@@ -141,7 +145,10 @@ def _has_deny(acl: Block) -> bool:
 
 
 def _check_statements(block: Block) -> None:
-    """Raise ValueError if *block* has a condition that is unknown or needs a certificate."""
+    """Raise ValueError if *block* has a condition that is unknown or can't be reproduced."""
+    for text in block.values("address"):
+        if is_unreliable_range(text):
+            raise ValueError(f"{text}: {UNRELIABLE_RANGE}")
     for key in block.lines:
         if key in _CERTIFICATE_CHECKS or key not in TABLES[block.section]:
             raise ValueError(f"{key} can't be checked here")

@@ -2,10 +2,14 @@
 
 from collections.abc import Iterable
 from ipaddress import ip_address, ip_network, summarize_address_range
+from itertools import dropwhile
+from typing import Final
 
 from dns_node.diagnostics.errors import Problem
 from dns_node.integrations.importing.model.configuration import read_place
 from dns_node.integrations.importing.model.keyed_lines import Block
+
+UNRELIABLE_RANGE: Final = "some releases match only a part of this range, so write it as prefixes"
 
 
 def read_networks(text: str) -> tuple[str, ...]:
@@ -25,6 +29,19 @@ def read_networks(text: str) -> tuple[str, ...]:
     except (ValueError, TypeError):
         return ()
     return tuple(str(one.network_address if one.num_addresses == 1 else one) for one in networks)
+
+
+def is_unreliable_range(text: str) -> bool:
+    """Return whether the old server may not match all addresses of the range *text*.
+
+    NSD 4.6 and Knot DNS 3.2 compare addresses with their octets reversed. A range is certain to
+    match only if the octets after the first differing one run from 0 to 255.
+    """
+    if "-" not in text or not read_networks(text):
+        return False
+    first, last = (ip_address(each).packed for each in text.split("-"))
+    pairs = list(dropwhile(lambda pair: pair[0] == pair[1], zip(first, last, strict=True)))
+    return any(pair != (0, 255) for pair in pairs[1:])
 
 
 def listen_setting(

@@ -9,7 +9,11 @@ from typing import Final
 
 from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses
 from dns_node.integrations.importing.model.configuration import Grant
-from dns_node.integrations.importing.model.keyed_addresses import read_networks
+from dns_node.integrations.importing.model.keyed_addresses import (
+    UNRELIABLE_RANGE,
+    is_unreliable_range,
+    read_networks,
+)
 from dns_node.integrations.importing.model.keyed_lines import Block
 
 _Report = Callable[[str, str], None]
@@ -60,6 +64,8 @@ def _read_list(zone: Block, option: str, report: _Report) -> tuple[dict[str, lis
             obstacle = "expected an address, prefix or range, and a key"
         elif port.strip("0"):
             obstacle = "rules can't check the source port"
+        elif is_unreliable_range(address):
+            obstacle = UNRELIABLE_RANGE
         elif tls_auth:
             obstacle = "rules can't check client certificates (tls-auth)"
         effect = "allows nothing"
