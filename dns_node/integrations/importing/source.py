@@ -5,6 +5,7 @@ import os
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Final
 
 from dns_node.config.load import parse_document
@@ -129,8 +130,10 @@ def open_in_folder(folder: Folder, path: str, view: str | None) -> Source:
     found = _read_other(path, text, folder, view)
 
     def read(zone: ConfiguredZone) -> ZoneContents:
-        contents = _read_file(zone, folder, folder.configuration_dir(path))
-        return _with_journal(contents, zone, folder)
+        read_file = partial(_read_file, zone, folder, folder.configuration_dir(path))
+        if zone.database:
+            return zone.database.read(zone.apex, folder.place, read_file)
+        return _with_journal(read_file(), zone, folder)
 
     return Source(found, read, files=folder)
 

@@ -1,6 +1,5 @@
 """Parsers for BIND's binary zone data: zone files in raw format, and journals."""
 
-import struct
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
@@ -8,11 +7,15 @@ from typing import Final
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.nodes import PlainNodes
+from dns_node.integrations.importing.model.binary_records import (
+    Cursor,
+    build_difference,
+    build_record,
+)
 from dns_node.transfers.parts import Difference, ZonePart
 from dns_node.transfers.zone_copy import build_zone
 from dns_node.wire.messages import Record
-from dns_node.wire.names import end_of_name, is_subdomain, lower, name_text
-from dns_node.wire.rdata import canonical_rdata
+from dns_node.wire.names import is_subdomain, name_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import SOA
 from dns_node.wire.soa import is_later, soa_serial
@@ -21,53 +24,6 @@ _RAW_FORMAT: Final = 2
 _RAW_HEADER_OCTETS: Final = {0: 12, 1: 24}
 """Size of the header of a raw zone file, by its version."""
 _JOURNAL_MAGICS: Final = (b";BIND LOG V9\n", b";BIND LOG V9.2\n")
-
-
-class _Cursor:
-    """Reads fields in sequence; raises ValueError if the data ends too early."""
-
-    def __init__(self, octets: bytes, offset: int = 0):
-        self.octets, self.offset = octets, offset
-
-    @property
-    def has_more(self) -> bool:
-        """Whether any octets are left."""
-        return self.offset < len(self.octets)
-
-    def take(self, size_octets: int) -> bytes:
-        """Return the next *size_octets* octets."""
-        start, self.offset = self.offset, self.offset + size_octets
-        if self.offset > len(self.octets):
-            raise ValueError("it is truncated")
-        return self.octets[start : self.offset]
-
-    def numbers(self, layout: str) -> tuple[int, ...]:
-        """Return the next integers, which have the `struct` format *layout*."""
-        return struct.unpack(layout, self.take(struct.calcsize(layout)))
-
-    def counted(self, layout: str) -> bytes:
-        """Return the next field, which is preceded by its size in the `struct` format *layout*."""
-        return self.take(*self.numbers(layout))
-
-    def name(self) -> bytes:
-        """Return the next uncompressed domain name."""
-        end = end_of_name(self.octets, self.offset)
-        if not end:
-            raise ValueError("a name is malformed")
-        return self.take(end - self.offset)
-
-
-def _record(owner: bytes, rrtype: int, rrclass: int, ttl_s: int, rdata: bytes) -> Record:
-    canonical = canonical_rdata(rrtype, rdata)
-    return Record(
-        owner=lower(owner),
-        rrtype=rrtype,
-        rrclass=rrclass,
-        ttl_s=ttl_s,
-        rdata=canonical,
-        spelled_owner=b"" if owner == lower(owner) else owner,
-        spelled_rdata=b"" if rdata == canonical else rdata,
-    )
 
 
 def parse_raw_zone(path: str, octets: bytes, apex: WireName) -> ZoneContents:
@@ -85,15 +41,15 @@ def parse_raw_zone(path: str, octets: bytes, apex: WireName) -> ZoneContents:
 
 
 def _raw_records(octets: bytes) -> Iterator[Record]:
-    file_format, version = _Cursor(octets).numbers("!II")
+    file_format, version = Cursor(octets).numbers("!II")
     if file_format != _RAW_FORMAT or version not in _RAW_HEADER_OCTETS:
         raise ValueError("it has another format")
-    cursor = _Cursor(octets, _RAW_HEADER_OCTETS[version])
+    cursor = Cursor(octets, _RAW_HEADER_OCTETS[version])
     while cursor.has_more:
         _size, rrclass, rrtype, _covered_type, ttl_s, count = cursor.numbers("!IHHHII")
-        owner = _Cursor(cursor.counted("!H")).name()
+        owner = Cursor(cursor.counted("!H")).name()
         for _ in range(count):
-            yield _record(owner, rrtype, rrclass, ttl_s, cursor.counted("!H"))
+            yield build_record(owner, rrtype, rrclass, ttl_s, cursor.counted("!H"))
 
 
 def apply_journal(path: str, octets: bytes, contents: ZoneContents) -> ZoneContents:
@@ -121,11 +77,11 @@ def apply_journal(path: str, octets: bytes, contents: ZoneContents) -> ZoneConte
 def _parse_journal(octets: bytes) -> tuple[list[int], list[bytes]]:
     """Return the serials in a journal, and the committed transactions that lead from each serial
     to the next."""
-    header = _Cursor(octets)
+    header = Cursor(octets)
     if header.take(16).rstrip(b"\0") not in _JOURNAL_MAGICS:
         raise ValueError("it has an unknown format")
     first_serial, start, last_serial, end = header.numbers("!IIII")
-    cursor = _Cursor(octets, start)
+    cursor = Cursor(octets, start)
     serials, transactions = [first_serial], []
     while cursor.offset < end:
         size_octets, old_serial, new_serial = cursor.numbers("!III")
@@ -144,14 +100,10 @@ def _parse_journal(octets: bytes) -> tuple[list[int], list[bytes]]:
 
 def _parse_transaction(octets: bytes, apex: WireName) -> Difference:
     """Parse a transaction, whose records are ordered as in an IXFR (RFC 1995 section 4)."""
-    cursor, records = _Cursor(octets), []
+    cursor, records = Cursor(octets), []
     while cursor.has_more:
-        fields = _Cursor(cursor.counted("!I"))
+        fields = Cursor(cursor.counted("!I"))
         owner = fields.name()
         rrtype, rrclass, ttl_s = fields.numbers("!HHI")
-        records.append(_record(owner, rrtype, rrclass, ttl_s, fields.counted("!H")))
-    match [n for n, record in enumerate(records) if (record.owner, record.rrtype) == (apex, SOA)]:
-        case [0, middle]:
-            removed, added = tuple(records[1:middle]), tuple(records[middle + 1 :])
-            return Difference(records[0], records[middle], removed, added)
-    raise ValueError("a transaction lacks the SOA records of the zone")
+        records.append(build_record(owner, rrtype, rrclass, ttl_s, fields.counted("!H")))
+    return build_difference(records, apex)

@@ -2,8 +2,6 @@
 
 import os
 import struct
-import subprocess
-import sys
 from dataclasses import dataclass, field
 from threading import Lock
 from typing import Final
@@ -11,7 +9,7 @@ from typing import Final
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.dnssec.signing import FLAGS, KSK, ZSK
 from dns_node.dns.zone.contents import read_text
-from dns_node.integrations.importing.knot import kasp_rows
+from dns_node.integrations.importing.knot.lmdb_rows import read_rows
 from dns_node.integrations.importing.model.key_store import (
     Denial,
     ServerFiles,
@@ -20,7 +18,6 @@ from dns_node.integrations.importing.model.key_store import (
 )
 from dns_node.wire.rrset import WireName
 
-READ_TIMEOUT_S: Final = 30
 _KEY_ROW: Final = b"\1"
 _KEY: Final = struct.Struct("!Q10xBB9Q")
 """The size of the public key, the algorithm, flags and `_TIMES`. The public key follows."""
@@ -49,16 +46,12 @@ class KaspDatabase:
 
 
 def _read_keys(path: str) -> dict[WireName, dict[str, bytes]]:
-    command = [sys.executable, "-P", kasp_rows.__file__, path]
     try:
-        done = subprocess.run(
-            command, capture_output=True, text=True, timeout=READ_TIMEOUT_S, check=True
-        )
-    except (OSError, subprocess.SubprocessError):
+        rows = read_rows(path, "keys_db")
+    except (OSError, ValueError):
         return {}
     zones: dict[WireName, dict[str, bytes]] = {}
-    for line in done.stdout.splitlines():
-        key, value = map(bytes.fromhex, line.split(" "))
+    for key, value in rows:
         name, root, key_id = key[1:-1].rpartition(b"\0")
         if key.startswith(_KEY_ROW) and key_id.isalnum() and len(value) > _KEY.size:
             zones.setdefault(name + root, {})[key_id.decode()] = value

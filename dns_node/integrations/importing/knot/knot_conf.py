@@ -8,8 +8,14 @@ from typing import Final
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.integrations.importing.knot.kasp import KaspDatabase, KaspKeys
-from dns_node.integrations.importing.knot.knot_access import ZoneAccess, find_remotes, is_on
+from dns_node.integrations.importing.knot.knot_access import (
+    Definitions,
+    ZoneAccess,
+    find_remotes,
+    is_on,
+)
 from dns_node.integrations.importing.knot.knot_geoip import GEOIP, read_modules
+from dns_node.integrations.importing.knot.knot_journal import JournalDatabase, KnotJournal
 from dns_node.integrations.importing.knot.knot_statements import MODULES, TABLES, WHOLE_SECTIONS
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
@@ -58,7 +64,9 @@ def read_knot_conf(path: str, read: ReadFiles) -> OtherConfiguration:
     modules = read_modules(known.get(GEOIP, {}), read, os.path.dirname(path), left)
     database = merge_section(blocks, "database")
     kasp_dir = os.path.join(database.value("storage", _STORAGE), database.value("kasp-db", "keys"))
-    reader = _Reader(known, server, modules, KaspDatabase(kasp_dir), left)
+    reader = _Reader(
+        known, server, _journal_database(database, known), modules, KaspDatabase(kasp_dir), left
+    )
     stated = [reader.with_template(one) for one in blocks if one.section == "zone" and one.lines]
     if not stated:
         hint = "If Knot DNS uses a configuration database, import what knotc conf-export writes."
@@ -86,11 +94,20 @@ def _index(blocks: Sequence[Block]) -> dict[str, dict[str, Block]]:
     return known
 
 
+def _journal_database(section: Block, known: Definitions) -> JournalDatabase:
+    """Return the journal, whose location Knot DNS 2 states in the default template."""
+    default = known.get("template", {}).get("default")
+    if default and default.value("journal-db"):
+        section = default
+    directory = section.value("storage", _STORAGE), section.value("journal-db", "journal")
+    return JournalDatabase(os.path.join(*directory, "data.mdb"))
+
+
 @dataclass(slots=True)
 class _Reader:
-    known: Mapping[str, Mapping[str, Block]]
-    """The parsed blocks of ``knot.conf``, by section and then by id."""
+    known: Definitions
     server: Block
+    journal: JournalDatabase
     modules: Mapping[str, DynamicAnswers]
     """The geo records and pools of each geoip module, by names like ``mod-geoip/ID``."""
     kasp: KaspDatabase
@@ -120,6 +137,7 @@ class _Reader:
         found = ConfiguredZone(
             apex, zone.where, "" if primaries else os.path.join(storage, file), "", primaries,
             access.grants(), tuple(self._servers(zone, "notify")),
+            database=self._journal(zone),
             tailoring=self._dynamic_answers(zone, apex, modules),
             key_store=self._key_store(zone) if is_on(zone, "dnssec-signing") else None,
         )  # fmt: skip
@@ -138,6 +156,17 @@ class _Reader:
     def _named(self, section: str, name: str) -> Block:
         """Return the block of *section* with the id *name*, or an empty one."""
         return self.known.get(section, {}).get(name, Block(section, "", {}))
+
+    def _journal(self, zone: Block) -> KnotJournal | None:
+        content = zone.value("journal-content", "changes").lower()
+        has_file = zone.value("zonefile-load").lower() != "none"
+        may_file_lag = zone.value("zonefile-sync", "0") != "0"
+        if content != "none" or not has_file:
+            return KnotJournal(self.journal, content == "all", has_file, may_file_lag)
+        if may_file_lag:
+            what = "with zonefile-sync and no journal, changes may be only in the server's memory."
+            self.left.append(Problem(zone.place("zonefile-sync"), what, "Run knotc -f zone-flush."))
+        return None
 
     def _dynamic_answers(
         self, zone: Block, apex: WireName, modules: Sequence[str]

@@ -2,12 +2,13 @@
 
 import ipaddress
 import re
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import count
 from typing import Any, Final, Protocol
 
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.dns.zone.contents import ZoneContents
 from dns_node.integrations.importing.model.clients import Addresses, Clients
 from dns_node.integrations.importing.model.geo_records import DynamicAnswers
 from dns_node.integrations.importing.model.key_store import KeyStore
@@ -63,6 +64,16 @@ class OtherServer:
         return f"{self.with_port} with key {self.key}" if self.key else self.with_port
 
 
+class ZoneDatabase(Protocol):
+    """A database of the old server that supplements or replaces a zone file."""
+
+    def read(
+        self, apex: WireName, place: Callable[[str], str], read_file: Callable[[], ZoneContents]
+    ) -> ZoneContents:
+        """Return the current contents of the zone at *apex*; raises InputError. *place* returns the
+        actual path of a file of the old server, and *read_file* reads the zone file."""
+
+
 @dataclass(frozen=True, slots=True)
 class ConfiguredZone:
     """A zone as configured on the old server: either a *file* with its contents, or the *primaries*
@@ -94,6 +105,7 @@ class ConfiguredZone:
     """Whether *file* is in BIND's raw format."""
     journal: str = ""
     """The path at which BIND keeps changes that are not yet in *file*."""
+    database: ZoneDatabase | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -211,10 +223,3 @@ def read_place(text: str, key: str = "") -> OtherServer | None:
     """Return the server in ``192.0.2.1@53``, as NSD and Knot DNS write it; None for other text."""
     host, _, port = text.partition("@")
     return read_server(host, port, key)
-
-
-def listen_addresses(texts: Iterable[str]) -> list[str]:
-    """Convert listen addresses such as ``0.0.0.0@53`` to the ``host:port`` form of the setting
-    `query_loc`. Invalid addresses are skipped."""
-    places = (read_place(text) for text in texts)
-    return [place.with_port for place in places if place is not None]
