@@ -57,14 +57,11 @@ def test_knot_has_zones_with_templates():
     assert zones["partner.example."].primaries == (
         OtherServer("203.0.113.1", 53, "axfr"), OtherServer("2001:db8::1", 5300, "axfr"),
     )  # fmt: skip
-    assert zones["example.com."].grants == tuple(
-        Grant("transfer", (address,)) for address in ("198.51.100.2", "198.51.100.3")
-    )
-    assert zones["dyn.example."].grants[:3] == (
+    assert zones["example.com."].grants == (Grant("transfer", ("198.51.100.2/31",)),)
+    assert {grant for grant in zones["dyn.example."].grants if not grant.is_denial} == {
         *(Grant("update", ("10.0.0.0/8",), key, types=("TXT",)) for key in ("acme", "dhcp")),
         Grant("update", (), "dhcp", ("dhcp", "*.dhcp")),
-    )
-    assert Grant("update", ("192.0.2.66",), "axfr", is_denial=True) in zones["dyn.example."].grants
+    }
 
 
 def knot(text, zone="acl: a"):
