@@ -207,17 +207,18 @@ def _in_file(source: str, problems: list[Problem]) -> list[Problem]:
 
 def read_yaml(path: str) -> Any:
     """Return the document in the YAML file at *path*; raises InputError."""
-    return _parse_yaml(path, read_source(path))
+    return parse_yaml(path, read_source(path))
 
 
 def parse_document(path: str, source_text: str) -> Any:
     """Parse *source_text* as YAML if *path* ends in .yaml or .yml, otherwise as JSON. Raises
     InputError."""
     is_yaml = path.lower().endswith((".yaml", ".yml"))
-    return _parse_yaml(path, source_text) if is_yaml else parse_json(path, source_text)
+    return parse_yaml(path, source_text) if is_yaml else parse_json(path, source_text)
 
 
-def _parse_yaml(path: str, source_text: str) -> Any:
+def parse_yaml(path: str, source_text: str) -> Any:
+    """Return the YAML document in *source_text*; raises InputError."""
     from ruamel.yaml.error import MarkedYAMLError, YAMLError
 
     from dns_node.config.yaml_text import load_yaml

@@ -78,6 +78,21 @@ def test_everyday_files_are_read(tmp_path):
     assert not read_small_files([WaitingFile(str(tmp_path), None)], FileLimits(), LIMITS)
 
 
+@pytest.mark.parametrize(
+    "line",
+    [
+        "www 1 A 192.0.2.2 ; cf_tags=cf-proxied:false",
+        'www A 192.0.2.2 ; AWS routing="FAILOVER" failover="SECONDARY" identifier="b"',
+        "\\052 A 192.0.2.2",
+        "; a comment\rwww A 192.0.2.2",
+    ],
+)
+def test_exports_and_old_line_ends_fall_back_to_python(tmp_path, line):
+    path = tmp_path / "example.com.zone"
+    path.write_text(f"$TTL 60\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.1\n{line}\n")
+    assert not read_small_files([WaitingFile(str(path), None)], FileLimits(), LIMITS)
+
+
 def test_a_folder_is_looked_into_as_by_the_definition(tmp_path, monkeypatch):
     names = "a.zone", "ab.zone", "b.zone", "a.zone~", ".a.zone", "a.text", "zone", "\udcff.zone"
     for name in names:

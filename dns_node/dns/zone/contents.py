@@ -23,6 +23,7 @@ PROBLEMS_MAX = 1000
 WARNINGS_MAX = 1000
 _LINE_BITS = 40
 _NOT_UTF_8 = re.compile("[\udc80-\udcff]")
+_CR_OR_SKIPPED = re.compile(r'\r|\\.|;[^\r\n]*|"(?:[^"\\\n]|\\.)*+"?')
 ZERO_OCTET = "unexpected zero octet: this is not text"
 
 
@@ -73,8 +74,7 @@ def read_text(path: str, allowance: ReadBudget | None = None) -> str:
     Raises InputError when the file can't be read, is not a regular file, or exceeds the
     *allowance*.
     """
-    text = decode(read_octets(path, allowance))
-    return text.replace("\r\n", "\n") if "\r" in text else text
+    return normalize_line_ends(decode(read_octets(path, allowance)))
 
 
 def read_octets(path: str, allowance: ReadBudget | None = None) -> bytes:
@@ -93,6 +93,17 @@ def read_octets(path: str, allowance: ReadBudget | None = None) -> bytes:
     except OSError as error:
         reason = error.strerror or str(error)
         raise InputError([Problem(path, f"cannot read it: {reason}.")]) from None
+
+
+def normalize_line_ends(text: str) -> str:
+    """Return *text* with LF in place of CRLF and CR.  If any lines end with LF, a CR within a
+    quoted string is data."""
+    if "\r" not in text:
+        return text
+    text = text.replace("\r\n", "\n")
+    if "\r" not in text or "\n" not in text.rstrip():
+        return text.replace("\r", "\n")
+    return _CR_OR_SKIPPED.sub(lambda found: "\n" if found[0] == "\r" else found[0], text)
 
 
 def find_invalid_utf8(text: str) -> tuple[int, int] | None:
@@ -259,6 +270,9 @@ class ZoneBuilder:
                 or (is_secondary and finding.is_servable)
             ):
                 warn(contents.warnings, f"{self._place_of(finding)}: {finding.text}")
+            elif finding.is_cname_clash and finding.owner == contents.origin:
+                hint = "At the apex, write ALIAS in place of CNAME."
+                problems.add(self._place_of(finding), f"{finding.text} {hint}")
             else:
                 problems.add(self._place_of(finding), finding.text)
         for owner in outside:

@@ -1,6 +1,6 @@
 """Reads a zone file in either master or legacy format, detected from its contents.
 
-The first line that is conclusive decides:
+`hosters` recognizes and reads hosters' exports.  Otherwise, the first conclusive line decides:
 
 - Master file: a line that starts with ``$`` or ``;``, or a SOA whose data is not a list.
 - Legacy format: a ``#`` comment in column 0, or data that is a list, such as ``["mx.example.",
@@ -21,12 +21,16 @@ from dns_node.dns.zone.apex import template
 from dns_node.dns.zone.check import DEFAULT_LIMITS, ZoneLimits
 from dns_node.dns.zone.chunks import lines_of
 from dns_node.dns.zone.contents import ZoneContents, read_text
+from dns_node.dns.zone.hosters.dialects import detect_dialect
+from dns_node.dns.zone.hosters.documents import is_document, read_document
+from dns_node.dns.zone.hosters.master_files import read_dialect
 from dns_node.dns.zone.legacy_file import read_legacy_file
 from dns_node.dns.zone.logical_lines import TOO_LONG
 from dns_node.dns.zone.master_file import read_master_file
 from dns_node.dns.zone.reading_limits import RECORD_CHARACTERS_MAX, ReadBudget
 from dns_node.dns.zone.record_line import INTERNET, is_ttl
 from dns_node.dns.zone.record_template import ZoneTemplate
+from dns_node.dns.zone.zone_name import ZoneNaming
 from dns_node.wire.names import ParseError
 from dns_node.wire.rdata import parse_type
 from dns_node.wire.rrset import WireName
@@ -60,18 +64,24 @@ def read_zone_file(
 
     *origin* is the zone's name if the configuration gives it.  Included files must be in *zone_dir*
     (None: the directory of the file).  *text* is the result of `read_text`, if the file was already
-    read.  If *may_be_legacy* is false, the file is always parsed as a master file.  *records* and
+    read.  If *may_be_legacy* is false, the file is never parsed as a legacy file.  *records* and
     *was_loaded* are as in `read_master_file`.
 
     Raises InputError with every error in the file, each with ``file:line``; nothing may be loaded
     then.  Raises PostponedError if *allowance* postpones the work.
     """
     text = read_text(path, allowance) if text is None else text
+    allowance = allowance or ReadBudget()
+    if is_document(text):
+        return [read_document(path, text, origin, limits, allowance)]
     if may_be_legacy and is_legacy(path, text):
         return read_legacy_file(
             path, text, origin, limits=limits, make_template=make_template, allowance=allowance
         )
     directory = os.path.dirname(os.path.abspath(path)) if zone_dir is None else zone_dir
+    if dialect := detect_dialect(text):
+        names = ZoneNaming(path, text, origin, was_loaded)
+        return [read_dialect(dialect, path, text, directory, names, limits, allowance)]
     return [
         read_master_file(
             path,

@@ -4,8 +4,9 @@ import re
 from typing import Final
 
 from dns_node.diagnostics.errors import InputError
-from dns_node.dns.zone.contents import ZoneBuilder
+from dns_node.dns.zone.contents import ZoneBuilder, normalize_line_ends
 from dns_node.dns.zone.file_formats import is_legacy
+from dns_node.dns.zone.hosters.documents import find_document_zone, is_document
 from dns_node.dns.zone.legacy_file import read_legacy_file
 from dns_node.dns.zone.master_file import MasterFileReader
 from dns_node.dns.zone.reading_limits import ReadBudget
@@ -21,8 +22,13 @@ _REMARK: Final = re.compile(
 
 def find_file_zone(file_name: str, text: str, allowance: ReadBudget) -> WireName:
     """Return the zone that loading *text* from a file called *file_name* would give.  Only the
-    beginning is read.  Raises NameParseError if the zone is unclear."""
-    text = text.removeprefix("\ufeff").replace("\r\n", "\n")
+    beginning of a master file is read.  Raises NameParseError if the zone is unclear."""
+    text = normalize_line_ends(text.removeprefix("\ufeff"))
+    if is_document(text):
+        try:
+            return find_document_zone(file_name, text, allowance)
+        except InputError as error:
+            raise NameParseError(error.problems[0].what.removesuffix(".")) from None
     if len(text) > _HEAD_CHARACTERS:
         text = text[:_HEAD_CHARACTERS].rpartition("\n")[0]
     try:
@@ -46,4 +52,4 @@ def find_file_zone(file_name: str, text: str, allowance: ReadBudget) -> WireName
 
 def has_remarks(text: str) -> bool:
     """Return whether a zone file has comments that would be lost when it is loaded."""
-    return ";" in text and _REMARK.search(text) is not None
+    return ";" in text and not is_document(text) and _REMARK.search(text) is not None

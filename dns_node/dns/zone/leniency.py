@@ -16,9 +16,10 @@ from dns_node.wire.rdata import (
     has_at_sign,
     replace_at_sign,
     spell_master_rdata,
+    spell_rdata,
     type_text,
 )
-from dns_node.wire.rrtypes import CDS, DLV, DS, HTTPS, NS, SMIMEA, SOA, SSHFP, SVCB, TLSA
+from dns_node.wire.rrtypes import CDS, DLV, DS, HTTPS, NS, SMIMEA, SOA, SPF, SSHFP, SVCB, TLSA, TXT
 
 WRITTEN_TTL_S_MAX: Final = 2**32 - 1
 """The largest value of the TTL field; values above `TTL_S_MAX` mean 0 (RFC 2181 section 8)."""
@@ -82,6 +83,10 @@ def read_rdata(rrtype: int, text: str, origin: bytes | None) -> tuple[bytes, str
     try:
         rdata = spell_master_rdata(rrtype, text, origin, signatures=True)
     except RdataParseError as error:
+        if rrtype in (TXT, SPF) and text.startswith('"'):
+            # This parser differs only in splitting long strings; it raises any other error again.
+            split = spell_rdata(rrtype, text)
+            return split, "a string of over 255 octets is split (RFC 1035 section 3.3)."
         odd = (
             _read_digest(rrtype, text)
             or _read_alias(rrtype, text, origin)

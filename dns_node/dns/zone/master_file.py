@@ -22,6 +22,7 @@ from dns_node.dns.zone.contents import (
     ZoneBuilder,
     ZoneContents,
     find_invalid_utf8,
+    normalize_line_ends,
     read_text,
 )
 from dns_node.dns.zone.final_dots import complete_names, complete_owner, has_names_without_dots
@@ -136,7 +137,7 @@ def read_records(path: str, text: str, origin: WireName, allowance: ReadBudget) 
     draft, names = WrittenRecords(), ZoneNaming(path, text, origin, lambda zone: False)
     reader = MasterFileReader(draft, (None, None), names, allowance, keeps_lua=False)
     reader.state.default_ttl_s = draft.NO_TTL
-    reader.read(path, text)
+    reader.read(path, normalize_line_ends(text))
     reader.problems.raise_if_any()
     return draft
 
@@ -259,7 +260,11 @@ class MasterFileReader:
             # Keep an NS record: without one, secondaries reject the zone, or a delegation is lost.
             self.draft.warn(place, 'the root is not a server; the name "invalid." is used instead.')
             rdata = parse_name("invalid.")  # It never resolves either (RFC 6761 section 6.4).
-        self.draft.add(state.owner, rrtype, ttl_s, rdata, place)
+        self.add(state.owner, rrtype, ttl_s, rdata, place)
+
+    def add(self, owner: bytes, rrtype: int, ttl_s: int, rdata: bytes, place: int) -> None:
+        """Pass one parsed record to the builder."""
+        self.draft.add(owner, rrtype, ttl_s, rdata, place)
 
     def skip_vendor_record(self, owner_text: str, kind: str, fields: str, place: int) -> None:
         """Skip a vendor-specific record of type *kind* with a warning, or collect it if it is a LUA
@@ -309,6 +314,9 @@ class MasterFileReader:
         origin = self.state.origin
         if origin == ROOT and text == "@" and self.inferred_apex is not None:
             return self.inferred_apex
+        if text.partition(".")[0] == r"\052":
+            what = r"\052 is the digit 4 in a zone file (RFC 1035 section 5.1)."
+            self.draft.warn(place, f"{what} If it is a wildcard from Route 53, write * instead.")
         if text.endswith(".@"):
             self.draft.warn(place, f"the trailing @ in {text} stands for the origin.")
         if rrtype != SOA or origin is None or self.draft.soa_owners():

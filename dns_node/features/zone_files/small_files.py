@@ -10,6 +10,7 @@ import msgspec
 from dns_node.dns.zone.check import ZoneLimits
 from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.file_names import zones_by_file_name
+from dns_node.dns.zone.hosters.dialects import detect_dialect
 from dns_node.dns.zone.nodes import PackedNodes
 from dns_node.dns.zone.reading_limits import FileLimits
 from dns_node.dns.zone.zone_name import is_certain
@@ -44,11 +45,26 @@ def read_small_files(
     )
     read = {}
     for file, parts in zip(files, found, strict=True):
-        if parts is not None:
+        if parts is not None and _is_ordinary(file.path):
             cause, apex, digest, pairs, records = parts
             nodes = PackedNodes(records, digest, pairs)
             read[file.path] = SmallFile(cause, ZoneContents(apex, nodes, has_serial=True))
     return read
+
+
+def _is_ordinary(path: str) -> bool:
+    """Return whether it is safe to skip the comments of the file, as the native module does.
+    Hosters put attributes of records there, and a lone CR ends a comment."""
+    try:
+        descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK)
+        try:
+            text = os.read(descriptor, OCTETS_MAX).decode(errors="replace")
+        finally:
+            os.close(descriptor)
+    except OSError:
+        return False
+    text = text.removeprefix("\ufeff").replace("\r\n", "\n")
+    return "\r" not in text and detect_dialect(text) is None
 
 
 def salt_of(origin: str | None) -> bytes:

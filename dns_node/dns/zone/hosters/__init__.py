@@ -1,0 +1,1 @@
+"""Readers for the zone exports of DNS hosters."""

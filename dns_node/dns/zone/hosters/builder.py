@@ -1,0 +1,104 @@
+"""Translates the aliases and routing policies of an export to records that a zone can hold."""
+
+from dataclasses import replace
+from typing import Final
+
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.dns.zone.check import ALLOWED_WITH_CNAME
+from dns_node.dns.zone.contents import ZoneBuilder
+from dns_node.dns.zone.hosters.records import ExportedRecord
+from dns_node.dns.zone.hosters.routing import choose_records, describe_choice, suggest_pool
+from dns_node.dns.zone.nodes import ZoneNodes
+from dns_node.dns.zone.reading_limits import ReadBudget, TooLongError
+from dns_node.wire.names import name_text
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import AAAA, ALIAS, CNAME, RRSIG, SOA, A
+
+_CHAIN_MAX: Final = 16
+
+_Node = dict[int, list[ExportedRecord]]
+
+
+class ExportBuilder(ZoneBuilder):
+    """Collects the records of an export, and translates them in `finish`, with a warning for each
+    difference. Records that it copies count towards *allowance*."""
+
+    def __init__(self, allowance: ReadBudget) -> None:
+        super().__init__()
+        self._allowance = allowance
+        self._exported: dict[WireName, _Node] = {}
+
+    def collect(self, record: ExportedRecord) -> None:
+        """Add one record of the export."""
+        node = self._exported.setdefault(record.owner.lower(), {})
+        node.setdefault(record.rrtype, []).append(record)
+
+    def soa_owners(self) -> list[WireName]:
+        """Return the owners of SOA records, in the order of the file."""
+        return [owner for owner, node in self._exported.items() if SOA in node]
+
+    def finish(self) -> ZoneNodes:
+        """Return all RRsets after translation. Raises InputError if there are too many."""
+        for node in self._exported.values():
+            self._remove_routing(node)
+            self._make_alias(node)
+        for node in self._exported.values():
+            for records in node.values():
+                for record in records:
+                    for each in self._follow(record) if record.is_alias else [record]:
+                        self.add(record.owner, each.rrtype, each.ttl_s, each.rdata, record.place)
+        return super().finish()
+
+    def _remove_routing(self, node: _Node) -> None:
+        addresses = node.get(A, []) + node.get(AAAA, [])
+        for rrtype, records in node.items():
+            if any(record.routing for record in records):
+                node[rrtype] = choose_records(records)
+                self.warn(records[0].place, describe_choice(records, node[rrtype]))
+        if hint := suggest_pool(addresses):
+            self.warn(addresses[0].place, hint)
+
+    def _make_alias(self, node: _Node) -> None:
+        """Replace the address aliases of *node*, or a CNAME that is not alone, with one ALIAS."""
+        addresses = node.get(A, []) + node.get(AAAA, [])
+        aliases = [record for record in addresses if record.is_alias]
+        if not addresses and node.keys() - ALLOWED_WITH_CNAME - {RRSIG}:
+            aliases = node.pop(CNAME, [])
+        if not aliases:
+            return
+        first = aliases[0]
+        what = f"{name_text(first.owner)} becomes an ALIAS record, with the IPv4 and IPv6 addresses"
+        self.warn(first.place, f"{what} of {first.value}")
+        for other in (addresses or aliases) + node.get(ALIAS, []):
+            if other.rdata.lower() != first.rdata.lower():
+                why = "one ALIAS record determines all addresses of a name."
+                self.warn(
+                    other.place, f"{name_text(other.owner)}: {other.value} is left out; {why}"
+                )
+        node.pop(A, None)
+        node.pop(AAAA, None)
+        node[ALIAS] = [replace(first, rrtype=ALIAS, is_alias=False)]
+
+    def _follow(self, alias: ExportedRecord) -> list[ExportedRecord]:
+        """Return the records that stand in for an *alias* of a type other than A and AAAA."""
+        if alias.rrtype == CNAME:
+            return [alias]
+        found = [alias]
+        for _ in range(_CHAIN_MAX):
+            found = self._exported.get(found[0].rdata.lower(), {}).get(alias.rrtype, [])
+            if not found:
+                break
+            if not any(record.is_alias for record in found):
+                self._count_copies(found, alias.place)
+                what = f"{alias.subject}: the alias becomes a copy of the records of {alias.value}"
+                self.warn(alias.place, what)
+                return found
+        what = f"{alias.subject}: the alias is left out, because the export has no such records for"
+        self.warn(alias.place, f"{what} {alias.value}")
+        return []
+
+    def _count_copies(self, records: list[ExportedRecord], place: int) -> None:
+        try:
+            self._allowance.take_records(len(records), sum(len(each.rdata) for each in records))
+        except TooLongError as error:
+            raise InputError([Problem(self.where(place), str(error))]) from None
