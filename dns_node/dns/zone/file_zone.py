@@ -22,15 +22,12 @@ _REMARK: Final = re.compile(
 
 def find_file_zone(file_name: str, text: str, allowance: ReadBudget) -> WireName:
     """Return the zone that loading *text* from a file called *file_name* would give.  Only the
-    beginning of a master file is read.  Raises NameParseError if the zone is unclear."""
+    beginning is read.  Raises NameParseError if the zone is unclear."""
     text = normalize_line_ends(text.removeprefix("\ufeff"))
-    if is_document(text):
-        try:
-            return find_document_zone(file_name, text, allowance)
-        except InputError as error:
-            raise NameParseError(error.problems[0].what.removesuffix(".")) from None
     if len(text) > _HEAD_CHARACTERS:
         text = text[:_HEAD_CHARACTERS].rpartition("\n")[0]
+    if is_document(text):
+        return find_document_zone(text)
     try:
         if is_legacy(file_name, text):
             return read_legacy_file(file_name, text, allowance=allowance)[0].origin
