@@ -108,6 +108,11 @@ EXPORTS = {
         {"@ 30 ALIAS w.example.com.", "ip 30 MX 5 mx.example.net."},
         ["empty.example.com", "publicIPAddresses/front"],
     ),
+    "Azure's portal": (
+        f"; Exported zone file from Azure DNS\n{HEAD.replace('.com.', '.com')}w CNAME host\n",
+        {"w 600 CNAME host.example.com."},
+        [],
+    ),
     "Google": (
         GOOGLE + "  primaryBackup:\n    primaryTargets: {externalEndpoints: [192.0.2.1]}\n"
         "    backupGeoTargets: {items: [{rrdatas: [192.0.2.2]}]}\n",

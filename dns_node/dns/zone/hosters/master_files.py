@@ -36,7 +36,10 @@ _OWN_RECORD: Final = re.compile(
 )
 """Matches a record of a hoster's own type, or one without data."""
 _AZURE_RECORD_SET: Final = re.compile(r"/dnszones/([^/]+)/(?:A|AAAA|CNAME)/([^/]+)$", re.IGNORECASE)
-_REPLACEMENTS: Final = {"APP": "POOL or views", "FWD": "a forwarding rule of the resolver"}
+_HINTS: Final = {
+    "APP": "Use POOL or views instead.",
+    "FWD": "Names that this zone lacks now get NXDOMAIN; configure forwarding in the resolver.",
+}
 
 
 def read_dialect(
@@ -89,6 +92,12 @@ class _DialectReader(MasterFileReader):
         is_octal = self._dialect is Dialect.ROUTE_53
         super().read(path, with_decimal_escapes(text) if is_octal else text)
 
+    def name_of(self, word: str, text: str) -> bytes:
+        name = super().name_of(word, text)
+        # Azure's portal writes $ORIGIN without the final dot.
+        is_zone = text.strip() != "@" and spell_name(text.strip()).lower() == self.configured
+        return spell_name(text.strip()) if is_zone else name
+
     def record(self, line: str, place: int) -> None:
         found = _OWN_RECORD.fullmatch(line)
         if found is None:
@@ -123,7 +132,7 @@ class _DialectReader(MasterFileReader):
                 self.draft.warn(alias.place, f"{what} {hint}")
             case "APP" | "FWD", _:
                 what = f"{subject} only works on Technitium, and is left out."
-                self.draft.warn(alias.place, f"{what} Use {_REPLACEMENTS[kind]} instead.")
+                self.draft.warn(alias.place, f"{what} {_HINTS[kind]}")
             case _, [] if self._dialect is Dialect.AZURE:
                 self.draft.warn(alias.place, f"{subject} is an empty record set, and is left out.")
             case _:
