@@ -6,19 +6,20 @@ from typing import Final
 
 import msgspec
 
-from dns_node.config.load import parse_json, parse_yaml
+from dns_node.config.load import parse_yaml
+from dns_node.config.source_text import parse_json
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.check import ZoneLimits
 from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.hosters.builder import ExportBuilder
 from dns_node.dns.zone.hosters.google import GoogleSet
+from dns_node.dns.zone.hosters.records import with_decimal_escapes
 from dns_node.dns.zone.hosters.route53 import Route53Set
 from dns_node.dns.zone.logical_lines import TOO_LONG
 from dns_node.dns.zone.master_file import MasterFileReader
 from dns_node.dns.zone.reading_limits import RECORD_CHARACTERS_MAX, ReadBudget, TooLongError
 from dns_node.dns.zone.zone_name import ZoneNaming
 from dns_node.wire.names import NameParseError, ParseError, parse_name
-from dns_node.dns.zone.hosters.records import with_decimal_escapes
 from dns_node.wire.rrset import WireName
 
 CHARACTERS_MAX: Final = 16 * 2**20
