@@ -27,6 +27,7 @@ LOOPBACK: Final = Addresses.of("127.0.0.0/8", "::1")
 _GEOIP: Final = re.compile(
     r"geoip(?: db \S+ |_\w+db_| )(country|continent)[ _]([a-z]{2})", re.IGNORECASE
 )
+_ANY: Final = ("0.0.0.0/0", "::/0")
 _DEPTH_MAX: Final = 32
 
 
@@ -99,26 +100,39 @@ class MatchLists:
         label = "allow-recursion is not set, and BIND's default is localnets"
         return self._local(Statement(("localnets",), (), where), label)
 
-    def _flatten(self, elements: Elements) -> Iterator[Statement]:
+    def _flatten(self, elements: Elements, *, merged_only: bool = False) -> Iterator[Statement]:
+        """Yield *elements* without signs, with nested lists expanded. With *merged_only*, lists
+        that have a negated element stay as they are; BIND merges all others into their parent."""
         pending, expanded = list(reversed(elements)), set()
         while pending:
             _, element = _without_sign(pending.pop())
-            if not element.name:
-                pending += reversed(element.items)
-            elif element.name not in self.acls:
+            inner = self.acls.get(element.name) if element.name else element.items
+            if inner is None or (merged_only and any(map(_is_negative, inner))):
                 yield element
-            elif element.name not in expanded:
+            elif not element.name or element.name not in expanded:
                 expanded.add(element.name)
-                pending += reversed(self.acls[element.name])
+                pending += reversed(inner)
+
+    def _merge(self, elements: Elements) -> dict[str | Statement, bool]:
+        """Return the networks and other elements of a list in order, and whether each denies."""
+        found: dict[str | Statement, bool] = {}
+        for is_denied, element in map(_without_sign, elements):
+            for part in self._flatten((element,), merged_only=True):
+                for each in _ANY if part.name == "any" else (read_network(part.name) or part,):
+                    found.setdefault(each, is_denied)
+                    # In BIND, a negated list also negates an earlier entry for the same network.
+                    if is_denied and part is not element and isinstance(each, str):
+                        found[each] = True
+        return found
 
     def _evaluate(self, elements: Elements, case: _Case, depth: int) -> Addresses:
         allowed, undecided = NOBODY, EVERYBODY
         opposite = replace(case, estimate=Estimate(-case.estimate.value))
-        for is_denied, run in groupby(map(_without_sign, elements), key=lambda each: each[0]):
+        for is_denied, run in groupby(self._merge(elements).items(), key=lambda each: each[1]):
             networks, matched = [], NOBODY
-            for _, element in run:
-                if network := read_network(element.name):
-                    networks.append(network)
+            for element, _ in run:
+                if isinstance(element, str):
+                    networks.append(element)
                 else:
                     matched |= self._matched(element, opposite if is_denied else case, depth)
             matched |= Addresses.of(*networks)
@@ -130,8 +144,6 @@ class MatchLists:
     def _matched(self, element: Statement, case: _Case, depth: int) -> Addresses:
         word = element.name
         assumed = EVERYBODY if case.estimate is Estimate.MOST else NOBODY
-        if word == "any":
-            return EVERYBODY
         if word == "key" and element.value:
             return EVERYBODY if case.key == canonical_key_name(element.value) != "" else NOBODY
         if case.place and (place := _place_of(element)):
@@ -163,6 +175,10 @@ class MatchLists:
         what = f"taken as {', '.join(found.networks())}; it won't follow changes of this machine."
         self.leave(element.where, f"{label}: {what}")
         return found
+
+
+def _is_negative(element: Statement) -> bool:
+    return element.name.startswith("!") or element.name == "none"
 
 
 def _without_sign(element: Statement) -> tuple[bool, Statement]:
