@@ -32,12 +32,13 @@ def _with_files(folder: Path, file: str, text: str) -> Generated:
     return server, [str(server.file)]
 
 
-def _match_list(rng: Random, depth: int = 2) -> str:
+def match_list(rng: Random, depth: int = 2) -> str:
+    """Return an address match list for BIND, nested at most *depth* times."""
     elements = []
     for _ in range(rng.randint(1, 3)):
         element = rng.choice((*NETWORKS, "any", "none", *(f"key {key}" for key in KEYS)))
         if depth and rng.random() < 0.25:
-            element = _match_list(rng, depth - 1)
+            element = match_list(rng, depth - 1)
         elements.append(f"!{element};" if rng.random() < 0.25 else f"{element};")
     return f"{{ {' '.join(elements)} }}"
 
@@ -62,9 +63,9 @@ def bind(rng: Random, folder: Path) -> Generated:
         "recursion no; dnssec-validation no; notify no; allow-transfer { none; }; };",
     ]
     for zone in ZONES:
-        update = rng.choice((f"allow-update {_match_list(rng)}", _update_policy(rng, zone)))
-        query = f"allow-query {_match_list(rng)};" if rng.random() < 0.3 else ""
-        access = f"allow-transfer {_match_list(rng)}; {update}; {query}"
+        update = rng.choice((f"allow-update {match_list(rng)}", _update_policy(rng, zone)))
+        query = f"allow-query {match_list(rng)};" if rng.random() < 0.3 else ""
+        access = f"allow-transfer {match_list(rng)}; {update}; {query}"
         lines.append(f'zone {zone} {{ type primary; file "{zone}.zone"; {access} }};')
     lines.append(f'zone {OPEN_ZONE} {{ type primary; file "{OPEN_ZONE}.zone"; }};')
     return _with_files(folder, "named.conf", "\n".join(lines))

@@ -15,8 +15,7 @@ from random import Random
 import pytest
 
 from dns_node.integrations.importing.rights import SIGNED_REQUESTS
-from tests.end_to_end.generated_access import KEYS, NETWORKS, OPEN_ZONE, SOURCES
-from tests.end_to_end.generated_access import _match_list as match_list
+from tests.end_to_end.generated_access import KEYS, NETWORKS, OPEN_ZONE, SOURCES, match_list
 from tests.end_to_end.other_servers import OldServer
 from tests.end_to_end.test_imported_access import Request, successful_reply
 from tests.end_to_end.test_moving_in import SECRET, Newcomer, newcomer  # noqa: F401

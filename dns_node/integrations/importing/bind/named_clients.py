@@ -40,7 +40,7 @@ def find_clients(views: Sequence[Statement], lists: MatchLists) -> tuple[list[Cl
     found = [
         Clients(
             reach[""],
-            tuple(_selecting_keys(view, reach, lists, is_public=number == public)),
+            tuple(_selecting_keys(view, reach, lists)),
             tuple(code for kind, code in places[number] if kind == "country"),
             tuple(code for kind, code in places[number] if kind == "continent"),
         )
@@ -60,14 +60,12 @@ def _select(
         taken |= lists.allowed(elements, key, place, Estimate.LIKELY)
 
 
-def _selecting_keys(
-    view: Statement, reach: Reach, lists: MatchLists, *, is_public: bool
-) -> Iterator[str]:
+def _selecting_keys(view: Statement, reach: Reach, lists: MatchLists) -> Iterator[str]:
     """Yield the keys that select *view*. Here a key does so from every address, or not at all."""
     for key, addresses in reach.items():
         if addresses <= reach[""]:
             continue
-        if addresses == EVERYBODY or (is_public and addresses.is_public):
+        if addresses == EVERYBODY:
             yield key
         else:
             what = (
