@@ -135,7 +135,7 @@ def nsd(rng: Random, folder: Path) -> Generated:
 def powerdns(rng: Random, folder: Path) -> Generated:
     """Return a PowerDNS with rights in its settings and in the metadata of its zones."""
     (api,) = free_ports(1)
-    text = PDNS_CONF.replace("API", str(api)) + "security-poll-suffix=\n"
+    text = PDNS_CONF.replace("API", str(api))
     text += f"allow-axfr-ips={rng.choice(NETWORKS)}{rng.choice(('', ',!127.0.1.2'))}\n"
     text += f"dnsupdate={rng.choice(('yes', 'yes', 'no'))}\n"
     text += f"allow-dnsupdate-from={rng.choice(NETWORKS)}\n"
@@ -166,7 +166,7 @@ def powerdns(rng: Random, folder: Path) -> Generated:
                 insert("domainmetadata", domain_id=n, kind=kind, content=rng.choice(kinds[kind]))
     (folder / "policy.lua").write_text("function updatepolicy(request) return false end")
     script = f"lua-dnsupdate-policy-script={folder}/policy.lua\n"
-    text += rng.choice(("", "", "disable-axfr=yes\n", "disable-axfr=false\n", script))
+    text += rng.choice((script, "disable-axfr=yes\n", "disable-axfr=false\n", "", ""))
     (folder / "key").write_text("of-the-tests\n")
     server = OldServer(folder, "pdns.conf", text, awaited=OPEN_ZONE)
     return server, [f"http://127.0.0.1:{api}", "--key", str(folder / "key")]
