@@ -7,6 +7,7 @@ from urllib.parse import quote
 from dns_node.cluster.operations.note_values import COMMENTS_MAX
 from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.master_file import read_master_file
+from dns_node.dns.zone.nodes import PlainNodes
 from dns_node.integrations.importing.powerdns.client import ListedRRset, PowerDns, ZoneDetails
 from dns_node.integrations.importing.powerdns.metadata import ZoneReader
 from dns_node.wire.names import ParseError, parse_name
@@ -44,7 +45,9 @@ def _raise_serial(contents: ZoneContents, serial: int) -> None:
     """Use the *serial* that secondary servers have seen, if it is later than the stored one."""
     node = contents.nodes[contents.origin]
     if 0 < serial < 1 << 32 and is_later(serial, soa_serial(node[SOA].rdatas[0])):
-        contents.nodes[contents.origin] = {**node, SOA: with_serial(node[SOA], serial)}
+        nodes = PlainNodes(contents.nodes)
+        nodes[contents.origin] = {**node, SOA: with_serial(node[SOA], serial)}
+        contents.nodes = nodes
 
 
 def _differences(zone: ZoneReader, rrsets: Iterable[ListedRRset]) -> Iterator[str]:
