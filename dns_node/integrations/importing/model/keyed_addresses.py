@@ -1,7 +1,7 @@
 """Addresses as NSD and Knot DNS write them: in access lists, listeners and source addresses."""
 
 from collections.abc import Iterable
-from ipaddress import ip_address, ip_network, summarize_address_range
+from ipaddress import IPv4Network, IPv6Network, ip_address, ip_network, summarize_address_range
 from itertools import dropwhile
 from typing import Final
 
@@ -17,6 +17,7 @@ def read_networks(text: str) -> tuple[str, ...]:
     The result is empty if *text* is invalid, or if its mask is not a prefix."""
     first, dash, last = text.partition("-")
     address, ampersand, mask = text.partition("&")
+    networks: list[IPv4Network | IPv6Network]
     try:
         if dash:
             networks = list(summarize_address_range(ip_address(first), ip_address(last)))
