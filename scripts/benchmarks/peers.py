@@ -143,6 +143,7 @@ guardian=no
 disable-syslog=yes
 loglevel=3
 webserver=no
+security-poll-suffix=
 api=no
 """
     write_file(place / "pdns.conf", text)
