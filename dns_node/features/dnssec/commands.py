@@ -99,7 +99,7 @@ async def change_signing(
         above = await _find_parent_set(api, apex, is_forced=options.is_forced)
         plan = partial(plan_ordered_step, apex=apex, keys=keys, now_s=now_s, parent=above)
     else:
-        make_plan: Callable[..., Edits] = plan_rollover
+        make_plan: Callable[..., Edits | None] = plan_rollover
         if order == "on":
             make_plan = partial(plan_signing, is_forced=options.is_forced)
         plan = partial(make_plan, apex=apex, wish=wish, keys=keys, now_s=now_s)

@@ -92,9 +92,9 @@ def plan_signing(
     now_s: int,
     *,
     is_forced: bool = False,
-) -> Edits:
+) -> Edits | None:
     """Return the edits that sign the zone at *apex* with the keys in *wish*, or else its previous
-    keys, or else new ones.
+    keys, or else new ones. Returns None if the given keys sign it already.
 
     A zone that does not exist yet is signed once it appears. If the zone is being unsigned, that is
     cancelled. A zone that was signed elsewhere with one of the given keys is taken over
@@ -112,6 +112,9 @@ def plan_signing(
         reason = f"{name_text(apex)} stays signed"
         kept = with_delegation(had, OFFERED)
         return plan_keys(snapshot, apex, kept, keys, now_s, reason, is_whole=False)
+    given = {key.dnskey[2:] for key in wish.given}
+    if had and had.delegation != ENDING and given and given <= {k.dnskey[2:] for k in had.signing}:
+        return None
     wish = _reusable_keys(snapshot, apex, header, keys) if wish == ANY_KEYS else wish
     _check_signable(snapshot, apex, header, keys, is_known=bool(wish.given) or is_forced)
     is_known = not {key.dnskey[2:] for key in wish.given}.isdisjoint(key[2:] for key in published)
