@@ -85,7 +85,7 @@ def plan_takeover(
         return read, None, []
     contents, _ = read.files[signed[0].file]
     found: dict[str, StoredKeys] = {}
-    differing = []
+    differing: list[Problem] = []
     for each in signed:
         assert each.key_store is not None
         try:
