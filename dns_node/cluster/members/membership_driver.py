@@ -160,7 +160,8 @@ class MembershipDriver:
         }
 
     def step(self) -> None:
-        """Do everything that is due now.  Errors are logged, and the next step tries again."""
+        """Run one round of membership maintenance: dial and recheck peers, form the cluster, and
+        update its members. Errors are logged, and the next step tries again."""
         if self.is_removed:
             return
         try:

@@ -45,7 +45,7 @@ class ConnectionOwner(Protocol):
         ...
 
     def connection_made(self, connection: "PeerConnection") -> None:
-        """Called when the connection is open; the peer is not authenticated yet."""
+        """Register the newly opened *connection*, whose peer is not authenticated yet."""
         ...
 
     def hello_received(self, connection: "PeerConnection", theirs: Hello) -> None:
@@ -57,7 +57,7 @@ class ConnectionOwner(Protocol):
         ...
 
     def refused(self, connection: "PeerConnection", refusal: PeerRefusal) -> None:
-        """Called when the peer has refused this node; the connection is closed afterwards."""
+        """Handle the peer's *refusal* to accept this node; the connection is closed afterwards."""
         ...
 
     def report(self, connection: "PeerConnection", name: str, what: str) -> None:

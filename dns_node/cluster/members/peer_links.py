@@ -310,7 +310,8 @@ class PeerLinks:
             self._callbacks.on_frame(peer, octets)
 
     def refused(self, connection: PeerConnection, refusal: PeerRefusal) -> None:
-        """Log the peer's refusal, and notify the user of the connection."""
+        """Log that the peer has refused this node, end any side channel on *connection*, and call
+        the `on_refused` callback."""
         who = self._name_of(connection)
         self.faults.report("refused_us", who, f"refused this node: {refusal.text!r}")
         self._sides.ended(connection, refusal.text)

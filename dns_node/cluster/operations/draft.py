@@ -237,7 +237,8 @@ class Draft:
         return nodes[owner]
 
     def candidate_for(self, apex: WireName) -> ZoneTemplate | None:
-        """Return the proposer's template for a new zone at exactly *apex*, if any."""
+        """Return the SOA and NS template that the command carries for a new zone at *apex*, if
+        any."""
         if self._candidates is None:
             self._candidates = {}
             for each in self._proposed:

@@ -67,7 +67,8 @@ def record_key(apex: WireName, owner: WireName, rrtype: int, view_name: str = ""
 
 
 def parse_key(key: str) -> Subject | None:
-    """Return the subject of the note at *key*, or None if *key* is not a note key."""
+    """Return the (apex, owner, type) that the note at *key* is about; owner and type are None for a
+    whole zone. Return None if *key* is not a note key."""
     fields = key.split(" ")
     if not key.startswith(PREFIX) or len(fields) not in (2, 4):
         return None

@@ -92,7 +92,8 @@ class InView(_OverlayOperation, frozen=True, tag="in view"):
         own.update(fresh)
 
     def _tell(self, draft: Draft, base: Node, before: Node, after: Node) -> None:
-        """Add notes about results that may surprise the user."""
+        """Tell the user if this edit of a view changed nothing, or left records of the base zone
+        visible in the view."""
         owner, rrtype, view = self.edit.owner, self.edit.rrtype, f"the view {self.view_name}"
         what = name_text(owner) if rrtype == ANY else rrset_name(owner, rrtype)
         is_in_base = bool(base) if rrtype == ANY else rrtype in base

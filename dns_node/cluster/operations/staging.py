@@ -58,7 +58,7 @@ class StageSlice(LogOperation, frozen=True, tag="slice"):
         return "" if is_stage(self.stage) else _BAD_STAGE
 
     def execute(self, draft: Draft) -> None:
-        """Store the slice; slices may come in any order."""
+        """Store this part of the uploaded command; the parts may arrive in any order."""
         if not 0 <= self.number < SLICES_MAX:
             draft.refuse(f"a stage has {SLICES_MAX} slices at most")
             return

@@ -28,7 +28,7 @@ def shortened(text: str, characters_max: int) -> str:
 
 
 def record_text(owner: WireName, rrtype: int, rdata: bytes) -> str:
-    """Return ``www.example.com. A 192.0.2.1``."""
+    """Format a record for a message, as in ``www.example.com. A 192.0.2.1``."""
     return f"{name_text(owner)} {type_text(rrtype)} {_data_text(rrtype, rdata)}"
 
 
@@ -37,12 +37,13 @@ def _data_text(rrtype: int, rdata: bytes) -> str:
 
 
 def rrset_name(owner: WireName, rrtype: int) -> str:
-    """Return ``www.example.com. A``."""
+    """Format an RRset's owner and type for a message, as in ``www.example.com. A``."""
     return f"{name_text(owner)} {type_text(rrtype)}"
 
 
 def rrset_text(rrset: RRset | None) -> str:
-    """Return ``300 A 192.0.2.1, 192.0.2.2`` (at most three of them), or ``absent``."""
+    """Format the TTL, type and first three records of *rrset* for a message, as in ``300 A
+    192.0.2.1, 192.0.2.2``. Return ``absent`` for None."""
     if rrset is None:
         return "absent"
     shown = ", ".join(_data_text(rrset.rrtype, rdata) for rdata in rrset.written_rdatas[:3])

@@ -107,7 +107,8 @@ class Import(LogOperation, frozen=True, tag="import"):
         return find_bad_row((*written, *self.removes), written)
 
     def execute(self, draft: Draft) -> None:
-        """Update the zone, and the record of the source's last import."""
+        """Apply the imported changes to the zone, and update the stored copy of the zone file, if
+        any."""
         origin = self.source.origin
         if self.mode not in MODES:
             draft.refuse(f"{self.source.path}: unknown mode {self.mode!r} of an import")

@@ -109,7 +109,7 @@ class PutSigned(LogOperation, frozen=True, tag="signed"):
 
     @classmethod
     def of(cls, apex: WireName, nodes: Mapping[WireName, Mapping[int, RRset]]) -> "PutSigned":
-        """Return the operation that writes *nodes*."""
+        """Build the operation from *nodes*, the signed RRsets by owner name and type."""
         return cls(apex, tuple((owner, tuple(node.values())) for owner, node in nodes.items()))
 
     def validation_error(self) -> str:

@@ -74,8 +74,8 @@ class Consensus:
         """The pending voter change: the term in which it began, and its completion callback."""
 
     def begin(self, is_voter: bool) -> None:
-        """Create the core from the journal's current contents, as a voter or as a follower without
-        a vote."""
+        """Create the Raft core from the journal's current contents, as a voter or a non-voting
+        follower."""
         self.end()
         self.core = RaftCore(
             self.node,

@@ -27,8 +27,8 @@ class Digests:
         self._ahead: dict[str, Digest] = {}
 
     def restart(self, own: Iterable[Digest]) -> None:
-        """Start again with another store, after a snapshot was installed or the disk was
-        reopened."""
+        """Forget all digests and mismatch alarms, and start again from the local digests *own*.
+        Call this after a snapshot was installed or the store was reopened."""
         self.alarms.clear()
         self._own.clear()
         self._ahead.clear()

@@ -52,7 +52,7 @@ class DropFrom(msgspec.Struct, frozen=True):
 
 
 class DropBefore(msgspec.Struct, frozen=True):
-    """Delete the entries before *index*, which the log holds."""
+    """A journal write that deletes the entries before *index*, which must be in the log."""
 
     index: int
 

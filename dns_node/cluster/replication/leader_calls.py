@@ -175,7 +175,8 @@ class LeaderCalls:
     async def _send(
         self, method: str, arguments: bytes, end_s: float, has_effect: bool
     ) -> _Reply | None:
-        """Return the reply to one attempt; None if nothing was sent."""
+        """Make one attempt to call *method* on the leader, and return the reply; None if nothing
+        was sent."""
         cluster = self._cluster
         if (route := cluster.find_route()) is None:
             return None

@@ -155,7 +155,8 @@ class VoterMemory:
         """The last reminder from each peer, which includes the state of that peer's disk."""
 
     def table(self) -> dict[str, Remembered]:
-        """Return the state to persist in the journal, by node."""
+        """Return each voter's key fingerprint and confirmed log positions, for the journal to
+        save."""
         own: dict[str, Remembered] = {}
         if self._given_up != NOTHING:
             own[self._own] = ("", *self._given_up, *NOTHING)

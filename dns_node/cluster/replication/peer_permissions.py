@@ -42,12 +42,12 @@ class IdentifiedPeer(Protocol):
 
     @property
     def node(self) -> str:
-        """Return the configured id."""
+        """Return the node id that the peer claims."""
         ...
 
     @property
     def fingerprint(self) -> str:
-        """Return the fingerprint of its key."""
+        """Return the fingerprint of the key with which the peer has authenticated."""
         ...
 
     @property
@@ -191,8 +191,8 @@ class PeerPermissions:
         return msgspec.msgpack.encode(Roster(self.applied_index, voters))
 
     def evaluate(self, node: str) -> bool | None:
-        """Update `up` for *node*. Return True if it starts taking part in replication or its voting
-        status has changed, False if it stops, and None if nothing has changed."""
+        """Recheck whether *node* takes part in replication, and record that in `up`. Return True if
+        it starts or its voting status has changed, False if it stops, and None otherwise."""
         is_up = node in self.peers and self.is_bound(node)
         is_readonly = self.members.get(node, ("", ""))[1] in ("learner", "edge")
         if is_up and self.up.get(node) != is_readonly:

@@ -116,7 +116,7 @@ core_module.PIPE_NOTIFIER_ENABLED = False
 
 
 class _Entered:
-    """Lets the core use one node's clock and random numbers within a block; blocks may nest."""
+    """A reentrant context manager that makes pysyncobj use one node's clock and random numbers."""
 
     def __init__(self, seconds: Callable[[], float], rng: Callable[[], float]):
         self._own = seconds, rng
@@ -427,7 +427,7 @@ class RaftCore:
         self._core.conf.raftMinTimeout = IDLE_ELECTION_MIN_S if is_resting else ELECTION_MIN_S
 
     def submit(self, payload: bytes) -> None:
-        """Queue a payload: the next tick appends it if this node still leads."""
+        """Queue *payload* as a log entry, which the next tick appends if this node still leads."""
         self.has_work = True
         self._core.cmd(payload)  # The store thread answers, by operation id.
 

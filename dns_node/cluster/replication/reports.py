@@ -55,7 +55,8 @@ class Reports:
         )
 
     def applied(self, index: int, digests: tuple[Digest, ...]) -> None:
-        """Note that this node has applied entry *index*."""
+        """Record the store's *digests* after applying entry *index*, answer the peers that wait for
+        that entry, and mark a status report as due."""
         self._questions.applied(index)
         self.digests.note(digests)
         self.is_due = True

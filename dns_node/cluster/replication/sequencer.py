@@ -123,7 +123,7 @@ class Sequencer:
 
     @property
     def has_work(self) -> bool:
-        """Whether a request or a batch is not finished."""
+        """Whether any change request is queued, or a batch of them is in progress."""
         return bool(self._queue) or self._batch is not None
 
     @property

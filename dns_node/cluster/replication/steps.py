@@ -37,7 +37,8 @@ class Steps:
         self.hand_over = LeadershipTransfer()
 
     def step(self) -> None:
-        """Do all work that is due. Any exception indicates a bug."""
+        """Advance replication: append proposals, tick the Raft core, and pass committed entries to
+        the store. Any exception indicates a bug."""
         parts = self._parts
         consensus, journal = parts.consensus, parts.journal
         core = consensus.core
