@@ -44,7 +44,7 @@ class Job:
 
 
 class Jobs:
-    """The jobs of this node."""
+    """Starts long requests as background jobs on this node, and keeps the most recent ones."""
 
     def __init__(self) -> None:
         self._jobs: dict[str, Job] = {}

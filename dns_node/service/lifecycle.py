@@ -38,7 +38,7 @@ def on(event: NodeEvent) -> Callable[[Function], Function]:
 
 
 class Hooks:
-    """The hooks of all *features*."""
+    """Runs the lifecycle hooks, such as those for start and stop, that *features* declare."""
 
     def __init__(self, features: Features):
         self._hooks = features.find(NodeEvent)

@@ -150,8 +150,8 @@ def _read_place(reader: "Reader", address: bytes) -> Place:
 
 
 def _place_in(record: Any, prefix: int) -> Place:
-    """Return the place in a *record*, which has the nested layout of GeoIP2 or the flat one of
-    IPinfo.  `native/core/src/geo.rs` reads the same fields."""
+    """Return the country, continent and coordinates in a geo database *record*, in GeoIP2's nested
+    layout or IPinfo's flat one. `native/core/src/geo.rs` reads the same fields."""
     north = _degrees(record, 90, "location.latitude", "latitude", "lat")
     east = _degrees(record, 180, "location.longitude", "longitude", "lng")
     return Place(
@@ -169,7 +169,8 @@ def _field(record: Any, path: str) -> Any:
 
 
 def _code(record: Any, *paths: str) -> str:
-    """Return the first two-letter code at one of *paths*; '' if there is none."""
+    """Return the first two-letter country or continent code in the fields *paths* of *record*; ''
+    if there is none."""
     values = (_field(record, path) for path in paths)
     return next((each for each in values if isinstance(each, str) and len(each.encode()) == 2), "")
 

@@ -46,7 +46,7 @@ def used_octets(stat: Any) -> int:
 
 
 def _texts(found: Iterator[tuple[bytes, bytes]], prefix: bytes) -> Iterator[tuple[str, str]]:
-    """Decode the leading rows of *found* whose keys have *prefix*."""
+    """Yield the rows of *found* as (key, value) strings, until a key lacks *prefix*."""
     for key, value in found:
         if not key.startswith(prefix):
             return
@@ -315,7 +315,7 @@ class LmdbSnapshot:
             yield layout.parse_source(value)
 
     def value(self, key: str) -> str | None:
-        """Return the value of a user's key or of a note."""
+        """Return the value of *key* in the key-value store or the notes; None if it is absent."""
         if len(key.encode()) > rows.KEY_OCTETS_MAX:
             return None
         value = self._get(rows.compose_key(key), getattr(self._tables, self._table_of(key)))

@@ -109,7 +109,7 @@ class LmdbReader(LmdbSnapshot):
         return {apex for apex in apexes if not self.has_zone(apex)}
 
     def reset(self) -> None:
-        """Release the pages of the current revision."""
+        """End the read transaction, so that LMDB can reuse the pages of its revision."""
         if self._transaction is not None:
             self._transaction.abort()
             self._transaction = None

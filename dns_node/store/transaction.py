@@ -309,7 +309,7 @@ class WriteTransaction(LmdbSnapshot):
         self._set("files", layout.compose_source_key(key), value)
 
     def put_value(self, key: str, value: str | None) -> None:
-        """Set a user's key or a note, or delete it (None)."""
+        """Set *key* in the key-value store or the notes; a *value* of None deletes it."""
         octets = None if value is None else value.encode()
         self._set(self._table_of(key), rows.compose_key(key), octets)
 
@@ -406,7 +406,7 @@ class WriteTransaction(LmdbSnapshot):
         self.buffer.put_all([(getattr(self._tables, table), dict.fromkeys(keys))], 0)
 
     def _set(self, table: str, key: bytes, value: bytes | None) -> bytes | None:
-        """Write a row that the digest covers; return its previous value."""
+        """Write or delete (None) a row and update the store's digest; return the old value."""
         handle = getattr(self._tables, table)
         old = self._get(key, handle)
         if old == value:

@@ -113,7 +113,7 @@ class WorkerSockets:
 
 
 def location(host: str, port: int) -> str:
-    """Return ``127.0.0.1:53`` or ``[::1]:53``."""
+    """Format *host* and *port* as text, as in ``127.0.0.1:53`` or ``[::1]:53``."""
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
@@ -356,7 +356,7 @@ def _prepare_udp(made: socket.socket, host: str) -> None:
 
 
 def _set_first(made: socket.socket, level: int, options: tuple[int, ...], value: int) -> None:
-    """Set the first of *options* that is permitted."""
+    """Set the first of the socket *options* that the kernel accepts to *value*."""
     for option in options:
         with contextlib.suppress(OSError):
             made.setsockopt(level, option, value)

@@ -70,7 +70,7 @@ class Service(Protocol):
 
 
 class Carrier(Protocol):
-    """The connection of a request (`connections.Connection`)."""
+    """The interface that a request needs from its HTTP connection (`connections.Connection`)."""
 
     requests: "dict[ClientRequest, None]"
     service: Service
@@ -155,7 +155,8 @@ class ClientRequest:
 
     @property
     def owner(self) -> str:
-        """The sender for fairness limits: its account or, if unauthenticated, its network."""
+        """The client whose share of resources this request uses: its account or, if
+        unauthenticated, its network."""
         if self.is_known:
             return f"account {self._account}"
         return f"network {network_of(self.client.address)}"

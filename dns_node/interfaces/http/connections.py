@@ -50,7 +50,7 @@ class _Decrypted(Protocol):
     outer: "Connection"
 
     def dataReceived(self, data: bytes) -> None:  # noqa: N802
-        """Called with decrypted data from the client."""
+        """Pass the client's decrypted *data* to the HTTP connection."""
         self.outer.receive(data)
 
 
@@ -108,7 +108,7 @@ class Connection(Protocol):
     # Input
 
     def connectionMade(self) -> None:  # noqa: N802
-        """Called when the connection is established."""
+        """Record the addresses of both ends, and start the idle timer."""
         peer, own = self.transport.getPeer(), self.transport.getHost()
         self.ends: tuple[Place, Place] = (peer.host, peer.port), (own.host, own.port)
         self.client = HttpClient(peer.host, peer.port)
@@ -119,7 +119,8 @@ class Connection(Protocol):
         self._timer = reactor.callLater(IDLE_S, self._check_idle)
 
     def dataReceived(self, data: bytes) -> None:  # noqa: N802
-        """Called with data from the client. The first octet distinguishes HTTP from HTTPS."""
+        """Pass the client's *data* to TLS or to the HTTP parser. The first octet distinguishes HTTP
+        from HTTPS."""
         if self._carrier is None:
             if not (data := self._skip_proxy_header(data)):
                 return
@@ -274,11 +275,11 @@ class Connection(Protocol):
                 self._resume(request)
 
     def pauseProducing(self) -> None:  # noqa: N802
-        """Called when the send buffer is full."""
+        """Pause sending replies, because the send buffer is full."""
         self._is_full = True
 
     def resumeProducing(self) -> None:  # noqa: N802
-        """Called when the send buffer has drained."""
+        """Resume sending replies, because the send buffer has drained."""
         self._is_full = False
         self._active_s = reactor.seconds()
         self._wake()
@@ -335,7 +336,7 @@ class Connection(Protocol):
         self._carrier.loseConnection()
 
     def connectionLost(self, reason: Failure = connectionDone) -> None:  # noqa: N802
-        """Called when the connection is gone."""
+        """Unregister the closed connection, stop its timer, and abandon its open requests."""
         self._is_closing = True
         self.factory.protocols.pop(self, None)
         if self._timer.active():

@@ -39,7 +39,7 @@ class Answerer(Protocol):
     """The request handler behind a listener (`router.Router`)."""
 
     async def answer(self, request: HttpRequest) -> HttpReply:
-        """Return the reply; never raises."""
+        """Handle the HTTP *request* and return its reply; never raises."""
         ...
 
     def find_account(self, headers: Mapping[str, str]) -> str:

@@ -103,7 +103,7 @@ class Router:
         self._searches, self._surveys = RequestLimiter(), RequestLimiter()
 
     async def answer(self, request: HttpRequest) -> HttpReply:
-        """Return the reply; never raises."""
+        """Run the endpoint that matches *request* and return its reply; never raises."""
         behind: Refused | bool = False
         try:
             path, _, query = request.target.partition("?")

@@ -43,7 +43,7 @@ class Holder(Protocol):
 
     @property
     def owner(self) -> str:
-        """The sender: its account or, if unauthenticated, its network."""
+        """The client that sent the request: its account or, if unauthenticated, its network."""
 
     @property
     def is_known(self) -> bool:

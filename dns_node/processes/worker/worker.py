@@ -177,7 +177,7 @@ class Worker:
             ring.close()
 
     def _complete(self) -> None:
-        """Import the resolver in a thread, while the reactor keeps answering."""
+        """Finish startup: import the resolver in a thread, while the reactor keeps answering."""
         loading = deferToThread(
             importlib.import_module, "dns_node.resolver.service.worker_resolver"
         )
@@ -377,7 +377,8 @@ class Worker:
     def _answer_request(
         self, message: dict[str, Any], answer: Callable[[dict[str, Any]], None]
     ) -> None:
-        """Carry out the request in *message*, and call *answer* once, now or later."""
+        """Carry out a control request from the node process, such as sampling queries. Call
+        *answer* once with the reply, now or later."""
         from dns_node.transports.worker_requests import SampleQueries, TakeTop, WorkerRequest
 
         try:

@@ -32,7 +32,7 @@ def read_name(after: str | None) -> WireName | None:
 
 
 def place_of(number: int, name: WireName) -> Place:
-    """Return the sort key of *name* in a list that is sorted by *number*."""
+    """Return the pagination cursor for an item of a list sorted by *number*, then by *name*."""
     return number, owner_key(name)
 
 

@@ -56,7 +56,7 @@ async def submit(call: Call, request: Request) -> Answer:
 
 
 async def submit_change(call: Call) -> Answer:
-    """Submit the `Change` that is the body of *call*."""
+    """Submit the single edit in the body of *call* to the write path, and return the result."""
     return await submit(call, Edits((call.body.edit,)))
 
 

@@ -113,7 +113,7 @@ def verb(declaration: Verb) -> Callable[[Reader], Reader]:
 
 
 def if_missing(line: str) -> Explain:
-    """Return an `Explain` that prints *line* for `NOT_FOUND`."""
+    """Return a console error handler that replies with *line* to a `NOT_FOUND` error."""
 
     def explain(error: Exception, call: Call) -> VerbReply | None:
         is_missing = isinstance(error, ActionError) and error.code is Code.NOT_FOUND

@@ -43,7 +43,7 @@ def list_zones(apexes: Sequence[WireName]) -> str:
 
 
 def describe_hiding(hiding: Hiding) -> Iterator[str]:
-    """Yield the lines that say what is hidden, and what to do about it."""
+    """Yield the lines of a warning about names or records that a change hides from DNS clients."""
     match hiding:
         case NamesHidden(apexes):
             yield (

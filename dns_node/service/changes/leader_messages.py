@@ -55,7 +55,7 @@ class Submission(msgspec.Struct, frozen=True, array_like=True):
     def of(
         cls, operation_id: bytes, actor: Actor, request: Edits | Update, options: Options
     ) -> "Submission":
-        """Build the message that forwards *request*, whose `Edits.large` must be empty."""
+        """Build the message that forwards *request* to the leader; `Edits.large` must be empty."""
         rules = None if actor.rules is None else tuple([rule.text for rule in actor.rules])
         sender = _Actor(
             actor.interface, actor.name, rules, actor.address, actor.account, actor.proof
@@ -114,7 +114,7 @@ class Denied(msgspec.Struct, frozen=True, array_like=True, tag="denied"):
 
     @classmethod
     def of(cls, refused: Refused) -> "Denied":
-        """Return the message for *refused*."""
+        """Convert *refused* to the reply that the leader sends to the requesting node."""
         refusal = _Refusal(
             refused.problems,
             needs_force=refused.code is Code.NEEDS_FORCE,

@@ -73,8 +73,9 @@ class Actor:
         )
 
     def _may_in_part(self, need: Need, now_ms: int, widen: Callable[[Rule], Rule]) -> bool:
-        """Return whether the rules allow *need* without the clauses that *widen* removes. Denials
-        with such a clause are ignored, so each part still has to be checked with `may`."""
+        """Return whether the actor may have part of the permission *need*. *widen* strips
+        restrictions from each rule; denials that it would alter are ignored, so each part still has
+        to be checked with `may`."""
         if self.rules is None:
             return True
         rules = (widen(rule) for rule in self.rules if not rule.is_denial or widen(rule) == rule)

@@ -233,7 +233,7 @@ class _Search:
         self._others: dict[Hiding, None] = {}
 
     def warnings(self) -> list[Hiding]:
-        """Return what was found, at most `WARNINGS_MAX` warnings."""
+        """Return the collected warnings about hidden names and records, up to `WARNINGS_MAX`."""
         unanswered = (
             replace(each, records=count, example=self._examples.get(each))
             for each, count in self._counts.items()

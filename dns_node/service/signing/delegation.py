@@ -44,7 +44,8 @@ def begin_ending(keys: ZoneKeys, ds_ttl_s: int, now_ms: int) -> ZoneKeys:
 
 
 def with_delegation(keys: ZoneKeys, delegation: str) -> ZoneKeys:
-    """Return *keys* in the state *delegation*, with no waiting period."""
+    """Return *keys* with the state of the zone's DS record set to *delegation*, and no waiting
+    period."""
     return replace(keys, delegation=delegation, delegation_ms=0)
 
 

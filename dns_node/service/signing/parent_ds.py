@@ -41,7 +41,7 @@ class ParentDs:
 
     @property
     def agreed(self) -> tuple[frozenset[bytes], int] | None:
-        """The records and their TTL, or None if the servers disagree or the lookup failed."""
+        """The parent's DS records and TTL; None if its servers disagree or the lookup failed."""
         is_clear = not self.problem and self.records == self.common
         return (self.records, self.ttl_s) if is_clear else None
 

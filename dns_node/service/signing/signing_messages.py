@@ -63,7 +63,7 @@ class Begun(msgspec.Struct, array_like=True):
 
 
 def write_message(file: IO[bytes], message: msgspec.Struct) -> None:
-    """Send *message*."""
+    """Write *message* to *file* with a 4-octet length prefix, and flush it."""
     octets = _encoder.encode(message)
     file.write(len(octets).to_bytes(4, "big") + octets)
     file.flush()

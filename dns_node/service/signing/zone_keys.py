@@ -111,7 +111,7 @@ class ZoneKeys(msgspec.Struct, frozen=True):
         return [SigningKey(dnskey, b"") for dnskey in self.other_keys if dnskey[1] & 1]
 
     def select(self, *states: str) -> list[SigningKey]:
-        """Return the keys in *states*."""
+        """Return the key pairs whose rollover state is one of *states*."""
         return [key.pair for key in self.keys if key.state in states]
 
     def find(self, *states: str) -> SigningKey | None:
