@@ -28,7 +28,8 @@ _TO_BLOCK: Final = (
 
 
 def block_list() -> Shape:
-    """The URL of a block list, or the name of one of the cluster's policy zones."""
+    """Return the parser for the URL of a block list, or the name of one of the cluster's policy
+    zones."""
     expected = 'a web address like "https://lists.example/hosts.txt", or a zone like "blocked.rpz"'
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
@@ -65,7 +66,7 @@ def is_zone(entry: str) -> bool:
 
 
 def allowed_name() -> Shape:
-    """A name that is exempt from blocking, optionally with an expiry time."""
+    """Return the parser for a name that is exempt from blocking, optionally with an expiry time."""
     expected = 'a name like "ads.example" or "ads.example until 2027-01-31T18:00Z"'
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:

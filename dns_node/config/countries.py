@@ -24,7 +24,7 @@ _CONTINENTS: Final = {"EU": "EU", "OC": "OC", "AN": "AN", "AP": "AS"}
 
 
 def country() -> Shape:
-    """A two-letter country code, as used in geo databases."""
+    """Return the parser for a two-letter country code, as used in geo databases."""
     expected = 'the code of a country, like "NZ"'
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:

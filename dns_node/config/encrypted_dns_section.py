@@ -23,7 +23,8 @@ addresses."""
 
 
 def _resolver_name() -> Shape:
-    """A domain name, with a warning if no client can verify a certificate for it."""
+    """Return the parser for a domain name, with a warning if no client can verify a certificate for
+    it."""
     inner = domain_name(may_be_root=False)
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:

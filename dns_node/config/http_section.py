@@ -17,8 +17,9 @@ from dns_node.diagnostics.errors import Problem
 
 
 def pem_file() -> Shape:
-    """The path of a certificate or key file. PEM text given instead of a path gets a warning and is
-    treated as null, so that a private key never appears in an error message as a path."""
+    """Return the parser for the path of a certificate or key file. PEM text given instead of a path
+    gets a warning and is treated as null, so that a private key never appears in an error message
+    as a path."""
     inner = file_path("a PEM file")
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:

@@ -215,7 +215,7 @@ def _joining_entry(arguments: Arguments, settings: Settings) -> NodeEntry:
 
 
 def _addresses(arguments: Arguments) -> dict[str, Any]:
-    """Return the addresses in the command line in the form of a node's entry in a configuration."""
+    """Return the Raft and DNS addresses on the command line, keyed as in an entry of `nodes`."""
     named = {"raft_loc": arguments.raft_loc, "query_loc": list(arguments.query_loc)}
     return {key: value for key, value in named.items() if value}
 

@@ -64,7 +64,8 @@ def spans_of(text: str) -> tuple[tuple[int, int, int], ...]:
 
 
 def first_owners(lists: Sequence[Iterable[str]]) -> dict[int, Ranges]:
-    """Split the IPv4 and IPv6 address spaces (keys 4 and 16) into ranges, by matching list.
+    """Map address ranges to the first of the network *lists* that contains them. The result has the
+    keys 4 (IPv4) and 16 (IPv6).
 
     A range is owned by the first of *lists* that contains it, or by the index ``len(lists)`` if
     none does. Adjacent ranges have different owners.
@@ -88,8 +89,8 @@ def first_owners(lists: Sequence[Iterable[str]]) -> dict[int, Ranges]:
 def _changes(
     spans: list[tuple[int, int, int]], end_of_all: int, no_owner: int
 ) -> Iterator[tuple[int, int]]:
-    """Yield (address, new owner) wherever a network begins or ends. Networks are either nested or
-    disjoint, so the enclosing networks are kept on a stack."""
+    """Yield (address, index of the first list that matches from there on) wherever a network begins
+    or ends. Networks are nested or disjoint, so the enclosing ones are kept on a stack."""
     enclosing = [(end_of_all + 1, no_owner)]
     yield 0, no_owner
     for first, minus_end, number in [*spans, (end_of_all, -end_of_all, no_owner)]:

@@ -37,7 +37,7 @@ def name_server() -> Shape:
 
 
 def mailbox() -> Shape:
-    """A mailbox as a domain name; it may be written as an e-mail address."""
+    """Return the parser for a mailbox as a domain name; it may be written as an e-mail address."""
     expected = 'a mailbox as a domain name, such as "hostmaster.example.com"'
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:

@@ -38,7 +38,8 @@ class ZoneFile:
 
 
 def zone_file() -> Shape:
-    """An entry of `zone_files`: a path, or an object with the keys `file` and `origin`."""
+    """Return the parser for an entry of `zone_files`: a path, or an object with the keys `file` and
+    `origin`."""
     inner = section_shape(ZoneFile)
 
     def read(value: object, path: str, reading: ParseContext) -> object:
@@ -48,7 +49,7 @@ def zone_file() -> Shape:
 
 
 def source_address() -> Shape:
-    """An IP address of this machine, without a port."""
+    """Return the parser for an IP address of this machine, without a port."""
     expected = 'an IP address like "192.0.2.1" or "2001:db8::1"'
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:

@@ -60,8 +60,8 @@ def _issuer() -> Shape:
 
 
 def _exact(expected: str, mistake: re.Pattern[str] | None = None, hint: str = "") -> Shape:
-    """A string that the provider compares exactly. Surrounding spaces, or a match of the pattern
-    *mistake*, cause a warning."""
+    """Return the parser for a string that the provider compares exactly. Surrounding spaces, or a
+    match of the pattern *mistake*, cause a warning."""
     inner = text(expected)
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:

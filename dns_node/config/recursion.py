@@ -120,7 +120,8 @@ class RouteSection:
 
 
 def route_list() -> Shape:
-    """A list of routes.  A route for a network is read as one route for each reverse zone."""
+    """Return the parser for a list of routes. A route for a network is read as one route for each
+    reverse zone."""
     section = section_shape(RouteSection)
 
     def read_route(value: Any, path: str, reading: ParseContext) -> Any:

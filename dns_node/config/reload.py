@@ -78,7 +78,8 @@ def _with_live_keys(old: Any, new: Any) -> Any:
 
 
 def plan(old: Settings, new: Settings, node_id: str) -> Plan:
-    """Return the changes for the node *node_id* when *new* replaces *old*.
+    """Return the keys that differ between *old* and *new* for the node *node_id*, split into those
+    that apply at once and those that need a restart.
 
     The entries of other nodes don't matter: the cluster, not the file, knows the members'
     addresses.  If this node's entry was removed, the running node keeps its settings until it

@@ -124,7 +124,7 @@ def refuse_invalid_utf8(value: Any, path: str, reading: ParseContext) -> bool:
 
 
 def whole(least: int, most: int, unit: str = "") -> Shape:
-    """An integer from *least* to *most*, inclusive."""
+    """Return the parser for an integer from *least* to *most*, inclusive."""
     expected = f"a whole number{' of ' + unit if unit else ''} from {least} to {most}"
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
@@ -163,7 +163,7 @@ def choice(*words: str) -> Shape:
 
 
 def text(expected: str = "a string", *, size_max: int = 255) -> Shape:
-    """A text of 1 to *size_max* octets without control characters."""
+    """Return the parser for a string of 1 to *size_max* octets without control characters."""
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         if value is not None and not isinstance(value, str | list | Mapping):
@@ -178,7 +178,8 @@ def text(expected: str = "a string", *, size_max: int = 255) -> Shape:
 
 
 def password() -> Shape:
-    """A password. Error messages don't quote it, because other people may see them."""
+    """Return the parser for a password. Error messages don't quote it, because other people may see
+    them."""
     expected = "a password of up to 255 printable characters"
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
@@ -193,7 +194,7 @@ _UNITS_S = {"m": 60, "h": 3600, "d": 86_400, "w": 604_800}
 
 
 def duration() -> Shape:
-    """A time such as ``12h``; the units are m, h, d and w."""
+    """Return the parser for a duration such as ``12h``; the units are m, h, d and w."""
     expected = 'a time such as "30m", "12h", "1d" or "2w"'
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
@@ -216,8 +217,8 @@ def duration_s(text: str) -> int:
 
 
 def host(expected: str = "a host name or an IP address", *, may_be_path: bool = False) -> Shape:
-    """A host name or an IP address. With *may_be_path*, the path of a Unix socket is also
-    accepted."""
+    """Return the parser for a host name or an IP address. With *may_be_path*, the path of a Unix
+    socket is also accepted."""
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         if not isinstance(value, str) or not value.isprintable():
@@ -240,7 +241,7 @@ def _host_hint(text: str) -> str:
 
 
 def web_address() -> Shape:
-    """A URL with http or https."""
+    """Return the parser for an HTTP or HTTPS URL."""
     expected = 'a URL such as "https://www.example.com/path"'
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
@@ -269,7 +270,8 @@ def for_node(template: str, node_id: str) -> str:
 
 
 def file_path(expected: str = "a path", *, is_per_node: bool = False) -> Shape:
-    """A path; a relative path is resolved against the directory of the configuration file."""
+    """Return the parser for a path; a relative path is resolved against the directory of the
+    configuration file."""
     if is_per_node:
         expected += "; {id} in it is the node's id"
 
@@ -284,8 +286,8 @@ def file_path(expected: str = "a path", *, is_per_node: bool = False) -> Shape:
 
 
 def address(*, is_wildcard_allowed: bool, may_be_name: bool = False) -> Shape:
-    """An address in the form ``host:port``. The host is an IP address (IPv6 in brackets) or, with
-    *may_be_name*, also a host name."""
+    """Return the parser for an address in the form ``host:port``. The host is an IP address (IPv6
+    in brackets) or, with *may_be_name*, also a host name."""
     expected = 'an address like "127.0.0.1:10053" or "[::1]:10053"'
     if may_be_name:
         expected += ' or "node-0.example.com:4321"'
@@ -309,7 +311,8 @@ def address(*, is_wildcard_allowed: bool, may_be_name: bool = False) -> Shape:
 
 
 def network() -> Shape:
-    """An address or a network in CIDR form, in its canonical text, or the word any."""
+    """Return the parser for an address, a CIDR network or ``any``, which gives the canonical
+    text."""
     expected = '"any", an address or a network like "192.0.2.0/24"'
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
@@ -330,7 +333,8 @@ def network() -> Shape:
 
 
 def client_network() -> Shape:
-    """A `network` that is matched against client addresses. Warns if it can never match."""
+    """Return the parser for a `network` that is matched against client addresses. Warns if it can
+    never match."""
     inner = network()
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
@@ -362,8 +366,8 @@ def plain_name(inner: Shape, advice: str = "") -> Shape:
 
 
 def name_pattern() -> Shape:
-    """A pattern of domain names in which ``*`` stands for any characters; Unicode labels are read
-    as A-labels."""
+    """Return the parser for a pattern of domain names in which ``*`` stands for any characters;
+    Unicode labels are read as A-labels."""
     inner = text('a pattern like "*.example.com"')
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
@@ -378,7 +382,8 @@ def name_pattern() -> Shape:
 
 
 def list_of(item: Shape, *, may_be_single: bool = False, least: int = 0) -> Shape:
-    """A list of *item*, read as a tuple; with *may_be_single* a bare item is a list of one."""
+    """Return a parser that reads a list as a tuple, parsing each element with *item*. With
+    *may_be_single*, a bare element counts as a list of one."""
     expected = f"a list; each item is {item.expected}"
     if may_be_single:
         expected = f"{item.expected}, or a list of them"

@@ -60,8 +60,8 @@ class Anchor:
 
 
 def domain_name(*, octets_max: int = NAME_OCTETS_MAX, may_be_root: bool = True) -> Shape:
-    """An absolute domain name, with or without the final dot, of at most *octets_max* octets in
-    wire format."""
+    """Return the parser for an absolute domain name, with or without the final dot, of at most
+    *octets_max* octets in wire format."""
     expected = "a domain name"
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
@@ -83,8 +83,8 @@ def domain_name(*, octets_max: int = NAME_OCTETS_MAX, may_be_root: bool = True) 
 
 
 def upstream() -> Shape:
-    """An upstream server: an IP address, optionally with a port and the name expected in its TLS
-    certificate."""
+    """Return the parser for an upstream server: an IP address, optionally with a port and the name
+    expected in its TLS certificate."""
     expected = 'a server like "192.0.2.1", "[2001:db8::1]:5353" or "192.0.2.1#dns.example.com"'
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
@@ -140,7 +140,7 @@ def parse_upstream(text: str) -> Upstream:
 
 
 def hints_file() -> Shape:
-    """A file of root hints in master-file format, read immediately."""
+    """Return the parser for a file of root hints in master-file format, read immediately."""
     inner = file_path("a file of root hints (as named.root)")
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
@@ -163,7 +163,8 @@ def hints_file() -> Shape:
 
 
 def anchors_file() -> Shape:
-    """A file of DS or DNSKEY records in master-file format, read immediately."""
+    """Return the parser for a file of DS or DNSKEY records in master-file format, read
+    immediately."""
     inner = file_path("a file of DS or DNSKEY records")
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:

@@ -16,8 +16,9 @@ PROBLEMS_MAX: Final = 20
 
 
 def view_list() -> Shape:
-    """A list of views. Conflicts between views are recorded as problems, but the list is still
-    returned, so that a value that is already stored keeps working: the first matching view wins."""
+    """Return the parser for a list of views. Conflicts between views are recorded as problems, but
+    the list is still returned, so that a value that is already stored keeps working: the first
+    matching view wins."""
     inner = list_of(section_shape(ViewSection))
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
