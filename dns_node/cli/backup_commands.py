@@ -114,7 +114,8 @@ def key_command(words: list[str]) -> int:
 
 
 def recover_command(words: list[str]) -> int:
-    """Start a new cluster from one node; returns the exit status."""
+    """Start a new cluster from this stopped node's data after a majority of the voters is lost;
+    return the exit status."""
     parser = new_parser(
         "dns-node recover",
         "The last resort when a majority of the voters is lost: start a new cluster with the data\n"

@@ -58,7 +58,7 @@ _NOWHERE: Final = (b"\x07nowhere\x00", "192.0.2.0")
 
 
 class NoZones:
-    """An empty store (implements `transports.answering.Reader`)."""
+    """An empty store (implements `transports.answering.StoreReader`)."""
 
     def renew(self) -> None:
         """Do nothing: an empty store has no snapshot to renew."""
@@ -198,7 +198,7 @@ def _anchors(lines: Iterable[str]) -> Iterator[tuple[WireName, int, bytes]]:
 
 
 class ResolverProcess:
-    """Resolves for every client at one address; *reactor* is Twisted's."""
+    """A standalone resolver that answers any client on the address *listen* and *port*."""
 
     def __init__(self, listen: str, port: int, settings: ResolverSettings, reactor: Any):
         self._reactor = reactor
@@ -257,7 +257,7 @@ def _report(what: str, error: BaseException) -> None:
 
 
 def run(path: str) -> int:
-    """Resolve according to the file *path* until SIGTERM; return the exit status."""
+    """Run a resolver with the scenario file *path* until SIGTERM; return the exit status."""
     scenario = read_scenario(path)
     settings = settings_of(scenario)
     from twisted.internet import reactor

@@ -48,7 +48,7 @@ def by_label(name: str, documentation: str, label: str, numbers: Mapping[str, fl
 
 
 def info(name: str, documentation: str, labels: Mapping[str, str]) -> Metric:
-    """Return a series that is always 1; its *labels* carry the information."""
+    """Return a Prometheus info metric: its value is always 1, and *labels* carry the data."""
     return InfoMetricFamily(PREFIX + name, documentation, labels)
 
 

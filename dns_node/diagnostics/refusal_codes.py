@@ -4,7 +4,7 @@ from enum import Enum, auto
 
 
 class Code(Enum):
-    """Why a request failed. Nothing was changed, except possibly after the last two."""
+    """Why a request failed. Only after OUTCOME_UNKNOWN or INTERNAL may something have changed."""
 
     MALFORMED = auto()
     """The request can't be parsed."""

@@ -194,7 +194,8 @@ def _follow(state: ResolutionState) -> Subtask[Outcome | None]:
 
 
 def _find(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
-    """Return the result for one name of the alias chain, _NO_ANSWER for a failure."""
+    """Look up one name of the alias chain in our own zones, in the cache, or at its servers. Return
+    _NO_ANSWER on failure."""
     local = None
     if state.local is not None:
         found = local_data.look_up(state, question)

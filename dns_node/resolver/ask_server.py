@@ -140,7 +140,8 @@ def _timeout_s(name_server: NameServer, attempt: Attempt, tries: int, is_alone: 
 
 
 def _first_letter_bit(qname: WireName) -> int:
-    """Return the bit that puts the first letter of *qname* in upper case (`compose_query`)."""
+    """Return the letter case mask with which `compose_query` capitalizes the first letter of
+    *qname*."""
     at = next((at for at, octet in enumerate(qname) if 0x61 <= octet <= 0x7A), 0)
     return 1 << len(qname) - 1 - at
 

@@ -49,7 +49,7 @@ class Rank(IntEnum):
 
 
 def rank_of(result: Result) -> Rank:
-    """Return the rank of *result*; a referral counts as records."""
+    """Rate how informative a server's response *result* is; a referral counts as records."""
     if not isinstance(result, Message) or result.rcode not in (NOERROR, NXDOMAIN):
         return Rank.FAILURE
     if result.answer:

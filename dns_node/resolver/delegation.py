@@ -192,7 +192,7 @@ class Delegations:
         return question.qtype == DS and question.qname in self._configured
 
     def find(self, apex: WireName, now_s: float) -> Delegation | None:
-        """Return the delegation of *apex* itself."""
+        """Return the configured or unexpired cached delegation at exactly *apex*, or None."""
         found = self._configured.get(apex)
         if found is not None:
             return found

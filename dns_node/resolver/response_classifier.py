@@ -128,7 +128,7 @@ def _with_block_code(classified: ClassifiedResponse, response: Message) -> Class
 
 
 class _Classifier:
-    """The classification of one response."""
+    """Decides whether one response is an answer, an alias, a referral, a denial or unusable."""
 
     __slots__ = (
         "aliases", "authority", "trusts_dname", "zone", "groups", "is_elsewhere", "is_forwarder",

@@ -369,7 +369,7 @@ class RRsetCache:
     def _found(
         self, entry: RRsetEntry, owner: WireName, now_s: float, *, is_stale: bool = False
     ) -> FoundRRset:
-        """Return *entry* with the remaining TTL."""
+        """Decode *entry* as a cache hit with its remaining TTL, and mark the entry as used."""
         left_s = self.settings.stale_ttl_s if is_stale else math.ceil(entry.expires_s - now_s)
         kept, left_s, ttl_s = unpack(entry, owner, left_s, is_stale=is_stale)
         state = entry.state

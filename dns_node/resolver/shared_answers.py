@@ -70,7 +70,8 @@ class SharedAnswers:
         return entry
 
     def _read(self, key: RRsetKey) -> bytes:
-        """Return the slot of *key* without its checksum, b"" when it holds something else."""
+        """Return the packed entry for *key* from the shared table, or b"" if its slot is damaged or
+        holds another key."""
         octets = bytes(self._slot(key))
         size_octets = _HEAD.unpack_from(octets, _CHECK_OCTETS)[2]
         body = octets[_CHECK_OCTETS : _CHECK_OCTETS + _HEAD.size + size_octets]

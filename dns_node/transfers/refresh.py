@@ -15,7 +15,7 @@ added together drift apart."""
 
 
 class Version(Enum):
-    """The primary's version of a zone, relative to the local secondary zone."""
+    """Whether the primary's serial is the same as, later than or lower than the local one."""
 
     SAME = "same"
     LATER = "later"

@@ -46,7 +46,7 @@ class TransferRequest(msgspec.Struct, frozen=True):
 
     @property
     def question(self) -> bytes:
-        """The question as it was sent."""
+        """The request's question section in wire format, exactly as the client sent it."""
         name_end = end_of_name(self.octets, HEADER_SIZE_OCTETS)
         return self.octets[HEADER_SIZE_OCTETS : name_end + 4]
 
@@ -102,8 +102,8 @@ class TransferResponse:
         return map(frame, messages)
 
     def _datagram(self, room_octets: int) -> bytes:
-        """Return the difference, or our SOA alone when it does not fit (RFC 1995 section 2): then
-        the client asks again over TCP."""
+        """Return the IXFR reply for UDP: the changes if they fit in *room_octets*, or else only our
+        SOA, which makes the client retry over TCP (RFC 1995 section 2)."""
         if self._records is not None and len(self._records) < room_octets:
             reply, *more = self._messages(self._records)
             if not more and len(reply) - 2 <= room_octets:

@@ -54,7 +54,8 @@ class SecondaryState(Struct, frozen=True):
 
 
 def describe_states(notices: NotifyScheduler, node: str) -> list[SecondaryState]:
-    """Return the state of each server, those that are behind first."""
+    """Return the replication status of up to `SERVERS_SHOWN` secondary servers in *notices*,
+    starting with those that are behind."""
     found: dict[Secondary, dict[WireName, NotifyState]] = {}
     for apex, copies in notices.zones.items():
         for server, copy in copies.items():

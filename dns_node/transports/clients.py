@@ -91,7 +91,8 @@ class Problem(Enum):
 
 
 class Proxies(msgspec.Struct, frozen=True):
-    """The listed proxies: those in `access.proxy` (*protocol*), and in `http.proxies` (*http*)."""
+    """The networks of the proxies that are trusted to report client addresses: by the PROXY
+    *protocol* (`access.proxy`), or in *http* headers (`http.proxies`)."""
 
     protocol: Networks = NOBODY
     http: Networks = NOBODY

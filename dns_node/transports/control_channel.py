@@ -21,7 +21,7 @@ class Channel:
         self._on_message = on_message
 
     def fileno(self) -> int:
-        """Return the descriptor."""
+        """Return the socket's file descriptor, for the reactor to watch."""
         return self._end.fileno()
 
     def logPrefix(self) -> str:  # noqa: N802
@@ -29,7 +29,7 @@ class Channel:
         return "control"
 
     def connectionLost(self, reason: object) -> None:  # noqa: N802
-        """Called when the reactor ends."""
+        """Do nothing; Twisted calls this on every reader when the reactor stops."""
 
     def doRead(self) -> None:  # noqa: N802
         """Read the messages that have arrived; called by the reactor."""

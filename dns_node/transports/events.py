@@ -114,7 +114,7 @@ class EventRing:
 
 
 class LostCallback(Protocol):
-    """Called with how many events were lost and why."""
+    """A callback that is told how many query log events could not be written, and why."""
 
     def __call__(self, number: int, error: OSError) -> None:
         """Count the lost events, and optionally log the error."""

@@ -38,11 +38,11 @@ class QueryFilter(Struct, frozen=True):
     view: str | None = None
 
     def has_client(self, address: str) -> bool:
-        """Return whether queries from this address are wanted."""
+        """Return whether *address* is in the filter's client network; True if none is set."""
         return self.client is None or _is_within(address, self.client)
 
     def matches(self, query: LoggedQuery) -> bool:
-        """Return whether *query* is wanted."""
+        """Return whether *query* meets all criteria of the filter."""
         return (
             self.view in (None, query.view)
             and self.result in (None, BLOCKED if query.blocked_by else query.rcode)

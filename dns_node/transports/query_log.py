@@ -145,7 +145,7 @@ def _policy_zone(event: Event, *, has_opt: bool) -> str | None:
 
 
 def line_of(event: Event, node: str, worker: int) -> str:
-    """Return the line of one event: time, client, question, rcode, sizes, flags."""
+    """Format *event* as a JSON log line: time, client, question, rcode, sizes and flags."""
     try:
         query = parse(event.query, event.client.transport.has_keepalive)
         name, qtype, qclass = name_text(query.qname), type_text(query.qtype), query.qclass

@@ -30,7 +30,8 @@ Take = Callable[[list[tuple[bytes, Any, Ancillary]]], None]
 
 @implementer(IReadDescriptor)
 class Handover:
-    """The link for the socket *udp*.  *take* gets the datagrams that the other worker passes on.
+    """Passes datagrams between an old and a new worker that both read the QUIC socket *udp*. *take*
+    is called with the datagrams from the other worker.
 
     A worker connects to its predecessor if there is one.  Otherwise, or when the link has ended, it
     listens for a successor.  Without a link, clients have to retransmit what the wrong worker read.
@@ -59,7 +60,7 @@ class Handover:
             self._socket.send(msgspec.msgpack.encode((octets, peer, ancillary)))
 
     def fileno(self) -> int:
-        """Return the descriptor."""
+        """Return the file descriptor for the reactor to watch, or -1 if there is no socket."""
         return -1 if self._socket is None else self._socket.fileno()
 
     def logPrefix(self) -> str:  # noqa: N802
@@ -67,11 +68,11 @@ class Handover:
         return "quic handover"
 
     def connectionLost(self, reason: object) -> None:  # noqa: N802
-        """Called when the reactor stops. Does not listen again, because the socket name now belongs
-        to the successor."""
+        """Do nothing when the reactor stops. Listening again would take the socket name, which now
+        belongs to the successor."""
 
     def doRead(self) -> None:  # noqa: N802
-        """Called when a successor connects, when datagrams wait, and when the link has ended."""
+        """Read from the link to the other worker, or accept a successor if there is no link."""
         assert self._socket is not None, "it is watched"
         if self.has_predecessor or self.has_successor:
             self._receive(self._socket)

@@ -126,7 +126,7 @@ class QuicPort:
         return self.handover.has_successor and bool(self.routes)
 
     def fileno(self) -> int:
-        """Return the descriptor."""
+        """Return the socket's file descriptor, for the reactor to watch."""
         return self._socket.fileno()
 
     def logPrefix(self) -> str:  # noqa: N802
@@ -134,14 +134,13 @@ class QuicPort:
         return self.factory.kind.name
 
     def connectionLost(self, reason: object) -> None:  # noqa: N802
-        """Called when the reactor stops. Tells the remaining clients that their connections are
-        closed, so that they don't wait for a timeout. The socket itself is closed when the process
-        exits."""
+        """Close the remaining connections when the reactor stops, so that their clients don't wait
+        for a timeout. The socket itself is closed when the process exits."""
         for connection in set(self.routes.values()):
             connection.evict_now()
 
     def doRead(self) -> None:  # noqa: N802
-        """Called when datagrams wait."""
+        """Read a batch of datagrams and route them to their connections; called by the reactor."""
         datagrams: list[Datagram] = []
         for _ in range(BATCH_SIZE_MAX):
             try:
@@ -176,7 +175,8 @@ class QuicPort:
             self.factory.answering.counters.add(_SEND_FAILURES)
 
     def note_proven(self, first_id: bytes) -> None:
-        """Note that the handshake that began with the ID *first_id* was completed."""
+        """Stop counting the connection with the initial ID *first_id* as unverified, because its
+        handshake is complete."""
         self._unproven.pop(first_id, None)
 
     def stop(self) -> None:

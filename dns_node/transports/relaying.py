@@ -32,7 +32,7 @@ SIZE_OCTETS: Final = 2
 
 
 class RelayedReply(Protocol):
-    """The reply of another process, which comes in parts."""
+    """A handle to pause, resume or abandon a reply that the exchange process sends in chunks."""
 
     def pause(self) -> None:
         """Stop delivering chunks until `resume`."""

@@ -86,7 +86,7 @@ class ServerCertificate:
         return options
 
     def serverConnectionForTLS(self, protocol: Any) -> SSL.Connection:  # noqa: N802
-        """Return the connection for one handshake."""
+        """Return an OpenSSL connection for a new client, with the current certificate."""
         self.refresh()
         return SSL.Connection(self._options.getContext(), None)
 

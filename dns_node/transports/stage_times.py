@@ -22,7 +22,7 @@ _FIRST: Final = {stage: INDEX[f"stage_{stage}_in_flight"] for stage in STAGES}
 
 
 class Stage:
-    """One stage of one worker."""
+    """Records a worker's metrics for the query processing stage *name*."""
 
     __slots__ = ("_counters", "_first")
 

@@ -71,7 +71,7 @@ class TcpConnection(Protocol):
         self._local = ("", 0)
 
     def connectionMade(self) -> None:  # noqa: N802
-        """Called when the connection is established."""
+        """Set up the new connection and its idle timer, or abort it if it exceeds a limit."""
         peer, host = self.transport.getPeer(), self.transport.getHost()
         self._client = Client(peer.host, peer.port, self.factory.kind)
         self._peer, self._local = peer.host, (host.host, host.port)
@@ -85,7 +85,7 @@ class TcpConnection(Protocol):
         self._idle_timer = self.factory.clock.callLater(self._idle_s, self._check_idle)
 
     def dataReceived(self, data: bytes) -> None:  # noqa: N802
-        """Called with data from the client."""
+        """Buffer *data* from the client, and answer the complete queries unless paused."""
         if self._is_closing or self._is_ending:
             return
         self._buffer += data
@@ -93,17 +93,17 @@ class TcpConnection(Protocol):
             self._answer_some()
 
     def readConnectionLost(self) -> None:  # noqa: N802
-        """Called when the client will send no more; its answers still go out."""
+        """Handle the client's half-close: close once its remaining queries are answered."""
         self._is_input_ended = True
         if self._next_batch is None and self._may_answer:
             self.finish()
 
     def writeConnectionLost(self) -> None:  # noqa: N802
-        """Called when the client will read no more."""
+        """Abort the connection, because replies can no longer be sent."""
         self._abort()
 
     def connectionLost(self, reason: object = None) -> None:  # noqa: N802
-        """Called when the connection is gone."""
+        """Release the closed connection's timers, buffer, connection slot and relayed request."""
         self._is_closing = True
         for call in (self._next_batch, self._idle_timer):
             if call is not None and call.active():
@@ -114,14 +114,14 @@ class TcpConnection(Protocol):
             self._relayed.stop()
 
     def pauseProducing(self) -> None:  # noqa: N802
-        """Called when the client reads its replies too slowly."""
+        """Pause reading queries and relaying replies, because the client reads too slowly."""
         self._is_paused = True
         self._pause_reading(True)
         if self._relayed is not None:
             self._relayed.pause()
 
     def resumeProducing(self) -> None:  # noqa: N802
-        """Called when the send buffer has drained."""
+        """Resume answering or relaying after the send buffer has drained."""
         self._is_paused = False
         self.active_s = self.factory.clock.seconds()
         if self._relayed is not None:
@@ -131,7 +131,7 @@ class TcpConnection(Protocol):
             self._next_batch = self.factory.clock.callLater(0, self._run_batch)
 
     def stopProducing(self) -> None:  # noqa: N802
-        """Called when the connection ends while replies wait."""
+        """Stop answering, because the transport is closing."""
         self._is_closing = True
 
     @property

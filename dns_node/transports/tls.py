@@ -47,11 +47,12 @@ class TlsConnection(Protocol):
     # For the socket
 
     def connectionMade(self) -> None:  # noqa: N802
-        """Called when the TCP connection is established."""
+        """Attach the *inner* protocol once TCP is connected, before the TLS handshake."""
         self._inner.makeConnection(self)
 
     def dataReceived(self, data: bytes) -> None:  # noqa: N802
-        """Called with data from the client."""
+        """Process *data* from the client: an optional PROXY header, the TLS handshake, and then the
+        application data for *inner*."""
         if self._head is not None:
             data = self._pass_header(data)
         if self._is_over or not data:
@@ -74,18 +75,18 @@ class TlsConnection(Protocol):
             self.transport.loseConnection()
 
     def readConnectionLost(self) -> None:  # noqa: N802
-        """Called when the client will send no more."""
+        """Pass the client's half-close on to *inner*, or abort if the handshake is incomplete."""
         if self._is_open:
             self._end_reading()
         else:
             self.transport.abortConnection()
 
     def writeConnectionLost(self) -> None:  # noqa: N802
-        """Called when the client will read no more."""
+        """Tell *inner* that nothing more can be sent to the client."""
         self._inner.writeConnectionLost()
 
     def connectionLost(self, reason: Any = None) -> None:  # noqa: N802
-        """Called when the connection is gone."""
+        """Stop processing data, and tell *inner* that the connection has closed."""
         self._is_over = True
         self._inner.connectionLost(reason)
 
@@ -204,7 +205,7 @@ class TlsFactory(Factory):
         self._inner, self._certificate = inner, certificate
 
     def buildProtocol(self, addr: Any) -> TlsConnection:  # noqa: N802
-        """Return the protocol of one connection."""
+        """Build the inner protocol for a new connection, and return it wrapped in TLS."""
         inner, context = self._inner.buildProtocol(addr), self._certificate[self._inner.kind.name]
         return TlsConnection(inner, context, self._inner.answering.counters)
 

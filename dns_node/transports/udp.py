@@ -97,7 +97,7 @@ class UdpReader:
         return -(-int.from_bytes(octets, "little") // _DATAGRAM_COST_OCTETS)
 
     def fileno(self) -> int:
-        """Return the descriptor, -1 when it is closed."""
+        """Return the socket's file descriptor for the reactor, or -1 if it is closed."""
         return self._socket.fileno()
 
     def take_pending(self, batch: Sequence[tuple[float, Datagram]]) -> None:
@@ -111,7 +111,7 @@ class UdpReader:
         return "udp"
 
     def connectionLost(self, reason: object) -> None:  # noqa: N802
-        """Called when the reactor ends; the socket is closed with the process."""
+        """Do nothing when the reactor stops: the socket is closed when the process exits."""
 
     def doRead(self) -> None:  # noqa: N802
         """Answer a batch of datagrams; called by the reactor.

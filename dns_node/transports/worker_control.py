@@ -16,7 +16,7 @@ class OpenGeneration(Command, frozen=True, tag="generation"):
 
 
 class FollowExchange(Command, frozen=True, tag="exchange"):
-    """The process for zone transfers and dynamic updates has been enabled or disabled."""
+    """Tells a worker that the process for transfers and dynamic updates was enabled or disabled."""
 
 
 class ApplySettings(Command, frozen=True, tag="settings"):
@@ -52,14 +52,14 @@ ToWorker = Ping | RunRequest | OpenGeneration | FollowExchange | ApplySettings |
 
 
 class Answering(msgspec.Struct, frozen=True):
-    """The native core answers, before the rest of the worker is loaded."""
+    """A worker's report that its native core already answers queries while the rest is loading."""
 
     answering: bool
 
 
 class Ready(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Sent after the start of the worker, and after each start of the node process. *unapplied*
-    lists the settings that the worker can't apply."""
+    """A worker's report that it is ready, sent after its own start and after each start of the node
+    process. *unapplied* lists the settings that the worker can't apply."""
 
     ready: bool
     pid: int

@@ -13,7 +13,7 @@ from dns_node.transports.query_filter import QueryFilter
 
 
 class _Request(Struct, frozen=True, tag_field="verb", omit_defaults=True):
-    """The JSON form that the requests have in common."""
+    """Base class of the requests to workers. In JSON, the field ``verb`` names the request type."""
 
 
 class FlushCache(_Request, frozen=True, tag="flush"):

@@ -76,7 +76,7 @@ class Record(msgspec.Struct, frozen=True, gc=False):
 
 
 class Message(msgspec.Struct, frozen=True, gc=False):
-    """A message.
+    """A parsed DNS message of any opcode (RFC 1035 section 4.1).
 
     *flags* is the header's second word without opcode and rcode; *rcode* is the extended one (RFC
     6891 section 6.1.3).  *question* is None in a request for a cookie, in the response of a server

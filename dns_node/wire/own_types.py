@@ -26,12 +26,12 @@ class _Alias(dns.rdtypes.nsbase.UncompressedNS):
 
 @dns.immutable.immutable
 class _OneName(dns.rdtypes.nsbase.NSBase):
-    """MB, MG and MR (RFC 1035 sections 3.3.3, 3.3.6 and 3.3.8)."""
+    """The rdata of MB, MG and MR records: one name (RFC 1035 sections 3.3.3, 3.3.6 and 3.3.8)."""
 
 
 @dns.immutable.immutable
 class _TwoNames(dns.rdtypes.ANY.RP.RP):
-    """MINFO (RFC 1035 section 3.3.7)."""
+    """The rdata of an MINFO record: two mailbox names (RFC 1035 section 3.3.7)."""
 
 
 OBSOLETE: Final = {MB: _OneName, MG: _OneName, MR: _OneName, MINFO: _TwoNames}

@@ -41,7 +41,8 @@ class _OpaqueEch(Param):
 def binding_from_text(
     rrtype: dns.rdatatype.RdataType, text: str, parse: Callable[[str], dns.rdata.Rdata]
 ) -> dns.rdata.Rdata:
-    """Return the record in *text*, using the dnspython parser *parse*. Raises its exceptions."""
+    """Parse SVCB or HTTPS rdata *text* with the dnspython parser *parse*, treating the ``ech``
+    value as opaque. Raises the exceptions of *parse*."""
     if text.lstrip().startswith("\\#"):
         generic = dns.rdata.from_text(dns.rdataclass.IN, dns.rdatatype.NULL, text)
         return binding_from_wire(rrtype, generic.to_digestable())
@@ -54,7 +55,8 @@ def binding_from_text(
 
 
 def binding_from_wire(rrtype: dns.rdatatype.RdataType, octets: bytes) -> dns.rdata.Rdata:
-    """Return the record in *octets* (RFC 9460 section 2.2). Raises dnspython's exceptions."""
+    """Parse SVCB or HTTPS rdata in wire format (RFC 9460 section 2.2), treating the ``ech`` value
+    as opaque. Raises dnspython's exceptions."""
     parser, ech = dns.wire.Parser(octets), b""
     parser.get_uint16()
     parser.get_name()

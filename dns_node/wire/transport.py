@@ -49,7 +49,7 @@ class Transport(msgspec.Struct, frozen=True, gc=False, kw_only=True):
 
     @property
     def counter(self) -> str:
-        """The name of the counter of its queries."""
+        """The name of the counter for the queries received over this transport."""
         return f"queries_{self.name}"
 
 

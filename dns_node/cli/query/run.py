@@ -84,7 +84,8 @@ def _ask_once(options: QueryOptions, address: tuple[str, int], where: str) -> in
 
 
 def _benchmark(options: QueryOptions, address: tuple[str, int], where: str) -> int:
-    """Ask `count` times, with `parallel` queries at once, each over its own exchange."""
+    """Send the query `options.count` times, `options.parallel` at once; print the statistics and
+    return the exit status."""
     query, lock = query_octets(options), threading.Lock()
     left, tally = [options.count], ReplyStatistics()
 

@@ -26,7 +26,7 @@ FindServers = Callable[[], Servers]
 
 
 class Tracer:
-    """Traces one question with the given *options*."""
+    """Follows the delegations from the root for the question in *options*, like ``dig +trace``."""
 
     def __init__(self, options: QueryOptions):
         self._options = options

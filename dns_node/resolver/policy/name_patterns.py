@@ -77,7 +77,7 @@ class _Parser:
         self._text, self.at, self._depth = text.removeprefix("(?i)"), 0, 0
 
     def read(self) -> _Alternation:
-        """Return the whole expression; raises PatternError."""
+        """Parse the whole regular expression into a syntax tree. Raises PatternError."""
         if len(self._text) > OCTETS_MAX:
             raise PatternError(f"the pattern is longer than {OCTETS_MAX} characters")
         found = self._alternation()

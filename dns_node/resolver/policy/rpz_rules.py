@@ -70,7 +70,7 @@ class Trigger(IntEnum):
 
     @property
     def label(self) -> str:
-        """The name in lower case, with hyphens."""
+        """The enum member's name for display: in lower case, with hyphens."""
         return self.name.lower().replace("_", "-")
 
 
@@ -97,7 +97,7 @@ class ActionKind(IntEnum):
 
     @property
     def label(self) -> str:
-        """The name in lower case, with hyphens."""
+        """The enum member's name for display: in lower case, with hyphens."""
         return self.name.lower().replace("_", "-")
 
 
@@ -181,7 +181,8 @@ def read_rules(
 
 
 def read_trigger(name: WireName) -> RuleKey:
-    """Return the key for the owner name of a rule, relative to the apex; raises RuleError."""
+    """Convert a rule's owner *name*, relative to the apex, to its lookup key: the trigger type and
+    the name or network to match. Raises RuleError."""
     if b"rpz-" not in name:
         return _QNAME + name
     parts = labels(name)
@@ -241,7 +242,7 @@ def _strings(rdata: bytes) -> list[bytes]:
 
 
 def address_key(trigger: Trigger, prefix: int, network: bytes) -> RuleKey:
-    """Return the key of an address trigger."""
+    """Return the lookup key of a *trigger* rule for *network* with the prefix length *prefix*."""
     return bytes((trigger, prefix)) + network
 
 

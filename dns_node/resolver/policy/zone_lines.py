@@ -33,7 +33,7 @@ _SINK_ADDRESSES: Final = frozenset({bytes(4), bytes(16), b"\x7f\0\0\1", bytes(15
 
 
 class ZoneLines:
-    """A stateful line-by-line parser. *origin* is the current ``$ORIGIN`` for relative names."""
+    """Parses RPZ zone file lines into rules, one by one. *origin* is the current ``$ORIGIN``."""
 
     def __init__(self) -> None:
         self._apex = self.origin = self._owner = ROOT

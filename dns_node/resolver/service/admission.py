@@ -60,7 +60,8 @@ class Admitted(msgspec.Struct, frozen=True, gc=False):
 
 
 class Admission:
-    """Counts the questions of one worker; *limits* may be replaced at any time."""
+    """Admits or rejects a worker's client questions according to *limits*, which may be replaced at
+    any time."""
 
     def __init__(self, block: SharedBlock, limits: QuestionLimitsSection | None = None):
         assert block.worker is not None, "a worker has an area"

@@ -112,7 +112,7 @@ class Datagrams:
         return "recursion"
 
     def connectionLost(self, reason: object) -> None:  # noqa: N802
-        """Called when the reactor ends."""
+        """Do nothing; Twisted calls this on every reader when the reactor stops."""
 
     def doRead(self) -> None:  # noqa: N802
         """Read the replies that have arrived; called by the reactor."""

@@ -102,7 +102,7 @@ class NativeMiss:
         return "native-miss"
 
     def connectionLost(self, reason: object) -> None:  # noqa: N802
-        """Called when the reactor ends; the descriptor is closed with the process."""
+        """Do nothing when the reactor stops: the descriptor is closed when the process exits."""
 
     def doRead(self) -> None:  # noqa: N802
         """Process upstream replies and timeouts; called by the reactor."""

@@ -56,7 +56,8 @@ def make_policy(
 
 
 def _exceptions(apex: WireName, allowed: Iterable[str], now_s: float) -> list[PolicyZone]:
-    """Return the *allowed* names as a policy zone, which comes before all others."""
+    """Return a list with one policy zone that exempts the unexpired *allowed* names from blocking,
+    or [] if there are none. This zone takes precedence over all others."""
     names = [name for name, until_s in map(parse_allowed_name, allowed) if until_s > now_s]
     if not names:
         return []
@@ -89,7 +90,7 @@ def list_name(url: str) -> str:
 
 
 def policy_settings(section: RecursionSection) -> PolicySettings:
-    """Return the settings of policy, except for its zones."""
+    """Convert the `recursion` *section* to `PolicySettings`, which exclude the policy zones."""
     policy = section.policy
     networks: tuple[str, ...] = ()
     if policy.rebinding_protection:

@@ -124,7 +124,7 @@ class SharedCacheLink:
     # ---- the process
 
     def fileno(self) -> int:
-        """Return the descriptor, -1 without a connection."""
+        """Return the socket's file descriptor for the reactor, or -1 if not connected."""
         return -1 if self._socket is None else self._socket.fileno()
 
     def logPrefix(self) -> str:  # noqa: N802
@@ -132,7 +132,7 @@ class SharedCacheLink:
         return "shared-cache"
 
     def connectionLost(self, reason: object) -> None:  # noqa: N802
-        """Called when the reactor ends."""
+        """Do nothing; Twisted calls this on every reader when the reactor stops."""
 
     def doRead(self) -> None:  # noqa: N802
         """Read the messages that have arrived; called by the reactor."""

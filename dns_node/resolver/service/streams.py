@@ -129,7 +129,8 @@ class _Connection(Protocol):
         self._check_idle()
 
     def connectionMade(self) -> None:  # noqa: N802
-        """Called when TCP is connected; the TLS handshake may still be in progress."""
+        """Send the queued queries once TCP is connected; the TLS handshake may still be in
+        progress."""
         self.is_open = True
         if self.is_over:
             self.transport.abortConnection()
@@ -139,14 +140,14 @@ class _Connection(Protocol):
         self.transport.write(b"".join(frame(one.query) for one in self.waiting.values()))
 
     def dataReceived(self, data: bytes) -> None:  # noqa: N802
-        """Called with data from the server."""
+        """Buffer *data* from the server, and process each complete reply."""
         buffer = self._buffer
         buffer += data
         while not self.is_over and (octets := take_message(buffer)) is not None:
             self._take(octets)
 
     def connectionLost(self, reason: Any = None) -> None:  # noqa: N802
-        """Called when the connection is gone."""
+        """Retry or fail the outstanding queries after the connection has closed."""
         self.is_open = False
         self.fail(getattr(reason, "value", reason))
 

@@ -99,7 +99,8 @@ class ClaimValidation:
     def _positive(
         self, owned: OwnedRRset, before: OwnedRRset | None
     ) -> Generator[Wanted, Claim | None, OwnedRRset]:
-        """Return *owned*, which follows *before* in the answer, with its security status."""
+        """Validate the answer RRset *owned*, and return it with its security status. *before* is
+        the preceding RRset, possibly the DNAME that it was synthesized from. Raises _BogusError."""
         if owned.security in (Security.SECURE, Security.INSECURE):
             return owned
         rrtype = owned.rrset.rrtype

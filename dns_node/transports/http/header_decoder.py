@@ -33,7 +33,7 @@ class HeaderError(ValueError):
 
 
 class HeaderDecoder:
-    """Decodes the blocks of one connection, in their order."""
+    """Decodes the HPACK header blocks of one connection, which must be passed in order."""
 
     def __init__(self) -> None:
         self.entries: Fields = ()
