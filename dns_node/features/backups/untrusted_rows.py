@@ -30,13 +30,13 @@ class Summary(msgspec.Struct, frozen=True, array_like=True, tag="summary"):
 
 
 class Zone(msgspec.Struct, frozen=True, array_like=True, tag="zone"):
-    """The `ZoneRows` that follow belong to the zone at *apex*."""
+    """Marks the start of the zone at *apex* in the stream. Its records follow as `ZoneRows`."""
 
     apex: WireName
 
 
 class ZoneRows(msgspec.Struct, frozen=True, array_like=True, tag="rows"):
-    """Owner names with their RRsets."""
+    """A batch of the records of the preceding `Zone`, as (owner name, RRsets) pairs."""
 
     rows: tuple[tuple[WireName, tuple[RRset, ...]], ...]
 
@@ -95,7 +95,7 @@ class BadMessageError(Exception):
 
 
 def compose_row_message(message: RowMessage) -> bytes:
-    """Return the octets of one message."""
+    """Serialize *message*, with a length prefix, for the reading process's output."""
     octets = _encoder.encode(message)
     return _SIZE.pack(len(octets)) + octets
 

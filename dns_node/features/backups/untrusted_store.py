@@ -58,7 +58,7 @@ _MODULE = "dns_node.features.backups.untrusted_reader"
 
 @dataclass(slots=True)
 class Imported:
-    """The result of an import: the *revision* of the store, and the latest known *serials*."""
+    """The result of an import: the store's *revision*, and each zone's latest SOA serial."""
 
     revision: int = 0
     serials: dict[WireName, int] = field(default_factory=dict)

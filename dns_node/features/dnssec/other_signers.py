@@ -113,7 +113,8 @@ def plan_removing_key(
 def plan_off_if_alone(
     snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes], now_s: int, parent: ParentDs
 ) -> Edits | None:
-    """Return the result of `plan_off`. Raises InputError if the zone has another signer."""
+    """Plan turning off DNSSEC for the zone at *apex* (see `plan_off`). Raises InputError if the
+    zone has another signer."""
     zone_keys = find_keys(snapshot, apex, keys)
     if zone_keys is not None and zone_keys.other_keys:
         what = "has another signer, whose DS record the parent zone would remove too."

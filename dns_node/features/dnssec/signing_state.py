@@ -130,7 +130,7 @@ def _find_ds(apex: WireName, apex_node: Node) -> bytes:
 
 
 def _find_dnskey(apex: WireName, apex_node: Node) -> str:
-    """Return the DNSKEY data that matches `_find_ds`, or '' if that key is not published yet."""
+    """Return the DNSKEY data for the zone's DS record, or '' if that key is not published yet."""
     ds, keys = _find_ds(apex, apex_node), apex_node[DNSKEY].rdatas
     found = (key for key in keys if ds_rdata(apex, SigningKey(key, b"")) == ds)
     return next((rdata_text(DNSKEY, key) for key in found), "")

@@ -73,8 +73,8 @@ class Condition:
 
 @dataclass(frozen=True, slots=True)
 class HealthRules:
-    """The state reported so far: conditions by subject, and the leader. *leaderless_s* is the time
-    at which the leader was lost."""
+    """The cluster's health as last reported to the operator: the alarm *conditions* by subject, and
+    the *leader*. *leaderless_s* is the time at which the leader was lost."""
 
     conditions: Mapping[str, Condition] = field(default_factory=dict)
     leader: str | None = None
@@ -209,8 +209,8 @@ def describe_end(subject: str, state: ClusterState) -> str:
 def settle(
     before: Mapping[str, Condition], found: Mapping[str, str], now_s: float
 ) -> dict[str, Condition]:
-    """Return the conditions updated with the problems *found* at *now_s*. *is_told* changes only
-    after the new state has lasted for its debounce time."""
+    """Debounce alarms: return the conditions *before*, updated with the problems *found* at
+    *now_s*. An alarm is raised or cleared only after the new state has lasted long enough."""
     after = {}
     for subject in (*before, *(new for new in found if new not in before)):
         known = before.get(subject, Condition(""))

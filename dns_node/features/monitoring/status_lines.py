@@ -168,7 +168,7 @@ def _worker_row(worker: WorkerStatus) -> dict[str, Any]:
 
 
 def _limit_rows(totals: Mapping[str, int], mode: str) -> dict[str, dict[str, Any]]:
-    """Return the rows for the rate limit (in *mode*), TCP limits and cookies."""
+    """Return the STATUS table of counters for rate limiting (in *mode*), TCP and cookies."""
     return {
         "rate limit": {"mode": mode, **status_row("rate limit", totals)},
         "tcp": status_row("tcp", totals),

@@ -166,7 +166,8 @@ def _forbidden(what: str, hint: str = "") -> Refused:
 
 
 def _risk(stored: StoredPool, pool: Pool, verdicts: Mapping[str, Verdict]) -> Problem | None:
-    """Return the problem if changing *stored* to *pool* takes away the last member that is up."""
+    """Return a problem if replacing the pool *stored* with *pool* would serve only addresses that
+    are not known to be up; otherwise None."""
     old, new = (health_of(verdicts_on(stored.name, each, verdicts)) for each in (stored.pool, pool))
     left = find_unproven_addresses(stored.pool, old, pool, new, stored.answered)
     if not left:

@@ -172,7 +172,8 @@ class PoolMonitor:
         )
 
     async def _ask(self, nodes: Sequence[str], question: Question) -> Reports:
-        """Return the reports of *nodes*, which may include this node."""
+        """Request a health check report from each of the cluster *nodes*, which may include this
+        one. Return each node's report, or the reason why it sent none."""
         own = self._api.node_id
         near = {each.node for each in self._api.members() if each.is_connected} - {own}
         found = await self._questions.gather([node for node in nodes if node in near], question)
@@ -184,7 +185,8 @@ class PoolMonitor:
         return await self._ask(self._voters(), Question())
 
     async def find_owners(self, targets: Sequence[str]) -> Mapping[str, str]:
-        """Map those health check *targets* on which a cluster node listens to that node."""
+        """Find the health check *targets* (address and port) at which a cluster node itself
+        listens, by asking all nodes. Return {target: node id}."""
         members = [each.node for each in self._api.members()]
         reports = await self._ask(members, Question(tuple(targets)))
         known = find_known_owners(targets, self._api.settings, self._log.members().values())

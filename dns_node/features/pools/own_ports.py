@@ -73,7 +73,7 @@ def _known_places(
 
 
 def find_own(node: NodeSettings, targets: Iterable[str]) -> tuple[str, ...]:
-    """Return the *targets* at which the local *node* listens."""
+    """Return the health check *targets* (address and port) at which this node itself listens."""
     places, found = places_of(node), []
     for target in targets:
         with suppress(ValueError):

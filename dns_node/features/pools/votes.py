@@ -159,9 +159,9 @@ def evaluate_all(
     keys: Sequence[str], before: Mapping[str, Verdict], reports: Sequence[Report], voters: int,
     now_ms: int,
 ) -> dict[str, Verdict]:  # fmt: skip
-    """Return the verdicts on the members with *keys*, given the fresh *reports* and the number of
-    *voters*.  Nothing changes unless a majority has reported: a leader that has just lost contact
-    with the others must not decide alone."""
+    """Decide by majority whether each pool member in *keys* is up, from the nodes' *reports*. The
+    verdicts *before* are kept unless a majority of the *voters* has reported: a leader that has
+    just lost contact with the others must not decide alone."""
     if 2 * len(reports) <= voters:
         return {key: before[key] for key in keys if key in before}
     checking = [each.opinions for each in reports if each.opinions is not None]
@@ -227,7 +227,8 @@ def explain(stored: StoredPool, wanted: Sequence[str], verdicts: Mapping[str, Ve
 
 
 def expire(opinion: Opinion, age_s: float, interval_s: float, now_ms: int) -> Opinion:
-    """Return *opinion*, changed to ``unable`` (no vote) if its last check ended too long ago."""
+    """Return a pool member's health state *opinion*, changed to ``unable`` (this node does not
+    vote) if the last check, *age_s* ago, is too old."""
     if age_s <= 3 * interval_s + 15 or opinion.state == "unable":
         return opinion
     return replace(opinion, state="unable", reason="its checks are overdue", since_ms=now_ms)

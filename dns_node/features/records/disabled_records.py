@@ -43,7 +43,8 @@ def plan_disabling(
     operations: Sequence[Operation],
     disabled: Mapping[int, Sequence[bytes]],
 ) -> Edits:
-    """Return *operations* plus the necessary note updates, with preconditions on the data read.
+    """Return *operations* plus those that store the *disabled* records, with preconditions on the
+    data read.
 
     *disabled* maps the index of a `Replace` (possibly inside a view) to the complete list of
     disabled records for its RRset, as case-preserving rdata. Raises InputError.

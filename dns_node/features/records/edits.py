@@ -95,7 +95,7 @@ class EditReader:
         return made
 
     def _placed(self, edit: messages.Edit, at: str) -> Operation | None:
-        """Return the operation for *edit*, in the zone and the view that it names."""
+        """Convert the API *edit* to a store operation on the zone and view that it names."""
         made = self._operation(edit, at)
         zone = getattr(edit, "zone", None)
         if zone is not None and isinstance(made, Add | Remove | Replace | Hide | PutComments):
@@ -138,7 +138,8 @@ class EditReader:
     def _rrset(
         self, name: str, rrtype: str, records: Sequence[str], at: str
     ) -> tuple[WireName, int, tuple[bytes, ...]] | None:
-        """Return owner, type and data in canonical form; None if there is a problem."""
+        """Parse a request's RRset into canonical (owner, type, rdatas). Record any problems, and
+        return None if the name or type is invalid."""
         if (found := self._written(name, rrtype, records, at)) is None:
             return None
         owner, number, rdatas = found
@@ -147,8 +148,8 @@ class EditReader:
     def _written(
         self, name: str, rrtype: str, records: Sequence[str], at: str
     ) -> tuple[bytes, int, tuple[bytes, ...]] | None:
-        """Return owner, type and data with their letter case preserved; None if there is a
-        problem."""
+        """Parse a request's RRset into (owner, type, rdatas), preserving letter case. Record any
+        problems, and return None if the name or type is invalid."""
         owner = self._read(_spell_name, name, f"{at}/name")
         number = self._read(parse_type, rrtype, f"{at}/type")
         if owner is None or number is None:
@@ -229,7 +230,8 @@ class EditReader:
         self, snapshot: StoreSnapshot, settings: Settings, condition: messages.RecordsAre,
         check: Callable[[WireName | None, WireName, int], None], at: str, unmet: list[ProblemItem],
     ) -> list[Precondition]:  # fmt: skip
-        """Return the preconditions for one record set, or add to *unmet* why they don't hold."""
+        """Convert a request's *condition* on one RRset to store preconditions. If it does not hold
+        in *snapshot*, add the reason to *unmet*."""
         found: list[Precondition] = []
         asked = self._rrset(condition.name, condition.type, condition.records, at)
         named = None if condition.zone is None else self.name(condition.zone, f"{at}/zone")

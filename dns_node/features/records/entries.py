@@ -300,7 +300,8 @@ def _text_of(value: EnteredValue) -> str:
 def _read_set(
     body: EnteredSet, apex: WireName, notes: _Notes
 ) -> tuple[bytes | None, int | None, list[bytes | None], list[RecordValue | None]]:
-    """Return the case-preserving owner, the type, the rdatas, and the values for the reply."""
+    """Parse the form for one RRset into (owner, type, rdatas, display values), preserving letter
+    case. Problems are recorded in *notes*."""
     context = Context(apex, apex, notes.warner(field="name"))
     owner = notes.attempt(partial(read_owner, body.name, context), field="name")
     rrtype = notes.attempt(partial(_read_type, body.type), field="type")

@@ -226,5 +226,6 @@ def _type_list(bitmap: bytes) -> str:
 
 @lru_cache(maxsize=256)
 def _nsec3_frame(head: bytes, bitmap: bytes) -> str:
-    """Return the text of an NSEC3 record with a hash of zeros, in lower case."""
+    """Return the lower-case text of NSEC3 rdata with a placeholder hash of zeros, for searching its
+    parameters (*head*) and its type list (*bitmap*)."""
     return rdata_text(rrtypes.NSEC3, head + bytes(head[-1]) + bitmap).lower()

@@ -46,8 +46,8 @@ _END: Final[tuple[bytes, Iterator[tuple[bytes, bytes]]]] = (_LAST_KEY, iter(()))
 
 
 class Marked(NamedTuple):
-    """An RRset and its state in a view.  A hidden RRset carries the base zone's records, if there
-    are any; the type ANY represents a hidden name."""
+    """An RRset, marked as a view's own, inherited or hidden. A hidden RRset carries the base zone's
+    records, if there are any; the type ANY represents a hidden name."""
 
     rrset: RRset
     state: State

@@ -483,7 +483,7 @@ def _merge_policy_zones(replies: Replies) -> Iterator[dict[str, Any]]:
 
 
 def _merge_servers(replies: Replies) -> dict[tuple[str, int], dict[str, Any]]:
-    """Return the servers by address and port, with the figures of all workers together."""
+    """Merge the workers' statistics of upstream servers, keyed by (address, port)."""
     found: dict[tuple[str, int], dict[str, Any]] = {}
     for reply in replies.values():
         for row in reply["servers"]:

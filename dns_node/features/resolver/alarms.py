@@ -143,7 +143,8 @@ class ResolverWatch:
         return self._is_in_doubt() or bool(self.problems())
 
     def _is_in_doubt(self) -> bool:
-        """Return whether the next reports may differ even without new client queries."""
+        """Return whether the workers last reported a failure or a revoked trust anchor, and so must
+        be polled even without new client queries."""
         has_failures = any(one.cause or one.unanswered for one in self._reports)
         return has_failures or bool(self._revoked or find_problems(self._reports))
 

@@ -72,7 +72,8 @@ async def try_upstreams(call: Call) -> TriedServers:
 
 
 def _read(trial: Trial, now: RecursionSection) -> list[Candidate]:
-    """Return the distinct servers in *trial*; raises ActionError if it is invalid as settings."""
+    """Parse the upstream settings in *trial*, and return the distinct servers to test. Raises
+    ActionError if the settings are invalid or list too many servers."""
     reading = ParseContext("/")
     given = {name: getattr(trial, name) for name in Trial.__struct_fields__}
     section = read_section(RecursionSection, given, "recursion", reading)

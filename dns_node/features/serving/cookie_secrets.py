@@ -131,7 +131,8 @@ class CookieSecretManager:
         return is_done
 
     async def _step(self) -> bool:
-        """Make one attempt; return whether the secrets are usable and up to date."""
+        """Load the cookie secrets and, on the leader, create or renew them if due. Return whether
+        they are usable and up to date."""
         sealed, key = self._read_sealed()
         if key is None:
             return False

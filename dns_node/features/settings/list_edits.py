@@ -83,7 +83,8 @@ def edit_list(items: Sequence[Any], edit: EditList) -> list[Any]:
 
 
 def _entry(items: Sequence[Any], wanted: Any) -> Any:
-    """Return the one object in *items* that has the name *wanted*, or else *wanted* itself."""
+    """Resolve the name *wanted* to its JSON object among the *items* of a list setting. Return
+    *wanted* unchanged unless exactly one object has that name."""
     named = [
         item
         for item in items
@@ -109,7 +110,7 @@ def edit_views(views: Sequence[Any], edit: EditList) -> Edited:
 
 
 def edit_view(views: Sequence[Any], edit: EditView, followed: Mapping[str, Any]) -> Edited:
-    """Return *views* after *edit*.  Raises InputError.
+    """Change one key of a view; return the new views and notes for the user. Raises InputError.
 
     *followed* has the inherited values for the keys in `FOLLOWED`.  A list edit starts from these,
     so that adding one block list to a view does not drop the inherited ones.

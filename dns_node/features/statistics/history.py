@@ -174,7 +174,7 @@ def find_starts(name: SpanName, now_s: float) -> range:
 def make_report(
     counted: Counted, ranked: Ranked, name: SpanName, now_s: float, *, has_names: bool
 ) -> Report:
-    """Return the report about the span *name* that ends at *now_s*."""
+    """Return the traffic counters and top lists for the time span *name*, ending at *now_s*."""
     starts, top_step_s = find_starts(name, now_s), SPANS[name].top_step_s
     steps = {at_s: step for at_s, step in counted.steps.get(name, {}).items() if at_s in starts}
     tops = ranked.tops.get(name, {})

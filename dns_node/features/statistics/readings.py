@@ -96,7 +96,7 @@ def parse_readings(octets: bytes) -> Readings:
 
 
 def add_readings(every: Iterable[Readings]) -> Readings:
-    """Return the sum of the readings."""
+    """Combine the current statistics of several nodes into one total."""
     every = tuple(every)
     return Readings(
         {name: sum(each.counters.get(name, 0) for each in every) for name in COUNTED},

@@ -136,7 +136,7 @@ class Recorder:
         return Top(asked=dict(asked), answered=dict(answered), took_us=dict(took_us))
 
     def report(self, span: SpanName, now_s: float, *, shows_names: bool = True) -> Report:
-        """Return the report about the *span* that ends at *now_s*."""
+        """Return this node's traffic counters and top lists for the *span* ending at *now_s*."""
         has_names = shows_names and self._keeps_names
         return make_report(self._counted, self._ranked, span, now_s, has_names=has_names)
 

@@ -136,8 +136,8 @@ class TransferServer:
         return self._key_rules_transfer or allows_transfers(self._api.settings.transfers.rules)
 
     def _announce(self, *, is_wanted: bool) -> None:
-        """Create or remove the socket, so that workers wait for a wanted process even before it
-        starts."""
+        """Create the exchange process's socket file if the process *is_wanted*, otherwise remove
+        it. The file makes workers wait for the process even before it starts."""
         path = Path(self._api.launch.node.data_dir, SOCKET)
         if path.exists() == is_wanted or (is_wanted and self._processes.pids):
             return

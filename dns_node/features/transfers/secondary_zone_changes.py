@@ -40,7 +40,8 @@ def change_of(handover: Handover) -> tuple[Import, tuple[Precondition, ...]]:
 
 
 def _listing(handover: Handover) -> Secondary:
-    """Return the owner of the zone in *handover*, without the serial of its primary."""
+    """Return where the transferred zone in *handover* is configured (settings or a catalog), as a
+    `Secondary` without the primary's serial."""
     owner = owner_of(handover)
     assert isinstance(owner, Secondary)
     return owner.with_primary_serial(None)

@@ -67,8 +67,8 @@ def _with_new_names(
 
 
 def _differ(base: Node, given: Node | None, own: Node) -> Node:
-    """Return the differences that turn *base* into *given* at one name, keeping the entries of
-    *own* that are still valid."""
+    """Return the overrides with which a view serves the RRsets *given* instead of *base* at one
+    name, keeping those of its current overrides (*own*) that still apply."""
     seen = merge(base, own)
     wanted = without_signing(given)
     for rrtype, rrset in wanted.items():
@@ -85,8 +85,8 @@ def _differ(base: Node, given: Node | None, own: Node) -> Node:
 
 
 def fill_view(snapshot: ZoneSnapshot, apex: WireName, view_name: str, wanted: Nodes) -> Edits:
-    """Return the edits that `compare_view` computes for the stored zone at *apex*, with the
-    precondition that the zone is unchanged.  Raises InputError, including when the zone does not
+    """Return the edits that make the view *view_name* serve exactly *wanted* in the zone at *apex*,
+    provided that the zone is unchanged. Raises InputError, including when the zone does not
     exist."""
     header = _find_zone(snapshot, apex)
     own = _find_own(snapshot, header, view_name)

@@ -132,8 +132,8 @@ def _find_opened(
 
 @warning(Occasion.DRY_RUN)
 def preview_view_effects(change: AcceptedChange) -> Iterator[Consequence]:
-    """Yield the warnings of `warn_of_view_effects`, except for the records of renamed views: in a
-    dry run they have not moved yet."""
+    """Yield the warnings for a dry run of a change to `views`. Unlike `warn_of_view_effects`, this
+    ignores the records of renamed views, which have not moved yet."""
     renamed = find_renamed(change.snapshot, change.command.operations)
     for each in warn_of_view_effects(change):
         if not (isinstance(each, ViewHasRecords) and each.view_name in renamed):

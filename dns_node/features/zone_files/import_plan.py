@@ -123,8 +123,8 @@ def _warn_of_keys(
 def _keeps_signatures(
     snapshot: LmdbSnapshot, zone: ZoneHeader, apex: WireName, given: Node
 ) -> bool:
-    """Return whether a file with the apex node *given* would end the signing of *zone* here, as far
-    as the stored signatures tell without decrypting the keys."""
+    """Return whether a zone file with the apex RRsets *given* would keep its own signatures, and so
+    end this cluster's signing of *zone*. Compares key tags, without decrypting the keys."""
     if not is_signed(given) or snapshot.value(signing_key(apex)) == REPLACING:
         return False
     stored = snapshot.node(zone.zone_id, apex) or {}

@@ -73,7 +73,7 @@ Discard = Callable[[bytes], Awaitable[None]]
 
 
 async def leave(stage: bytes) -> None:
-    """A no-op `Discard`. The cluster deletes abandoned partial uploads after an hour anyway."""
+    """Leave the partial upload *stage* in place; the cluster deletes it after an hour anyway."""
 
 
 class Loader:

@@ -74,7 +74,8 @@ def salt_of(origin: str | None) -> bytes:
 
 
 def _describe(file: WaitingFile) -> tuple[bytes, bytes | None, bytes | None, bytes]:
-    """Return the path, the origin, the zone implied by the file name, and the salt for *file*."""
+    """Return the native reader's input for *file*: its path, its configured origin, the zone
+    implied by its name, and the salt for hashing its text."""
     origin = by_name = None
     try:
         if file.origin:

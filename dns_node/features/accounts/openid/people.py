@@ -162,7 +162,8 @@ def rules_of(groups: Iterable[str], roles: Mapping[str, Sequence[str]]) -> tuple
 
 
 def _expand(text: str) -> list[str]:
-    """Return the rules of one entry of a group. An invalid entry with a denial denies all."""
+    """Expand one role or rule from the setting `openid.groups` into access rules. Invalid *text*
+    gives no rules, or ``deny all`` if it contains a denial."""
     if _find_problems(text, ""):
         return ["deny all"] if any(map(is_denial, text.split(";"))) else []
     return [" ".join(rule.split()) for rule in expand_role(text)]

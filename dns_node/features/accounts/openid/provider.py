@@ -135,7 +135,8 @@ def _fetch_user(url: str, access_token: Any, keys: Mapping[str, Any]) -> dict[st
 def _redeem(
     provider: Provider, metadata: Metadata, secret: str, attempt: Attempt, code: str
 ) -> dict[str, Any]:
-    """Return the tokens for *code* (RFC 6749 sections 2.3.1 and 4.1.3)."""
+    """Exchange the authorization *code* at the provider's token endpoint, and return the token
+    response (RFC 6749 sections 2.3.1 and 4.1.3)."""
     form = {
         "grant_type": "authorization_code",
         "code": code,

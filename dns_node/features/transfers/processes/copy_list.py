@@ -137,14 +137,16 @@ class Transferred(msgspec.Struct, frozen=True):
 
 
 class RefreshStatus(msgspec.Struct, frozen=True):
-    """The *alarms* by zone name, and the contents of `StaleZones` if they are known."""
+    """The transfer process's status message to the node: the *alarms* by zone name, and the *stale*
+    zones (as in `StaleZones`), or None if they are unknown."""
 
     alarms: dict[str, str]
     stale: dict[str, float] | None
 
 
 class CheckEnded(msgspec.Struct, frozen=True):
-    """The result of the `CheckZone` with this *number*: *why* it failed, or ''."""
+    """Tells the node that the zone transfer it requested as *number* (`CheckZone`) has ended. *why*
+    is an error message, or '' on success."""
 
     number: int = msgspec.field(name="ended")
     why: str

@@ -179,8 +179,8 @@ class ZoneRefresher:
             send_message(self._channel, CheckEnded(number, why[:1000]))
 
     async def _check_with(self, copy: ZoneProgress, is_forced: bool) -> str:
-        """Try each primary in turn.  Return '' on success, otherwise the reasons for the
-        failure."""
+        """Refresh the secondary zone *copy*, trying each of its primaries in turn. Return '' on
+        success, otherwise the reasons for the failure."""
         problems: list[str] = []
         lower = primary_text = ""
         for primary in copy.in_order():

@@ -6,8 +6,8 @@ from dns_node.transfers.secondary_state import SecondaryState
 
 
 class AccessPart(msgspec.Struct, frozen=True):
-    """Some of the TSIG *keys* (see `plain_keys`). The first part starts a new set and has the
-    access *rules*; the last part activates the set."""
+    """Sends the exchange process a batch of TSIG *keys* (see `plain_keys`). The first batch starts
+    a new key set and has the access *rules*; the last one activates the set."""
 
     keys: list[list[str]]
     rules: tuple[str, ...]
@@ -37,7 +37,8 @@ class ConfigureNotify(msgspec.Struct, frozen=True):
 
 
 class UpdateResult(msgspec.Struct, frozen=True):
-    """The fields of the `ExchangeOutcome` of the update with this *number*."""
+    """Tells the exchange process the result of the DNS UPDATE that it forwarded as *number*. The
+    other fields are as in `ExchangeOutcome`."""
 
     number: int = msgspec.field(name="ask")
     rcode: int
@@ -73,7 +74,8 @@ class RequestCounts(msgspec.Struct, frozen=True):
 
 
 class SecondaryReport(msgspec.Struct, frozen=True):
-    """One in a series of the states of all secondary servers; None if there is no server."""
+    """Tells the node how up to date one secondary server is. A series of these messages covers all
+    servers; *state* is None if there are none."""
 
     state: SecondaryState | None = msgspec.field(name="secondary")
     is_first: bool = msgspec.field(name="first")
