@@ -78,6 +78,6 @@ def block_size_octets(workers: int) -> int:
 
 
 def compose_head(hash_key: bytes) -> bytes:
-    """Return the first octets of a new block; the rest of the block is all zero."""
+    """Return the header of a new shared memory block; the rest of the block is all zero."""
     assert len(hash_key) == HASH_KEY_SIZE_OCTETS
     return HEAD.pack(FORMAT, hash_key)

@@ -26,7 +26,8 @@ Places = Sequence[tuple[str, int]]
 
 
 class Listeners(msgspec.Struct, frozen=True):
-    """The SVCB rdata of some encrypted listeners, and their known *addresses*."""
+    """The encrypted DNS listeners advertised to local or to remote clients: their SVCB *rdatas* and
+    their known IP *addresses*."""
 
     rdatas: tuple[bytes, ...]
     addresses: tuple[bytes, ...]

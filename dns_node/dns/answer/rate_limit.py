@@ -71,7 +71,7 @@ _ROWS: Final = CELLS // CELLS_PER_ROW
 
 
 class Kind(enum.IntEnum):
-    """The kinds of answers, each of which has separate accounts."""
+    """The categories of replies. Each is rate limited separately."""
 
     ANSWER = 0
     NODATA = 1

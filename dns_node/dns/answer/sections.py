@@ -83,7 +83,7 @@ class Sections:
 
 
 class ReplyWriter(NameWriter):
-    """Writes a reply of at most *size_octets_max* without its OPT; see the module for the rules."""
+    """Writes RRsets into a DNS reply of at most *size_octets_max*, not counting its OPT record."""
 
     __slots__ = ("_counts", "_qname", "_size_octets_max")
 

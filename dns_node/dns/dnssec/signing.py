@@ -160,7 +160,8 @@ def _octets(number: int) -> bytes:
 
 
 class Lifetime(msgspec.Struct, frozen=True):
-    """A signature is valid for *valid_s*, and is replaced when only *renew_s* are left."""
+    """The validity period of signatures (*valid_s*), and how long before expiry they are renewed
+    (*renew_s*)."""
 
     valid_s: int
     renew_s: int

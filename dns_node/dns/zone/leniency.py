@@ -105,7 +105,8 @@ def read_rdata(rrtype: int, text: str, origin: bytes | None) -> tuple[bytes, str
 
 
 def _read_digest(rrtype: int, text: str) -> bytes | None:
-    """Return the data of a type that ends with a digest, whatever the digest's length."""
+    """Parse rdata that ends with a digest, such as DS, without checking the digest's length. Return
+    None for other types or malformed *text*."""
     sizes = _DIGESTS.get(rrtype, ())
     numbers, digits = text.split()[: len(sizes)], "".join(text.split()[len(sizes) :])
     if not sizes or not digits:
@@ -118,8 +119,8 @@ def _read_digest(rrtype: int, text: str) -> bytes | None:
 
 
 def _read_locator(rrtype: int, text: str) -> bytes | None:
-    """Return the data of a type with a 64-bit locator (RFC 6742) whose groups lack leading
-    zeros."""
+    """Parse L64 or NID rdata (RFC 6742) whose hexadecimal groups may lack leading zeros. Return
+    None for other types or malformed *text*."""
     preference, _, locator = text.partition(" ")
     groups = locator.strip().split(":")
     if type_text(rrtype) not in ("L64", "NID") or "" in groups:

@@ -190,7 +190,8 @@ class HttpCheck(Struct, frozen=True):
         return Result("down", "the reply is incomplete" if octets else why)
 
     def _evaluate(self, octets: bytes) -> tuple[Result | None, bool]:
-        """Return the result so far, and whether the head of the final response is complete."""
+        """Check the HTTP response received so far. Return the health check's result (None if
+        undecided), and whether the final response's headers are complete."""
         import h11
 
         if not b"HTTP/1.".startswith(octets[:7]):

@@ -303,7 +303,7 @@ def _join_text(cells: list[str], delimiter: str, warn: Warn) -> str:
 def _join_fields(
     rrtype: int, cells: list[str], delimiter: str, may_have_ttl: bool
 ) -> tuple[str, str]:
-    """Return the value and the TTL for a type whose fields may each have a cell."""
+    """Join record data that is spread over several table *cells*; return (data, TTL or '')."""
     texts = [_value(cell, rrtype, delimiter) for cell in cells]
     ttl = ""
     if may_have_ttl and len(texts) == 2 and is_entered_ttl(texts[0]):

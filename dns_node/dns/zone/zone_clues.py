@@ -70,7 +70,7 @@ class Evidence:
 def gather(
     path: str, text: str, was_loaded: Callable[[WireName], bool] = lambda zone: False
 ) -> Evidence:
-    """Return the evidence in the name of the file at *path* and in its *text*."""
+    """Collect the clues to a zone file's zone name from its *path* and the start of its *text*."""
     text = text[:_EXAMINED_CHARACTERS]
     soa = _SOA.search(text)
     header_end = soa.end() if soa else len(text)

@@ -98,7 +98,7 @@ def find_apex(
 
 
 def _below_root(given: WireName | None, seen: Evidence) -> WireName | Unclear:
-    """Return the zone of a file whose SOA record is at the root."""
+    """Infer the intended zone of a file whose SOA owner is the root, which may be a mistake."""
     named = (given,) if given is not None else (*seen.stated, *seen.file)
     found = tuple(dict.fromkeys(zone for zone in named if seen.holds(zone)))
     if found and all(is_subdomain(owner, found[0]) for owner in seen.others):

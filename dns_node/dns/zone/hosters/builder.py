@@ -80,7 +80,8 @@ class ExportBuilder(ZoneBuilder):
         node[ALIAS] = [replace(first, rrtype=ALIAS, is_alias=False)]
 
     def _follow(self, alias: ExportedRecord) -> list[ExportedRecord]:
-        """Return the records that stand in for an *alias* of a type other than A and AAAA."""
+        """Resolve a hoster's *alias* of a type other than A and AAAA to its target's records in the
+        export, or [] if there are none. A CNAME alias is returned as it is."""
         if alias.rrtype == CNAME:
             return [alias]
         found = [alias]

@@ -50,7 +50,7 @@ def find_document_zone(head: str) -> WireName:
 
 
 class _DocumentBuilder(ExportBuilder):
-    """A builder whose places count record sets instead of lines."""
+    """Collects the records of a JSON or YAML export. Its messages cite record sets, not lines."""
 
     def where(self, place: int) -> str:
         return f"{self.files[0]}: record set {place}"

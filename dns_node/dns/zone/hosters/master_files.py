@@ -64,7 +64,8 @@ def read_dialect(
 
 
 class _DialectReader(MasterFileReader):
-    """Also reads hosters' own record types, and the attributes that they put into comments."""
+    """A master file reader that also parses hosters' proprietary record types, and the attributes
+    that they put into comments."""
 
     draft: ExportBuilder
 
@@ -114,7 +115,8 @@ class _DialectReader(MasterFileReader):
         self._read_own_record(alias, " ".join(found["kind"].upper().split()), found["data"].split())
 
     def _read_own_record(self, alias: ExportedRecord, kind: str, fields: list[str]) -> None:
-        """Complete *alias* from the data *fields*, or report that the record is left out."""
+        """Parse the data *fields* of a record of the hoster-specific type *kind*, and collect it as
+        an alias at the owner of *alias*. Warn if it can't be imported."""
         origin, subject = self.state.origin, f"{name_text(alias.owner)} {kind}"
         match kind, fields:
             case "ANAME", [target]:

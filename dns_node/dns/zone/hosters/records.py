@@ -22,7 +22,7 @@ _ESCAPE: Final = re.compile(r"\\(?:([0-3][0-7][0-7])|.)")
 
 @dataclass(frozen=True, slots=True)
 class Routing:
-    """A record's part in a routing policy, by which the hoster chooses among records."""
+    """A record's settings in a hoster's routing policy, such as weighted or failover routing."""
 
     policy: str
     """The name of the policy, for messages."""
@@ -36,7 +36,8 @@ class Routing:
 
 @dataclass(frozen=True, slots=True)
 class ExportedRecord:
-    """One record. With *is_alias*, *rdata* is the name whose records of *rrtype* are served."""
+    """A record in a hoster's export. With *is_alias*, *rdata* is the target name, whose records of
+    *rrtype* are served."""
 
     owner: bytes
     rrtype: int
