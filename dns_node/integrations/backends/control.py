@@ -14,6 +14,6 @@ class Feed(msgspec.Struct, frozen=True):
 
 
 class FeedReport(msgspec.Struct, frozen=True):
-    """The progress of the process."""
+    """The feeder process's message to the node, which says how up to date its backend is."""
 
     state: BackendState

@@ -119,7 +119,7 @@ def put_zone(
 
 
 def note_zone(copy: ZoneCopy) -> Statement:
-    """Return the statement that records that a zone was written."""
+    """Return the SQL that records the version and checksum of a written zone in `OWN_TABLE`."""
     return put_own(copy.name, copy.version, checksum_of(rows_of(copy)))
 
 

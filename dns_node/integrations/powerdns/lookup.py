@@ -65,8 +65,8 @@ def parse_variant(text: str) -> tuple[WireName, str]:
 def find_zone(
     call: Call, snapshot: LmdbReader, text: str | None = None
 ) -> tuple[WireName, ZoneHeader]:
-    """Like `find_variant`, but return only the apex and the header, which all variants of a zone
-    share."""
+    """Return the apex and header of the zone named *text*, by default the one in the request path.
+    Raises ActionError like `find_variant`."""
     return find_variant(call, snapshot, text)[:2]
 
 

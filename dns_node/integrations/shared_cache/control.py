@@ -14,6 +14,6 @@ class ClusterState(msgspec.Struct, frozen=True):
 
 
 class CacheReport(msgspec.Struct, frozen=True):
-    """Why the process can't use the shared cache, or ''."""
+    """The helper process's status message to the node: why it can't use Redis, or '' if it can."""
 
     problem: str

@@ -36,7 +36,8 @@ class Seal(msgspec.Struct, frozen=True):
     key: bytes
 
     def place(self, group: bytes, key: RRsetKey) -> bytes:
-        """Return the Redis key for the cache *key* of the workers in *group*."""
+        """Return the Redis key for the RRset *key*. *group* identifies the workers that may share
+        cache entries."""
         return PREFIX + self._hash(_PLACE, group, key, b"")
 
     def compose(self, group: bytes, entry: RRsetEntry, ahead_ms: int) -> bytes:
