@@ -9,13 +9,13 @@ from typing import Final
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.dnssec.signing import FLAGS, KSK, ZSK
 from dns_node.dns.zone.contents import read_text
-from dns_node.integrations.importing.knot.lmdb_rows import read_rows
 from dns_node.integrations.importing.model.key_store import (
     Denial,
     ServerFiles,
     StoredKeys,
     parse_private_key,
 )
+from dns_node.integrations.importing.model.lmdb_rows import read_rows
 from dns_node.wire.rrset import WireName
 
 _KEY_ROW: Final = b"\1"

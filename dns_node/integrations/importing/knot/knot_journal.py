@@ -13,12 +13,12 @@ from typing import Final
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.nodes import PlainNodes
-from dns_node.integrations.importing.knot.lmdb_rows import Rows, read_rows
 from dns_node.integrations.importing.model.binary_records import (
     Cursor,
     build_difference,
     build_record,
 )
+from dns_node.integrations.importing.model.lmdb_rows import Rows, read_rows
 from dns_node.transfers.parts import ZonePart
 from dns_node.transfers.zone_copy import build_zone
 from dns_node.wire.messages import Record
