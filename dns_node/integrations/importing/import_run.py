@@ -326,7 +326,7 @@ class ImportRun:
         name = name_text(apex)
         try:
             is_absent = self.node.is_dry_run and name not in self.node.zone_names()
-            if is_absent or takeover.carry_out(self.node):
+            if is_absent or takeover.execute(self.node):
                 self.changed.add(name)
                 self.signed += 1
         except OtherKeysError as error:

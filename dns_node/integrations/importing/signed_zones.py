@@ -37,7 +37,7 @@ class Takeover:
     keys: StoredKeys
     has_digest: bool
 
-    def carry_out(self, node: RunningNode) -> bool:
+    def execute(self, node: RunningNode) -> bool:
         """Have *node* sign the zone; return False if it already does. Raises InputError if it
         refuses, or signs with other keys."""
         apex, keys = self.apex, self.keys

@@ -289,7 +289,7 @@ class _Reader:
         found = self._with_files(found, parts)
         if not found.file:
             what = "it has no zone file that can be read."
-            hint = f"Transfer it: dns-node import @SERVER {name[:-1] or name}."
+            hint = f"Save a transfer of {name} from this view as its file, in a copy of named.conf."
             self.left.append(zone_problem(zone.where, apex, what, hint))
             return
         if "allow-transfer" not in parts and kind != "native":

@@ -1,4 +1,4 @@
-"""Reads the rows of an LMDB database of Knot DNS, without writing to its directory.
+"""Reads the rows of another nameserver's LMDB database, without writing to its directory.
 
 LMDB trusts the pages of a file, and the file may be damaged or uploaded. So an unprivileged process
 reads it, by running this module as a script.
