@@ -200,8 +200,8 @@ async def order_signing(call: Call) -> Answer:
 
 
 def key_options_of(asked: SigningOrder) -> KeyOptions:
-    """Return the key options in the request *asked*. Raises InputError if they don't apply to the
-    requested command (`order`)."""
+    """Parse the key options of a DNSSEC request. Raises InputError if its subcommand does not
+    take them."""
     words = filter(None, (asked.algorithm, asked.keys, asked.only, *asked.private_keys))
     wish = read_key_options(asked.order, words)
     if bool(asked.dnskey) != (asked.order in KEY_ORDERS):

@@ -48,8 +48,8 @@ class _Watched:
 
 
 class PanelComparison:
-    """Polls the servers in `directadmin.servers` while *is_leading()* is true. Tests can replace
-    the HTTP client with *ask*."""
+    """Periodically compares the domains of each DirectAdmin server with the zones here, while
+    *is_leading()* is true. Tests can replace the HTTP client with *ask*."""
 
     def __init__(
         self,

@@ -33,7 +33,8 @@ _DNSKEY: Final = re.compile(r"\sDNSKEY\s(.*)", re.DOTALL | re.IGNORECASE)
 
 @dataclass(frozen=True, slots=True)
 class KeyDirectory:
-    """The `KeyStore` of the zone in *zone_file*. *denial* is None if the zone has no policy."""
+    """Reads a zone's DNSSEC keys from BIND's key files in *directories*. *denial* is the NSEC or
+    NSEC3 mode of its ``dnssec-policy``, or None without a policy."""
 
     directories: tuple[str, ...]
     zone_file: str

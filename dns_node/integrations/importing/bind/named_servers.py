@@ -22,8 +22,7 @@ _TLS: Final = (
 
 
 class RemoteServers:
-    """The remote servers of a view with the given *statements* and *options*. *leave* records
-    problems."""
+    """Resolves a view's lists of primaries and NOTIFY targets to addresses, ports and keys."""
 
     def __init__(
         self, statements: Sequence[Statement], options: Sequence[Statement], leave: ProblemReporter
