@@ -47,3 +47,23 @@ def test_a_correct_import_passes_and_each_planted_difference_is_found(newcomer, 
     ):
         assert any(subject in line and client in line for line in lines), done.stdout
     assert not any("private.example" in line for line in lines)
+
+
+def test_a_changed_exception_is_found_and_a_repeated_import_applies_it(newcomer, tmp_path):  # noqa: F811
+    folder = tmp_path / "bind"
+    folder.mkdir()
+    (folder / "public").write_text(PUBLIC)
+    newcomer.cluster.done(0, "SETTINGS transfers.notify_ns false")
+    for exceptions in "!127.3.0.13;", "!127.3.0.13; !127.3.0.14;", "!127.3.0.14;":
+        text = NAMED_CONF.partition("view ")[0] + (
+            'zone "a.example" { type primary; file "public"; '
+            f"allow-transfer {{ {exceptions} 127.3.0.0/24; key inside-key; }}; }};"
+        )
+        old = OldServer(folder, "named.conf", text, awaited="a.example")
+        words = str(old.file), "--verify", f"127.0.0.1:{old.port}"
+        old.start()
+        try:
+            before, after = newcomer.bring(*words, "--dry-run"), newcomer.bring(*words)
+        finally:
+            old.stop()
+        assert (before.returncode, after.returncode) == (1, 0), before.stdout + after.stdout

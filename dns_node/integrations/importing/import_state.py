@@ -1,4 +1,4 @@
-"""Persistent record of the views and pools that earlier imports created.
+"""Persistent record of the views, pools and rules that earlier imports created.
 
 The next import applies only what has changed on the old server, and so preserves changes made in
 the cluster.
@@ -47,12 +47,21 @@ class RememberedZone(msgspec.Struct, omit_defaults=True):
     listed: tuple[str, ...] | None = None
 
 
+class ImportedRules(msgspec.Struct):
+    """The rule *lists* that came entirely from one source, by account ('' for `transfers.rules`),
+    and the *zones* that they were made for."""
+
+    lists: dict[str, list[str]] = {}
+    zones: set[str] = set()
+
+
 class Remembered(msgspec.Struct):
     """The state of all earlier imports: the entries of the setting `views`, by source and view
-    name, and the *zones* that have views, geo records or pools."""
+    name, the *zones* that have views, geo records or pools, and the *rules* by source."""
 
     views: dict[str, dict[str, dict[str, Any]]] = {}
     zones: dict[str, RememberedZone] = {}
+    rules: dict[str, ImportedRules] = {}
 
 
 def read_remembered(data_dir: str) -> Remembered:

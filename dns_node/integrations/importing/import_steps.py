@@ -7,6 +7,11 @@ from typing import Final
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.integrations.importing.import_run import ImportRun
+from dns_node.integrations.importing.import_state import (
+    ImportedRules,
+    read_remembered,
+    save_remembered,
+)
 from dns_node.integrations.importing.model.configuration import ConfiguredZone, OtherConfiguration
 from dns_node.integrations.importing.node_client import RunningNode
 from dns_node.integrations.importing.printed import in_groups
@@ -14,6 +19,7 @@ from dns_node.integrations.importing.report import ImportSection
 from dns_node.integrations.importing.rights import import_rights, notify_entries
 from dns_node.integrations.importing.secondaries import list_secondaries, with_others
 from dns_node.integrations.importing.settings import in_file, with_valid_settings
+from dns_node.system.privileges import acting_as
 from dns_node.wire.names import name_text
 
 SECONDARIES: Final = "transfers.secondaries"
@@ -30,8 +36,14 @@ def import_all(run: ImportRun, found: OtherConfiguration, node_id: str) -> Itera
     yield ImportSection("warnings", [f"warning: {note}" for note in run.notes])
     yield ImportSection("not_imported", [f"Not imported: {problem}" for problem in run.problems])
     yield ImportSection("zones", list(run.lines()))
-    for line in import_rights(run.node, found, zones, lacks_views=run.lacks_views):
+    with acting_as(run.node.user):
+        remembered = read_remembered(run.node.data_dir)
+    imported = remembered.rules.setdefault(run.name, ImportedRules())
+    for line in import_rights(run.node, found, zones, imported, lacks_views=run.lacks_views):
         yield ImportSection("rights", [line])
+    if imported.lists and not run.node.is_dry_run:
+        with acting_as(run.node.user):
+            save_remembered(run.node.data_dir, remembered)
 
 
 def _describe(found: OtherConfiguration, node_id: str) -> Iterator[ImportSection]:

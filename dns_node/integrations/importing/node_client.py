@@ -210,6 +210,10 @@ class RunningNode:
         """Create the account *name* with a TSIG *key* and *rules*."""
         self._change(f"ACCOUNT {name} tsig {key.algorithm}:{key.secret} {'; '.join(rules)}")
 
+    def put_rules(self, name: str, rules: Sequence[str]) -> None:
+        """Replace the rules of the existing account *name*."""
+        self._change(f"ACCOUNT {name} {'; '.join(rules)}")
+
     def put_pool(self, name: str, pool: Pool | None) -> Change:
         """Store *pool* at *name*; None removes the pool."""
         line = f"POOL {name} remove" if pool is None else pool_line(name, pool)

@@ -12,6 +12,7 @@ from dns_node.config.patterns import matches
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.accounts.accounts import RULES_OCTETS_MAX, check_account
 from dns_node.features.accounts.tsig_keys import parse_secret
+from dns_node.integrations.importing.import_state import ImportedRules
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     Grant,
@@ -118,11 +119,16 @@ def import_rights(
     node: RunningNode,
     found: OtherConfiguration,
     zones: Sequence[ConfiguredZone],
+    imported: ImportedRules,
     *,
     lacks_views: bool = False,
 ) -> Iterator[str]:
     """Grant in *node* the rights to *zones* that TSIG keys and addresses have in the old
     configuration *found*, and yield the lines to print.
+
+    *imported* describes earlier imports from this source, and is updated. Their rule lists are
+    replaced, unless a list was edited here or *zones* lack one of their zones. Other lists only
+    gain rules.
 
     *lacks_views* means that the views could not be created. Keys that belong to a view are then
     skipped, because they would reach the public zones.
@@ -137,17 +143,60 @@ def import_rights(
         if any(map(_loses_tls, zone.grants)):
             yield f"{zone.where}: a right was not taken over: only transfers can require TLS."
     zones = [replace(zone, grants=tuple(_usable_grants(zone))) for zone in zones]
-    of_views = [key for view in found.views for key in view.clients.keys if is_key_text(key)]
     are_all = node.zone_names() <= {name_text(zone.apex) for zone in zones}
     rules = rules_by_key(zones, are_all=are_all)
-    known = node.accounts()
+    before, names = _rule_lists(node), {name_text(zone.apex) for zone in zones}
+    unedited = [name for name, last in imported.lists.items() if before.get(name) == last]
+    known = dict(before)
+    for name in unedited if imported.zones <= names and not lacks_views else ():
+        wanted = rules.get(name, ())
+        known[name] = (list(wanted) or [_NO_RIGHT]) if name else _without_updates(wanted)
+        if known[name] != before[name]:
+            yield _replace_rules(node, name, known[name])
+    yield from _add_rules(node, found, zones, rules, known, lacks_views=lacks_views)
+    for name, present in _rule_lists(node).items():
+        if name in unedited or (name in rules and not before.get(name)):
+            imported.lists[name] = present
+    imported.zones |= names
+
+
+def _rule_lists(node: RunningNode) -> dict[str, list[str]]:
+    return {"": list(node.setting(SETTING).value), **node.accounts()}
+
+
+def _replace_rules(node: RunningNode, name: str, rules: list[str]) -> str:
+    """Store the *rules* of the account *name* ('' for `transfers.rules`); return a report line."""
+    if not node.is_dry_run:
+        if name:
+            node.put_rules(name, rules)
+        else:
+            node.put_setting(SETTING, rules)
+    return f"New rules of {name or SETTING}: {'; '.join(rules) or 'none'}"
+
+
+def _without_updates(rules: Iterable[str]) -> list[str]:
+    return [rule for rule in rules if not rule.startswith(("allow update", "deny update"))]
+
+
+def _add_rules(
+    node: RunningNode,
+    found: OtherConfiguration,
+    zones: Sequence[ConfiguredZone],
+    rules: dict[str, tuple[str, ...]],
+    known: dict[str, list[str]],
+    *,
+    lacks_views: bool,
+) -> Iterator[str]:
+    """Add those *rules* that the *known* lists lack, and yield the lines to print."""
+    rules = dict(rules)
+    of_views = [key for view in found.views for key in view.clients.keys if is_key_text(key)]
     keys = {canonical_key_name(key.name): key for key in found.keys}
     for name in ("", *keys):
-        present = known.get(name, ()) if name else node.setting(SETTING).value
+        present = known.get(name, ())
         for rule in _surplus_rules(present, rules.get(name, ()), zones):
             holder = f"the account {name}" if name else SETTING
             yield f"warning: {holder} keeps a rule that may allow more than the old server: {rule}"
-    lines = list(_import_address_rules(node, rules.pop("", ())))
+    lines = list(_import_address_rules(node, rules.pop("", ()), known[""]))
     yield from lines
     if lines and keys:
         yield SIGNED_REQUESTS
@@ -186,10 +235,10 @@ def _surplus_rules(
     have no counterpart."""
     names = {plain_pattern(name_text(zone.apex)) for zone in zones}
     # An older form of a wanted rule would stay ahead of the denials.
-    has_denial = any(map(is_denial, wanted))
+    denials = set(filter(is_denial, wanted))
     given: dict[str, set[str]] = {}
     for rule in known_rules(tuple(wanted)):
-        if rule.text in present or not has_denial:
+        if not denials or {rule.text, *denials} <= set(present):
             given.setdefault(_ZONES.sub("", rule.text), set()).update(rule.zones or names)
     for rule in known_rules(tuple(present)):
         others = names - given.get(_ZONES.sub("", rule.text), set())
@@ -256,11 +305,12 @@ def _import_key(
     return f"Key {name} not taken over: {why}." if why else f"Key {name} may: {text}"
 
 
-def _import_address_rules(node: RunningNode, rules: Sequence[str]) -> Iterator[str]:
+def _import_address_rules(
+    node: RunningNode, rules: Sequence[str], before: Sequence[str]
+) -> Iterator[str]:
     """Add the address-based *rules* to `transfers.rules`, and yield the lines to print. Update
     rules are skipped, because source addresses can be spoofed."""
-    before = node.setting(SETTING).value
-    wanted = [rule for rule in rules if not rule.startswith(("allow update", "deny update"))]
+    wanted = _without_updates(rules)
     new = _new_rules(wanted, before)
     if new and not node.is_dry_run:
         node.put_setting(SETTING, list(_merge(before, new)))

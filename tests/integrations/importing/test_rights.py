@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from dns_node.config.secondary_servers import parse_secondary
+from dns_node.integrations.importing.import_state import ImportedRules
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     Grant,
@@ -34,6 +35,10 @@ def zones(count, *grants):
     ]
 
 
+def first_import(*arguments):
+    return import_rights(*arguments, ImportedRules())
+
+
 class FakeNode:
     """A node with zones, accounts and rules that has the methods of `RunningNode`."""
 
@@ -53,6 +58,9 @@ class FakeNode:
     def put_setting(self, name, value):
         self.changes.append(name)
         self.rules = value
+
+    def put_rules(self, name, rules):
+        self.put_account(name, None, rules)
 
     def put_account(self, name, key, rules):
         self.changes.append(name)
@@ -75,23 +83,23 @@ def test_many_zones_are_spread_over_rules_that_allow_each_of_them():
 ])  # fmt: skip
 def test_a_right_to_all_zones_does_not_reach_zones_that_were_there_before(there, rule):
     node = FakeNode("z0.example.", "z1.example.", *there)
-    assert list(import_rights(node, OtherConfiguration(), zones(2, OFFICE)))
+    assert list(first_import(node, OtherConfiguration(), zones(2, OFFICE)))
     assert node.rules == [rule]
 
 
 def test_a_second_import_changes_nothing_even_if_there_are_more_zones():
     node = FakeNode("z0.example.", "z1.example.")
     found = OtherConfiguration(keys=(TsigKeyText("ns2", "hmac-sha256", "c2VjcmV0IG9mIA=="),))
-    said = list(import_rights(node, found, zones(2, OFFICE, SIGNED)))
+    said = list(first_import(node, found, zones(2, OFFICE, SIGNED)))
     assert said and len(node.changes) == 2
     node.names += ("new.example.",)
-    assert not list(import_rights(node, found, zones(2, OFFICE, SIGNED)))
+    assert not list(first_import(node, found, zones(2, OFFICE, SIGNED)))
     assert len(node.changes) == 2
 
 
 def test_what_is_not_taken_over_is_said_and_a_dry_run_changes_nothing():
     node = FakeNode(is_dry_run=True)
-    said = list(import_rights(node, OtherConfiguration(), zones(1, OFFICE, UPDATE, SIGNED)))
+    said = list(first_import(node, OtherConfiguration(), zones(1, OFFICE, UPDATE, SIGNED)))
     assert not node.changes
     assert sum(line.startswith(("Not taken over", "Key ns2 not taken over")) for line in said) == 2
 
@@ -108,7 +116,7 @@ def test_no_text_of_a_configuration_becomes_a_right_that_it_does_not_give(grant,
     node = FakeNode("a.example.", "victim.example.")
     found = ConfiguredZone(parse_name(zone), "conf:1", "file", grants=(grant,))
     keys = (TsigKeyText(grant.key, "hmac-sha256", secret),)
-    (told,) = import_rights(node, OtherConfiguration((found,), keys), [found])
+    (told,) = first_import(node, OtherConfiguration((found,), keys), [found])
     assert "not taken over" in told
     assert not node.changes
 
@@ -121,7 +129,7 @@ def test_keys_with_any_domain_name_are_taken_over(key, account):
     node = FakeNode("z0.example.")
     found = OtherConfiguration(keys=(TsigKeyText(key, "hmac-sha256", "c2VjcmV0IG9mIA=="),))
     (zone,) = zones(1, Grant("transfer", key=key))
-    list(import_rights(node, found, [zone]))
+    list(first_import(node, found, [zone]))
     assert (list(node.accounts()), node.rules) == ([account], [])
     (entry,) = notify_entries([replace(zone, notified=(OtherServer("192.0.2.53", 53, key),))])
     assert parse_secondary(entry).key == account
@@ -133,7 +141,7 @@ GUEST = Grant("transfer", ("192.0.2.9",), is_denial=True)
 def test_a_new_denial_comes_before_the_rule_of_an_earlier_import():
     node = FakeNode()
     for grants in (OFFICE,), (GUEST, OFFICE), (GUEST, OFFICE):
-        list(import_rights(node, OtherConfiguration(), zones(2, *grants)))
+        list(first_import(node, OtherConfiguration(), zones(2, *grants)))
     assert node.rules == ["deny transfer from 192.0.2.9", "allow transfer from 192.0.2.0/24"]
 
 
@@ -143,14 +151,14 @@ def test_a_new_denial_comes_before_the_rule_of_an_earlier_import():
 )
 def test_a_restriction_that_no_rule_expresses_grants_nothing(grants):
     node = FakeNode()
-    assert list(import_rights(node, OtherConfiguration(), zones(1, *grants)))
+    assert list(first_import(node, OtherConfiguration(), zones(1, *grants)))
     assert not node.rules
 
 
 def test_a_right_that_the_old_server_has_withdrawn_is_reported():
     node = FakeNode()
-    list(import_rights(node, OtherConfiguration(), zones(2, OFFICE)))
-    (line,) = import_rights(node, OtherConfiguration(), zones(2))
+    list(first_import(node, OtherConfiguration(), zones(2, OFFICE)))
+    (line,) = first_import(node, OtherConfiguration(), zones(2))
     assert node.rules[0] in line
 
 
@@ -178,5 +186,16 @@ def test_the_same_servers_are_notified_of_the_same_zones():
 def test_a_key_that_can_not_be_taken_is_not_promised(secret, is_dry_run):
     node = FakeNode("z0.example.", is_dry_run=is_dry_run)
     found = OtherConfiguration(keys=(TsigKeyText("ns2", "hmac-sha256", secret),))
-    (line,) = import_rights(node, found, zones(1, SIGNED))
+    (line,) = first_import(node, found, zones(1, SIGNED))
     assert "not taken over" in line and not node.changes
+
+
+@pytest.mark.parametrize(("count", "own", "is_kept"), [
+    (2, [], False), (1, [], True), (2, ["allow notify from 192.0.2.9"], True),
+])  # fmt: skip
+def test_only_a_full_import_withdraws_rules_and_only_unedited_ones(count, own, is_kept):
+    node, imported = FakeNode(), ImportedRules()
+    list(import_rights(node, OtherConfiguration(), zones(2, OFFICE), imported))
+    before = node.rules = [*node.rules, *own]
+    assert list(import_rights(node, OtherConfiguration(), zones(count), imported))
+    assert node.rules == (before if is_kept else [])

@@ -4,7 +4,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
-from itertools import product
+from itertools import chain, product
 from typing import Final
 
 from dns_node.config.address import Address
@@ -14,9 +14,11 @@ from dns_node.dns.zone.contents import ZoneContents
 from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses
 from dns_node.integrations.importing.model.configuration import ConfiguredZone, OtherConfiguration
 from dns_node.integrations.importing.node_client import RunningNode
+from dns_node.integrations.importing.rights import SETTING
 from dns_node.integrations.importing.verify.comparison import compare, questions_about, serves
 from dns_node.integrations.importing.verify.local_clients import Client, LocalAddresses, partition
 from dns_node.integrations.importing.zone_plan import ReadZone, read_zone, splits_of
+from dns_node.service.access.rules import known_rules
 from dns_node.transfers.client import Primary, TransferError, transfer
 from dns_node.transfers.parts import BadTransfer
 from dns_node.transfers.tsig_key import BadKey
@@ -64,6 +66,12 @@ class Verification:
         for key in configuration.keys:
             with suppress(BadKey):
                 self._keys[canonical_key_name(key.name)] = key.parse()
+        texts = chain(node.setting(SETTING).value, *node.accounts().values())
+        self._networks_here = [
+            Addresses.of(*rule.networks.texts)
+            for rule in known_rules(tuple(texts))
+            if "transfer" in rule.verbs and rule.networks and "any" not in rule.networks.texts
+        ]
         self.differences = 0
 
     def run(self) -> Iterator[str]:
@@ -136,6 +144,7 @@ class Verification:
         grants = [each for each in zone.grants if each.verb == "transfer"]
         sets = [view.clients.addresses for view in self._configuration.views]
         sets += (Addresses.of(*each.networks) for each in grants)
+        sets += self._networks_here
         questions: set[Question] = set()
         for client in self._clients("transfers", sets, [g.key for g in grants if g.key], found):
             old, new = (_transfer(each, zone.apex, client) for each in (self._there, self._here))
