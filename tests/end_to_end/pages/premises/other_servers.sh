@@ -47,6 +47,7 @@ END
 run_nsd() { exec nsd -d -u ''; }
 is_ready_nsd() { answers 127.0.0.1 mail.nsd.example; }
 start_old_nsd() {
+    ctl SETTINGS transfers.rules default # The rule imported from BIND covers all zones.
     systemctl stop named
     mkdir -p /run/nsd
     zone_file nsd.example >/etc/nsd/nsd.example.zone
