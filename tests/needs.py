@@ -160,6 +160,12 @@ CONDITIONS = {
         ("knotd",),
         package="knot-module-geoip",
     ),
+    "pdns-bind": Condition(
+        "install pdns-backend-bind",
+        lambda: any(Path("/usr/lib").glob("*/pdns/libbindbackend.so")),
+        ("pdns_server",),
+        package="pdns-backend-bind",
+    ),
     "kube-apiserver": _program("kube-apiserver", "build the API server of Kubernetes"),
     "loop": Condition("use a kernel with loop devices", Path("/dev/loop-control").exists),
     "mounts": Condition(

@@ -35,6 +35,7 @@ def test_comments_and_the_served_serial_move_in(newcomer, tmp_path):  # noqa: F8
     assert "192.0.2.2" in done.stdout and "192.0.2.2" not in here
 
 
+@pytest.mark.needs("pdns-bind")
 def test_zones_of_the_bind_backend_move_in(newcomer, tmp_path):  # noqa: F811
     (api,) = free_ports(1)
     lines = [line for line in PDNS_CONF.splitlines() if "gsqlite3" not in line]
