@@ -31,7 +31,7 @@ LARGE = {
     VIEWS: 3,
     "recursion.policy.allowed_names": 6,
     "recursion.policy.blocked_names": 6,
-    "devices": 6,
+    "devices": 7,
 }
 """The settings that may be large, each with the first store schema that allows it."""
 LARGE_OCTETS_MAX = 1 << 20
