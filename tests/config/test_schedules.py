@@ -207,3 +207,8 @@ def test_canary_domains_are_blocked_while_lists_are_in_use():
 def test_a_view_with_rules_of_its_own_shares_no_cached_replies(keys):
     assert own_rules(settings_of({}).views[0]) == own_rules(None)
     assert own_rules(settings_of(keys).views[0]) != own_rules(None)
+
+
+def test_a_blocked_wildcard_is_closer_than_its_allowed_parent():
+    policy = policy_at(NOON, allowed_names=["a.example"], blocked_names=["*.a.example"])
+    assert blocked(policy, "a.example x.a.example") == ["x.a.example"]

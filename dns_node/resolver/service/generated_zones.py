@@ -91,6 +91,9 @@ def _blocking_rules(
     covered = set(map(without_wildcard, blocked))
     rules = {key: BLOCK for name in blocked for key in keys_for(name, has_below=True)}
     rules.update(exempt(name for name in allowed if not covered.isdisjoint(ancestors(name))))
+    # A blocked ``*.name`` is closer to the names below than an allowed ``name``.
+    wildcards = set(filter(is_wildcard, blocked)).difference(allowed)
+    rules.update((key, BLOCK) for name in wildcards for key in keys_for(name))
     return rules.items()
 
 

@@ -21,7 +21,7 @@ LINES = [
     "ACCOUNT deploy viewer", "DNSSEC a.example",
     "LOGIN", "HELP", "DROP a.example", "ABORT", "COMMIT",
     "MOVE-LEADER 1", "JOIN-TOKEN many edge", "REVOKE-TOKENS",
-    "RETRANSFER a.example",
+    "RETRANSFER a.example", "BLOCKING", "BLOCK ads.example", "ALLOW shop.example",
 ]  # fmt: skip
 
 

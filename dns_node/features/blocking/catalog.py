@@ -1,0 +1,89 @@
+"""Well-known block lists that users can pick by a short name."""
+
+from typing import Final
+
+from msgspec import Struct
+
+from dns_node.diagnostics.errors import InputError, Problem
+
+
+class KnownList(Struct, frozen=True):
+    """A published block list. Its *id* may be used in place of its *url* to add or remove it."""
+
+    id: str
+    title: str
+    purpose: str
+    description: str
+    url: str
+
+
+_ADS: Final = "Ads and tracking"
+_THREATS: Final = "Malware and fraud"
+_FAMILY: Final = "Children"
+_HAGEZI: Final = "https://raw.githubusercontent.com/hagezi/dns-blocklists/main/adblock"
+
+CATALOG: Final = (
+    KnownList(
+        "hagezi-normal", "HaGeZi Normal", _ADS,
+        "Ads, trackers and telemetry. A good first list.", f"{_HAGEZI}/multi.txt",
+    ),
+    KnownList(
+        "hagezi-pro", "HaGeZi Pro", _ADS,
+        "Stricter than HaGeZi Normal, which it replaces.", f"{_HAGEZI}/pro.txt",
+    ),
+    KnownList(
+        "stevenblack", "StevenBlack hosts", _ADS, "The default list of Pi-hole.",
+        "https://raw.githubusercontent.com/StevenBlack/hosts/master/hosts",
+    ),
+    KnownList(
+        "adguard", "AdGuard DNS filter", _ADS, "The default list of AdGuard Home.",
+        "https://adguardteam.github.io/HostlistsRegistry/assets/filter_1.txt",
+    ),
+    KnownList(
+        "oisd-small", "oisd small", _ADS,
+        "Mainly ads. It aims to break no site.", "https://small.oisd.nl/",
+    ),
+    KnownList(
+        "oisd-big", "oisd big", _ADS,
+        "Includes oisd small, and adds trackers and malware.", "https://big.oisd.nl/",
+    ),
+    KnownList(
+        "hagezi-threats", "HaGeZi Threat Intelligence (medium)", _THREATS,
+        "Malware, phishing and scams. A large list.", f"{_HAGEZI}/tif.medium.txt",
+    ),
+    KnownList(
+        "hagezi-fake", "HaGeZi Fake", _THREATS,
+        "Fake shops and subscription traps.", f"{_HAGEZI}/fake.txt",
+    ),
+    KnownList(
+        "phishing-army", "Phishing Army", _THREATS, "Phishing sites.",
+        "https://phishing.army/download/phishing_army_blocklist.txt",
+    ),
+    KnownList("adult", "oisd nsfw", _FAMILY, "Pornography and shock sites.", "https://nsfw.oisd.nl/"),
+    KnownList(
+        "gambling", "HaGeZi Gambling (medium)", _FAMILY,
+        "Betting and casinos.", f"{_HAGEZI}/gambling.medium.txt",
+    ),
+    KnownList(
+        "social", "HaGeZi Social Networks", _FAMILY,
+        "Social networks, but not messengers.", f"{_HAGEZI}/social.txt",
+    ),
+    KnownList(
+        "no-safe-search", "HaGeZi Safesearch Not Supported", _FAMILY,
+        "Search engines that have no safe search.", f"{_HAGEZI}/nosafesearch.txt",
+    ),
+    KnownList(
+        "bypass", "HaGeZi DoH/VPN/Tor/Proxy Bypass", _FAMILY,
+        "Services with which a device can get around this resolver.",
+        f"{_HAGEZI}/doh-vpn-proxy-bypass.txt",
+    ),
+)  # fmt: skip
+
+
+def list_entry(text: str) -> str:
+    """Return the URL of the known list with the id *text*, or else *text* itself. Raises
+    InputError for any other single word."""
+    if text.replace("-", "").isalnum() and all(known.id != text.lower() for known in CATALOG):
+        what = f'"{text[:80]}" is not a URL, a zone or an id from the catalog.'
+        raise InputError([Problem("", what, "BLOCKING catalog lists the ids.")])
+    return next((known.url for known in CATALOG if known.id == text.lower()), text)

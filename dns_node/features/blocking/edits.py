@@ -1,0 +1,294 @@
+"""How pauses, names, lists, schedules and safe search change the settings.
+
+Each public function edits a `Draft` for one view, or with the view name None, for all clients. It
+raises InputError for an invalid value, and ActionError if the change can't be made.
+"""
+
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from math import ceil, inf
+from typing import Any, Final
+
+import msgspec
+
+from dns_node.config.block_lists import allow_list, block_list, is_zone, parse_allowed_name
+from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.list_passwords import hide_password
+from dns_node.config.recursion_policy import blocked_name
+from dns_node.config.schedules import Period, compose_instant, period
+from dns_node.config.typed_values import ParseContext, Shape
+from dns_node.config.views_section import ViewSection
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.blocking import requests
+from dns_node.features.blocking.catalog import list_entry
+from dns_node.features.blocking.draft import POLICY, Draft
+from dns_node.resolver.service.blocking_times import pause_end_s
+from dns_node.resolver.service.generated_zones import parse_entries, without_wildcard
+from dns_node.service.actions.errors import ActionError
+from dns_node.wire.names import ancestors, name_text
+from dns_node.wire.rrset import WireName
+
+ALLOWED: Final = "allowed_names"
+BLOCKED: Final = "blocked_names"
+NAMES_NOTED: Final = 5
+
+
+def pause(draft: Draft, view_name: str | None, wanted: requests.BlockingPause) -> None:
+    """Pause blocking, in place of any earlier pause."""
+    until = compose_instant(ceil(draft.now_s) + wanted.duration_s)
+    draft.set(view_name, "paused_until", until)
+    draft.notes.append(f"blocking resumes by itself at {until}")
+    if view_name is None and (names := _names_of(view for view in draft.views if view.schedule)):
+        draft.notes.append(f"the schedules of these views stay in force: {names}")
+
+
+def resume(draft: Draft, view_name: str | None, _body: None) -> None:
+    """End a pause."""
+    draft.set(view_name, "paused_until", None)
+    if view_name is not None:
+        if pause_end_s(draft.policy, draft.now_s):
+            draft.notes.append("warning: the pause for all clients goes on")
+    elif names := _names_of(view for view in draft.views if pause_end_s(view, draft.now_s)):
+        draft.notes.append(f"warning: the pauses of these views go on: {names}")
+
+
+def block(draft: Draft, view_name: str | None, wanted: requests.NameRule) -> None:
+    """Block names, and remove the exceptions for the same names. A permanent block for all clients
+    also removes those of the views."""
+    names = _add_names(draft, view_name, BLOCKED, wanted)
+    _drop_names(draft, view_name, ALLOWED, names)
+    if view_name is None:
+        is_removing = wanted.duration_s is None and not draft.is_in_file(VIEWS)
+        for view in draft.views:
+            allowed = _current_names(view.allowed_names, draft.now_s)
+            if is_removing and _drop_names(draft, view.name, ALLOWED, names):
+                draft.notes.append(f"the view {view.name} no longer has an exception for this")
+                allowed -= names.keys()
+            _warn_of_view(draft, view, "allows", allowed, names)
+    sections = (draft.policy, *(() if view_name is None else (draft.view(view_name),)))
+    if any(pause_end_s(section, draft.now_s) for section in sections):
+        draft.notes.append("warning: blocking is paused, so this takes effect after the pause")
+    own = [text for name, text in names.items() if draft.snapshot.enclosing_zone(name)]
+    if own:
+        draft.notes.append(
+            "warning: the cluster's own zones are not subject to blocking, and they have "
+            + ", ".join(own[:NAMES_NOTED])
+        )
+
+
+def allow(draft: Draft, view_name: str | None, wanted: requests.NameRule) -> None:
+    """Exempt names from blocking. A block of the same name is removed, unless the exception is
+    temporary. An exception for all clients lifts nothing that a view blocks by name."""
+    names = _add_names(draft, view_name, ALLOWED, wanted)
+    if wanted.duration_s is None:
+        _drop_names(draft, view_name, BLOCKED, names)
+    for view in draft.views if view_name is None else ():
+        _warn_of_view(draft, view, "blocks", _current_names(view.blocked_names, draft.now_s), names)
+
+
+def remove_names(draft: Draft, view_name: str | None, wanted: requests.NameRemoval) -> None:
+    """Remove entries from the blocked and the allowed names."""
+    _require(wanted.blocked or wanted.allowed, "Give the blocked or allowed names to remove.")
+    for key, texts in ((BLOCKED, wanted.blocked), (ALLOWED, wanted.allowed)):
+        if not texts:
+            continue
+        entries = draft.get(view_name, key) or ()
+        present = {_parse_entry(entry)[0] for entry in entries}
+        for text in texts:
+            if _parse_entry(text)[0] not in present:
+                raise _missing(view_name, key, text[:260])
+        gone = {_parse_entry(text)[0] for text in texts}
+        kept = [entry for entry in entries if _parse_entry(entry)[0] not in gone]
+        draft.set(view_name, key, kept or None)
+
+
+def _add_names(
+    draft: Draft, view_name: str | None, key: str, wanted: requests.NameRule
+) -> dict[WireName, str]:
+    """Add the *wanted* names to the list *key*, and return them with their texts. An entry that
+    lasts longer is kept, and entries that have ended are removed."""
+    names = {}
+    for text in map(str.strip, wanted.names):
+        if len(text.split()) > 1:
+            hint = "Give each name by itself."
+            raise InputError([Problem("", f'"{text[:80]}" is not a name.', hint)])
+        _read(blocked_name(), text)
+        names[parse_allowed_name(text)[0]] = text.lower().removesuffix(".") or "."
+    until_s = inf if wanted.duration_s is None else ceil(draft.now_s) + wanted.duration_s
+    suffix = "" if until_s == inf else f" until {compose_instant(until_s)}"
+    kept, missing = [], dict(names)
+    for entry in draft.get(view_name, key) or ():
+        name, end_s = _parse_entry(entry)
+        if end_s > draft.now_s and (name not in names or end_s >= until_s):
+            kept.append(entry)
+            missing.pop(name, None)
+    draft.set(view_name, key, kept + [text + suffix for text in missing.values()])
+    return names
+
+
+def _drop_names(
+    draft: Draft, view_name: str | None, key: str, names: Mapping[WireName, str]
+) -> bool:
+    """Remove the entries for *names* from the list *key*; return whether there were any."""
+    # The file matters only if it has one of the names; reading the setting is then refused.
+    is_fixed = view_name is None and draft.is_in_file(f"{POLICY}.{key}")
+    if is_fixed and _current_names(getattr(draft.policy, key), draft.now_s).isdisjoint(names):
+        return False
+    entries = draft.get(view_name, key) or ()
+    kept = [entry for entry in entries if _parse_entry(entry)[0] not in names]
+    if len(kept) < len(entries):
+        draft.set(view_name, key, kept or None)
+    return len(kept) < len(entries)
+
+
+def _parse_entry(entry: str) -> tuple[WireName, float]:
+    """Return the name and the expiry of a stored *entry*. An invalid one stands for itself."""
+    with suppress(ValueError):
+        return parse_allowed_name(entry)
+    return entry.encode(errors="replace"), inf
+
+
+def _current_names(entries: tuple[str, ...], now_s: float) -> set[WireName]:
+    return {name for name, until_s in parse_entries(entries) if until_s > now_s}
+
+
+def _warn_of_view(
+    draft: Draft, view: ViewSection, effect: str, own: set[WireName], names: Iterable[WireName]
+) -> None:
+    """Warn if the *own* names of *view*, which take precedence, cover any of *names*."""
+    parents = {without_wildcard(name) for name in own}
+    covered = [
+        name_text(name)[:-1]
+        for name in names
+        if name in own or not parents.isdisjoint(set(ancestors(name)) - {name})
+    ]
+    if covered:
+        draft.notes.append(
+            f"warning: the view {view.name} still {effect} {', '.join(covered[:NAMES_NOTED])}, "
+            "because its own names take precedence. Repeat this for that view."
+        )
+
+
+def change_lists(draft: Draft, view_name: str | None, wanted: requests.ListChange) -> None:
+    """Add and remove lists. A view gets block lists in addition to those that it has."""
+    _require(wanted.add or wanted.remove, "Give the lists to add or to remove.")
+    keys, shape = ["block_lists"], block_list()
+    if wanted.is_allow_list:
+        keys, shape = ["allow_lists"], allow_list()
+    elif view_name is not None:
+        keys.insert(0, "extra_block_lists")
+    for entry in map(list_entry, wanted.remove):
+        if not _drop_list(draft, view_name, keys, entry):
+            raise _missing(view_name, keys[0], _read(shape, entry))
+    for entry in map(list_entry, wanted.add):
+        _add_list(draft, view_name, keys, entry, shape)
+    names = _names_of(view for view in draft.views if view.block_lists is not None)
+    if names and wanted.add and view_name is None and not wanted.is_allow_list:
+        draft.notes.append(f"these views have lists of their own, and don't use it: {names}")
+
+
+def _add_list(
+    draft: Draft, view_name: str | None, keys: list[str], entry: str, shape: Shape
+) -> None:
+    """Put *entry* in place of an equal one in any of *keys*, so that its password can change, or
+    else at the end of the first key."""
+    _read(shape, entry)
+    for key in keys:
+        entries = draft.get(view_name, key) or ()
+        if any(_is_same_list(entry, each) for each in entries):
+            replaced = [entry if _is_same_list(entry, each) else each for each in entries]
+            draft.set(view_name, key, replaced)
+            return
+    draft.set(view_name, keys[0], [*(draft.get(view_name, keys[0]) or ()), entry])
+
+
+def _drop_list(draft: Draft, view_name: str | None, keys: list[str], entry: str) -> bool:
+    """Remove *entry* from all *keys*; return whether any of them had it."""
+    was_there = False
+    for key in keys:
+        entries = draft.get(view_name, key) or ()
+        kept = [each for each in entries if not _is_same_list(entry, each)]
+        if len(kept) < len(entries):
+            # Without `block_lists`, a view would begin to follow the lists of the cluster.
+            draft.set(view_name, key, kept if kept or key == "block_lists" else None)
+            was_there = True
+    return was_there
+
+
+def _is_same_list(one: str, other: str) -> bool:
+    if is_zone(one):
+        return one.lower().rstrip(".") == other.lower().rstrip(".")
+    return hide_password(one) == hide_password(other)
+
+
+def change_schedule(draft: Draft, view_name: str | None, wanted: requests.ScheduleChange) -> None:
+    """Add and remove periods of a view's schedule."""
+    _require(view_name, "Only a view can have a schedule. Name one with view=NAME.")
+    _require(wanted.add or wanted.remove, "Give the periods to add or to remove.")
+    periods = [(_read(period(), each), each) for each in draft.get(view_name, "schedule") or ()]
+    for pattern in wanted.remove:
+        kept = [pair for pair in periods if not _matches(pair[0], pattern)]
+        if len(kept) == len(periods):
+            raise _missing(view_name, "schedule", f"{pattern.start[:9]}-{pattern.end[:9]}")
+        periods = kept
+    for added in wanted.add:
+        _require(
+            added.block_all != bool(added.block_lists),
+            "A period blocks either all names, or those on some lists. Say which.",
+        )
+        value = {key: each for key, each in msgspec.to_builtins(added).items() if each}
+        if added.block_lists:
+            value["block_lists"] = list(map(list_entry, added.block_lists))
+        new = _read(period(), value)
+        periods = [*(pair for pair in periods if pair[0] != new), (new, value)]
+    draft.set(view_name, "schedule", [value for _, value in periods] or None)
+    if wanted.time_zone is not None:
+        draft.set(None, "time_zone", wanted.time_zone)
+    elif wanted.add and draft.policy.time_zone is None:
+        draft.notes.append(
+            f"warning: the times are in UTC. For local time, set {POLICY}.time_zone, for example "
+            "to Europe/Oslo."
+        )
+
+
+def _matches(stored: Period, pattern: requests.SchedulePeriod) -> bool:
+    lists = {hide_password(list_entry(entry)) for entry in pattern.block_lists}
+    return (
+        (stored.start, stored.end) == (pattern.start.zfill(5), pattern.end.zfill(5))
+        and set(pattern.days) in (set(), set(stored.days))
+        and lists in (set(), set(stored.block_lists))
+        and stored.block_all >= pattern.block_all
+    )
+
+
+def set_safe_search(draft: Draft, view_name: str | None, wanted: requests.SafeSearch) -> None:
+    """Turn safe search on or off, or restore its default."""
+    draft.set(view_name, "safe_search", wanted.enabled)
+    others = (view for view in draft.views if view.safe_search == (not wanted.enabled))
+    if view_name is None and (names := _names_of(others)):
+        draft.notes.append(f"these views keep their own choice: {names}")
+
+
+def _read(shape: Shape, value: Any) -> Any:
+    """Return the parsed *value*. Raises InputError."""
+    reading = ParseContext("/")
+    found = shape.read(value, "", reading)
+    if reading.problems:
+        raise InputError([Problem("", each.what, each.hint) for each in reading.problems])
+    return found
+
+
+def _require(given: object, what: str) -> None:
+    if not given:
+        raise ActionError.of(Code.INVALID, what)
+
+
+def _missing(view_name: str | None, key: str, item: str) -> ActionError:
+    setting = f"{POLICY}.{key}" if view_name is None else f"{VIEWS}.{view_name}.{key}"
+    hint = "BLOCKING shows what is set for all clients, and for each view."
+    return ActionError.of(Code.NOT_FOUND, f"{setting} does not have {item}.", hint)
+
+
+def _names_of(views: Iterable[ViewSection]) -> str:
+    return ", ".join(view.name for view in views)
