@@ -245,3 +245,19 @@ def test_rights_to_update_are_compared_and_no_server_changes(newcomer, tmp_path,
     finally:
         old.stop()
     assert not list(tmp_path.glob("*.jnl"))
+
+
+def test_a_right_to_update_only_pointers_is_verified(newcomer, tmp_path):
+    (tmp_path / "public").write_text(PUBLIC)
+    text = OPTIONS + (
+        'zone "a.example" { type primary; file "public"; allow-transfer { 127.0.0.1; };'
+        " update-policy { grant inside-key zonesub PTR; }; };"
+    )
+    old = OldServer(tmp_path, "named.conf", text, awaited="a.example")
+    newcomer.cluster.done(0, "SETTINGS transfers.notify_ns false")
+    old.start()
+    try:
+        status, _, output = verify(newcomer, old, str(old.file), "--strict")
+    finally:
+        old.stop()
+    assert status == 0, output

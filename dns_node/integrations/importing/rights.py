@@ -29,7 +29,10 @@ from dns_node.wire.names import name_text
 
 SETTING: Final = "transfers.rules"
 RULE_OCTETS_MAX: Final = 900
-SIGNED_REQUESTS: Final = "A signed request has only the rights of its key, not of its address."
+SIGNED_REQUESTS: Final = (
+    "A signed request has only the rights of its key, not of its address. If a secondary server "
+    "at one of these addresses signs its requests, give its key the right to transfer too."
+)
 _NO_RIGHT: Final = "allow notify on invalid"
 """A rule that allows nothing useful, for a key that only selects a view: every account needs a
 rule."""

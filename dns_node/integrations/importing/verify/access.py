@@ -21,7 +21,7 @@ from dns_node.wire.messages import Question
 from dns_node.wire.names import ParseError, is_subdomain, name_text, parse_name
 from dns_node.wire.rdata import parse_type, type_text
 from dns_node.wire.rrset import Node, WireName
-from dns_node.wire.rrtypes import NS, TXT, A
+from dns_node.wire.rrtypes import NS, PTR, SRV, TXT, A
 
 _LABEL: Final = "dns-node-verify"
 
@@ -84,6 +84,11 @@ class AccessComparison:
         old = probe.is_accepted(self.there, client)
         if old and not is_stated and probe.is_refused_later(self.there, client):
             old = False
+        elif old and not is_stated and probe.rrtype in (PTR, SRV):
+            # With `update-policy`, BIND lets anybody delete such a record if it does not exist.
+            if new is False:
+                return
+            old = None
         if old is None or new is None:
             side = "the old server" if old is None else "the node"
             self.found.gaps.append(f"updates from {client}, since {side} does not reveal the right")
