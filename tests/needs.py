@@ -31,6 +31,7 @@ PACKAGES = {
     "dig": "bind9-dnsutils",
     "nsupdate": "bind9-dnsutils",
     "dnsdist": "dnsdist",
+    "dnsmasq": "dnsmasq-base",
     "dnssec-keygen": "bind9-utils",
     "dnssec-signzone": "bind9-utils",
     "dpkg": "dpkg",

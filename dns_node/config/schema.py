@@ -13,6 +13,7 @@ from dns_node.config.alarms_section import AlarmsSection
 from dns_node.config.backends_section import BackendsSection
 from dns_node.config.backups_section import BackupsSection
 from dns_node.config.cluster_section import Cluster
+from dns_node.config.devices_section import DeviceSection, device_list
 from dns_node.config.directadmin_section import DirectAdminSection
 from dns_node.config.encrypted_dns_section import EncryptedDns
 from dns_node.config.http_section import Http
@@ -39,7 +40,7 @@ from dns_node.config.typed_values import (
     text,
     whole,
 )
-from dns_node.config.unserved_clients import find_unserved_clients
+from dns_node.config.unserved_clients import find_unmatched_devices, find_unserved_clients
 from dns_node.config.view_checks import view_list
 from dns_node.config.views_section import ViewSection, is_resolving
 from dns_node.config.worker_settings import Access, Identity, Logging
@@ -197,6 +198,13 @@ class General:
         [],
         is_live=True,
     )
+    devices: tuple[DeviceSection, ...] = setting(
+        device_list(),
+        "Names for clients. The query log, the top lists and views use them.",
+        [],
+        is_live=True,
+        since=7,
+    )
     geo_database: str | None = setting(
         optional(file_path("a file")),
         "A database in MaxMind's format with the countries and locations of addresses, for views "
@@ -280,6 +288,7 @@ class Settings(General):
         """Yield warnings about settings for clients that `access` refuses, and about upstreams and
         routes that can't work."""
         yield from find_unserved_clients(self.access, self.views)
+        yield from find_unmatched_devices(self.access, self.devices, self.views)
         yield from check_recursion(self.recursion, self.views, self.nodes, self.given)
 
     def node(self, node_id: str) -> "NodeSettings":

@@ -18,7 +18,7 @@ class Topic:
 
 TOPICS: Final = (
     Topic("Create zones and records", "default_ttl_s auto_zones zone_templates"),
-    Topic("Choose who gets answers", "access views"),
+    Topic("Choose who gets answers", "access views devices"),
     Topic("Resolve other names", "recursion encrypted_dns"),
     Topic("Block and filter names", "recursion.policy"),
     Topic("Tune the cache", "recursion.cache"),
@@ -56,6 +56,7 @@ TITLES: Final = {
     "access.recursion": "Clients that may use the resolver",
     "access.proxy": "Trusted proxies",
     "access.client_subnet": "Resolvers that may name their clients",
+    "access.routers": "Routers that may name their clients",
     "access.kv": "Clients of the key-value store",
     "recursion.mode": "How names are resolved",
     "recursion.upstream_tls": "Encrypt queries to upstreams",

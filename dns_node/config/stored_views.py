@@ -54,7 +54,8 @@ def _by_name(stored: str | None) -> dict[str, dict[str, Any]]:
 
 
 def _clients(view: dict[str, Any]) -> tuple[frozenset[str], ...]:
-    places = (frozenset(_items(view, key)) for key in ("networks", "countries", "continents"))
+    keys = ("networks", "devices", "countries", "continents")
+    places = (frozenset(_items(view, key)) for key in keys)
     return *places, frozenset(map(canonical_key_name, _items(view, "keys")))
 
 

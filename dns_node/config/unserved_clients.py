@@ -1,7 +1,8 @@
-"""Finds settings that have no effect because the `access` section refuses their clients."""
+"""Finds settings that have no effect because their clients are refused or never recognized."""
 
 from collections.abc import Iterable, Iterator, Sequence
 
+from dns_node.config.devices_section import Devices, DeviceSection, parse_id, parse_mac
 from dns_node.config.network_ranges import spans_of
 from dns_node.config.views_section import ViewSection
 from dns_node.config.worker_settings import Access
@@ -18,7 +19,7 @@ def find_unserved_clients(access: Access, views: Sequence[ViewSection]) -> Itera
     for view in views:
         if not view.resolver_keys or view.recursion:
             continue
-        has_only_networks = not (view.countries or view.continents or view.keys)
+        has_only_networks = not (view.countries or view.continents or view.keys or view.devices)
         if view.recursion is False or (
             has_only_networks and not _overlap(view.networks, access.recursion)
         ):
@@ -26,6 +27,33 @@ def find_unserved_clients(access: Access, views: Sequence[ViewSection]) -> Itera
             what = f"no names are resolved for the view {view.name}, so its {key} are not used."
             hint = f"Remove them, or set views.{view.name}.recursion to true."
             yield Problem(f"views.{view.name}.{key}", what, hint)
+
+
+def find_unmatched_devices(
+    access: Access, sections: Sequence[DeviceSection], views: Sequence[ViewSection]
+) -> Iterator[Problem]:
+    """Yield the items of the *views*' `devices` that never match, or only with a restriction."""
+    devices = Devices(sections)
+    assigned = devices.assign((view.name, view.devices) for view in views)
+    for view in views:
+        here = f"views.{view.name}.devices"
+        for item in view.devices:
+            identifiers = devices.identifiers_of(item)
+            if not identifiers:
+                hint = "Add it to the setting devices. Write an id in lower case."
+                yield Problem(here, f"there is no device {item}.", hint)
+            elif (first := assigned[identifiers[0]]) != view.name:
+                what = f"{item} belongs to the view {first} already."
+                yield Problem(here, what, "Remove it from one of them.")
+            elif not access.routers and all(map(parse_mac, identifiers)):
+                what = f"{item} is known only by a MAC address, which only a router can report."
+                yield Problem(here, what, "List the router in access.routers.")
+            elif view.zones and any(map(parse_id, identifiers)):
+                what = (
+                    f"an id never opens private zones, so the id of {item} counts only at "
+                    "addresses that see the zones of this view anyway."
+                )
+                yield Problem(here, what, "For other addresses, use a view without zones.")
 
 
 def _overlap(networks: Iterable[str], others: Iterable[str]) -> bool:

@@ -26,23 +26,27 @@ def view_list() -> Shape:
             return reading.refuse(path, f"there are {len(value)} views; {VIEWS_MAX} are allowed.")
         views = inner.read(value, path, reading)
         if views is not UNREADABLE:
-            reading.problems += islice(_find_mistakes(views, path), PROBLEMS_MAX)
+            reading.problems += islice(_find_mistakes(views, value, path), PROBLEMS_MAX)
         return views
 
     return Shape(inner.expected, read, is_list=True)
 
 
-def _find_mistakes(views: Sequence[ViewSection], path: str) -> Iterator[Problem]:
+def _find_mistakes(
+    views: Sequence[ViewSection], written: Sequence[Any], path: str
+) -> Iterator[Problem]:
     ranges = first_owners([view.networks for view in views])
     taken: dict[tuple[str, str], int] = {}
     for number, view in enumerate(views):
         here = f"{path}.{number}"
         if taken.setdefault(("name", view.name), number) != number:
             yield Problem(f"{here}.name", f"two views are called {view.name}.", "Rename one.")
-        if not (view.networks or view.countries or view.continents or view.keys):
-            hint = "Give it networks, countries, continents or keys."
+        # A view for devices may be empty for a while, as they are assigned one by one.
+        is_for_devices = "devices" in written[number]
+        if not (view.networks or view.countries or view.continents or view.keys or is_for_devices):
+            hint = "Give it networks, devices, countries, continents or keys."
             yield Problem(here, f"the view {view.name} has no clients.", hint)
-        for key in ("keys", "countries", "continents"):
+        for key in ("keys", "devices", "countries", "continents"):
             for item in getattr(view, key):
                 if (first := taken.setdefault((key, item), number)) != number:
                     what = f"{item} belongs to the view {views[first].name} already."

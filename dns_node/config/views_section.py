@@ -7,6 +7,7 @@ from typing import Any
 
 from dns_node.config.block_lists import allow_list, allowed_name, block_list
 from dns_node.config.countries import country
+from dns_node.config.devices_section import device_reference
 from dns_node.config.network_ranges import plain_span
 from dns_node.config.recursion import RecursionSection, RouteSection, route_list
 from dns_node.config.recursion_policy import blocked_name
@@ -91,6 +92,14 @@ class ViewSection:
         "Requests that are signed with one of these keys belong to it, wherever they come from.",
         [],
         is_live=True,
+    )
+    devices: tuple[str, ...] = setting(
+        list_of(device_reference()),
+        "Devices that belong to it, whatever their network: names from `devices`, ids, MAC "
+        "addresses or IP addresses.",
+        [],
+        is_live=True,
+        since=7,
     )
     zones: tuple[str, ...] = setting(
         list_of(_zone_name()),

@@ -8,6 +8,7 @@ writes.
 from dataclasses import dataclass, field
 from typing import Annotated, Any, NewType
 
+from dns_node.config.devices_section import DeviceSection
 from dns_node.config.encrypted_dns_section import EncryptedDns
 from dns_node.config.limits_section import ResourceLimits
 from dns_node.config.protection import Cookies, RateLimit
@@ -28,6 +29,19 @@ from dns_node.config.typed_values import (
 )
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.logs import find_time_zone
+
+
+def _router() -> Shape:
+    inner = client_network()
+
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
+        found = inner.read(value, path, reading)
+        if found in ("any", "0.0.0.0/0", "::/0"):
+            what = "this would let every client choose its view."
+            return reading.refuse(path, what, "List the addresses of your routers.")
+        return found
+
+    return Shape('an address or a network like "192.0.2.0/24"', read)
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,6 +75,15 @@ class Access:
         "nearest member of a pool. From others, the option is ignored.",
         [],
         is_live=True,
+    )
+    routers: Networks = setting(
+        list_of(_router()),
+        "Routers that add their client's address or MAC address to the queries that they forward. "
+        "That client's view applies, including its private zones. From others, these EDNS options "
+        "are ignored.",
+        [],
+        is_live=True,
+        since=7,
     )
     kv: Networks | None = setting(
         optional(list_of(client_network())),
@@ -178,6 +201,7 @@ class WorkerSettings:
     encrypted_dns: EncryptedDns = field(default_factory=EncryptedDns)
     identity: Identity = field(default_factory=Identity)
     views: Annotated[tuple[ViewSection, ...], "Views"] = ()
+    devices: Annotated[tuple[DeviceSection, ...], "Devices"] = ()
     geo_database: str | None = None
     http_proxies: tuple[str, ...] = ()
     ports: dict[str, tuple[tuple[str, int], ...]] = field(default_factory=dict)

@@ -2,7 +2,10 @@
 
 from typing import TYPE_CHECKING
 
+from msgspec.structs import astuple
+
 from dns_node.dns.answer.access import Networks
+from dns_node.dns.answer.query import Query
 from dns_node.resolver.message_cache import PREFETCH, MessageKey, Prefetch
 from dns_node.transports.native_core import plain
 from dns_node.wire.rrset import WireName
@@ -28,6 +31,7 @@ class NativeMessageCache:
         self.size_octets_max = size_octets_max
         self.flushes = 0
         """Number of flush operations so far."""
+        self._due: list[MessageKey] = []
         rule = prefetch.uses, prefetch.percent
         core.configure_recursion(plain(recursion.texts), size_octets_max, stale_s, rule)
 
@@ -52,6 +56,23 @@ class NativeMessageCache:
         """Store a reply; see `MessageCache.put`."""
         parts = (key.qname, key.qtype, key.qclass, key.is_do, key.is_cd, key.scope)
         return self._cache.put(parts, message, ttl_s, now_s, error, tag, has_fixed_ttls)
+
+    def error_of(self, key: MessageKey) -> int | None:
+        """Return the extended error of the reply under *key*, if there is one."""
+        return self._cache.error_of(astuple(key))
+
+    def reply(
+        self, key: MessageKey, query: Query, opt: bytes, size_octets_max: int, now_s: float
+    ) -> bytes | None:
+        """Return the cached reply to a *query* that the native core has not looked up, or None.
+        See `FoundMessage.compose`."""
+        asked = query.message_id, query.flags, query.question
+        found = self._cache.reply(astuple(key), *asked, opt, size_octets_max, now_s)
+        if found is None:
+            return None
+        if found[1]:
+            self._due.append(key)
+        return found[0]
 
     def flush_name(self, qname: WireName) -> int:
         """Remove all replies about *qname*; return their number."""
@@ -79,7 +100,8 @@ class NativeMessageCache:
 
     def take_due(self) -> list[MessageKey]:
         """Return the keys of the entries that have become due for prefetch since the last call."""
-        return [
+        used_here, self._due = self._due, []
+        return used_here + [
             MessageKey(
                 due[:-7],
                 int.from_bytes(due[-7:-5], "big"),

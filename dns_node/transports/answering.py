@@ -26,6 +26,7 @@ from dns_node.dns.answer.respond import (
     Reply,
     Signed,
     find_view_name,
+    identify,
     respond,
     respond_limited,
     respond_servfail,
@@ -331,13 +332,20 @@ class Answering:
         self.counters.add(_RECEIVED, len(octets))
         if ":" in client.address:
             self.counters.add(_QUERIES_IPV6)
-        self._asked.note(octets, client.address)
+        sender = client
+        if self.settings.may_be_named(client):
+            sender = identify(octets, client, self.settings)
+        self._asked.note(octets, sender.real_address)
         return self._decide(octets, client, local)
+
+    def is_native_for(self, client: Client) -> bool:
+        """Return whether the native core is there and may answer the queries of *client*."""
+        return self.native is not None and not self.settings.may_be_named(client)
 
     def count_blocked(self, octets: bytes, client: Client) -> None:
         """Count a query whose answer a policy has replaced or dropped."""
         self.counters.add(_BLOCKED)
-        self._blocked.note(octets, client.address)
+        self._blocked.note(octets, client.real_address)
 
     def take_top(self) -> dict[str, dict[str, int]]:
         """Return the most frequent clients, names and blocked names since the last call, with their
@@ -522,6 +530,9 @@ class Answering:
             self._log_answers([answer], self.readers[socket].local, UDP, waited_s)
 
     def _log_event(self, event: Event) -> None:
+        if self.settings.may_be_named(event.client):
+            client = identify(event.query, event.client, self.settings)
+            event = msgspec.structs.replace(event, client=client)
         if self.settings.views:
             is_from_zones = not event.is_resolved and event.reply[3] & 15 != REFUSED
             view_name = find_view_name(

@@ -7,6 +7,9 @@ from collections.abc import Iterable
 from typing import Final
 from urllib.parse import unquote_to_bytes
 
+import msgspec
+
+from dns_node.config.devices_section import parse_id
 from dns_node.dns.answer.access import Networks
 from dns_node.dns.answer.respond import AnswerSettings, Client
 from dns_node.transports.clients import (
@@ -69,7 +72,7 @@ class HttpRequest:
 def read_query(request: HttpRequest) -> bytes | HttpResponse:
     """Return the DNS message in *request*, or the response that says what is wrong with it."""
     path, _, parameters = request.target.partition(b"?")
-    if path != PATH:
+    if path != PATH and not _id_in(path):
         return _OPTIONS if path == b"*" else _NOT_FOUND
     if request.method == b"POST":
         if request.content_type.partition(b";")[0].strip().lower() != CONTENT_TYPE:
@@ -85,6 +88,19 @@ def read_query(request: HttpRequest) -> bytes | HttpResponse:
     if len(query) > MESSAGE_SIZE_OCTETS_MAX:
         return _TOO_LARGE
     return query if len(query) >= HEADER_SIZE_OCTETS else NOT_DNS
+
+
+def with_path_id(client: Client, request: HttpRequest) -> Client:
+    """Return *client* with the device id in the path of *request*, if there is one. It replaces an
+    id in the server name."""
+    claimed_id = _id_in(request.target.partition(b"?")[0])
+    return msgspec.structs.replace(client, claimed_id=claimed_id) if claimed_id else client
+
+
+def _id_in(path: bytes) -> str:
+    """Return the id in a *path* of the form ``/dns-query/ID``, or ''."""
+    start, _, last = path.removesuffix(b"/").rpartition(b"/")
+    return parse_id(last.decode("latin-1")) if start == PATH else ""
 
 
 def identify(

@@ -10,7 +10,14 @@ from aioquic.h3.exceptions import InvalidConnectionStateError
 from aioquic.quic import events
 
 from dns_node.dns.answer.respond import Client
-from dns_node.transports.doh import NOT_DNS, HttpRequest, identify, read_query, respond_with
+from dns_node.transports.doh import (
+    NOT_DNS,
+    HttpRequest,
+    identify,
+    read_query,
+    respond_with,
+    with_path_id,
+)
 from dns_node.transports.http.messages import (
     HEAD_OCTETS_MAX,
     HttpResponse,
@@ -71,7 +78,7 @@ class _DnsOverHttp3(QuicConnection):
             query, request.body = read_query(request), b""
             if isinstance(query, HttpResponse):
                 raise Refusal(query)
-            self._ask(stream, query, self._identify(request))
+            self._ask(stream, query, with_path_id(self._identify(request), request))
 
     def _identify(self, request: HttpRequest) -> Client:
         """Return the client of *request*. Raises Refusal if the request is rejected."""

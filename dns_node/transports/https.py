@@ -17,6 +17,7 @@ from dns_node.transports.doh import (
     offer_http3,
     read_query,
     respond_with,
+    with_path_id,
 )
 from dns_node.transports.doh_fast_path import Asked, FastPathDoh
 from dns_node.transports.http.http2 import Http2
@@ -59,7 +60,7 @@ class HttpsConnection(TcpConnection):
             return 0, False
         self._buffer.clear()
         done = 0
-        has_core = self.factory.answering.native is not None
+        has_core = self.factory.answering.is_native_for(self._client)
         if isinstance(http, FastPathDoh) and has_core and self._may_answer and not self._alt_svc:
             consumed, streams, queries = http.read_fast_path(octets)
             if streams:
@@ -105,7 +106,7 @@ class HttpsConnection(TcpConnection):
             elif isinstance(query := read_query(request), HttpResponse):
                 self._respond(http, request, query)
             else:
-                by_client.setdefault(client, []).append((request, query))
+                by_client.setdefault(with_path_id(client, request), []).append((request, query))
         for client, asked in by_client.items():
             self.factory.answering.counters.add(_QUERIES_HTTPS, len(asked))
             self._answer_asked(asked, client)

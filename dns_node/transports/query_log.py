@@ -157,7 +157,7 @@ def line_of(event: Event, node: str, worker: int) -> str:
         "time": datetime.fromtimestamp(event.at_s, UTC).isoformat(timespec="milliseconds"),
         "node": node,
         "worker": worker,
-        "client": event.client.address,
+        "client": event.client.real_address,
         "port": event.client.port,
         "view": event.view_name or None,
         "transport": event.client.transport.name,

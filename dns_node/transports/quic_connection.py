@@ -6,6 +6,7 @@ from collections import OrderedDict
 from functools import partial
 from typing import Any, Final, NamedTuple
 
+import msgspec
 from aioquic.quic import events
 from aioquic.quic.packet import QuicErrorCode, QuicFrameType
 
@@ -15,6 +16,7 @@ from dns_node.transports.answering import Send
 from dns_node.transports.connection_limits import Place
 from dns_node.transports.quic_port import QuicPort
 from dns_node.transports.quic_state import QuicState
+from dns_node.transports.server_name import find_device_id
 from dns_node.transports.tcp import PENDING_MAX
 from dns_node.transports.udp import Ancillary, Peer
 from dns_node.transports.whole_queries import answer_all
@@ -192,7 +194,13 @@ class QuicConnection(ABC):
                     self._counters.add(_HANDSHAKES)
                     self._port.note_proven(self._first_id)
                     self._admit()
+                    self._take_device_id()
             self._read(event)
+
+    def _take_device_id(self) -> None:
+        own_name = self._answering.settings.config.encrypted_dns.name
+        claimed_id = find_device_id(self._state.take_server_name(), own_name)
+        self._client = msgspec.structs.replace(self._client, claimed_id=claimed_id)
 
     def _count_received(self, stream: int, size_octets: int) -> None:
         if stream & 2:

@@ -1,15 +1,15 @@
 """The aioquic state of a QUIC connection, and the generation of connection IDs.
 
-aioquic has no public interface for choosing IDs, for asking whether streams have ended, or for
-withholding new streams. Only this module uses aioquic's private names, and `setup.cfg` pins aioquic
-to a release with which `tests/transports` pass. The private names all belong to aioquic's
-`QuicConnection`:
+aioquic has no public interface for choosing IDs, for asking whether streams have ended, for
+withholding new streams, or for the server name. Only this module uses aioquic's private names, and
+`setup.cfg` pins aioquic to a release with which `tests/transports` pass. The private names all
+belong to aioquic's `QuicConnection`:
 
 - read: ``_streams``;
 - changed: ``_host_cids`` (``cid`` and ``stateless_reset_token`` of its items),
   ``_local_initial_source_connection_id``, ``_local_max_streams_bidi`` (``value``; ``used`` is only
   read);
-- overridden: ``_replenish_connection_ids``, ``_write_connection_limits``.
+- overridden: ``_handle_crypto_frame``, ``_replenish_connection_ids``, ``_write_connection_limits``.
 """
 
 import hmac
@@ -20,8 +20,10 @@ from typing import Any, Final
 
 from aioquic.quic.configuration import QuicConfiguration
 from aioquic.quic.connection import QuicConnection, QuicConnectionId
+from aioquic.tls import Epoch
 from cryptography.exceptions import UnsupportedAlgorithm
 
+from dns_node.transports.server_name import HELLO_OCTETS_MAX, parse_server_name
 from dns_node.wire.transport import Transport
 
 ID_OCTETS: Final = 8
@@ -101,8 +103,27 @@ class QuicState(QuicConnection):
         self._concurrent_streams: int = self._local_max_streams_bidi.value
         self._last_streams: int | None = None
         """The final limit on the client's streams during a graceful close; None before that."""
+        self._hello = bytearray()
         self._rename(self._host_cids[0])
         self.host_cid = self._local_initial_source_connection_id = self._host_cids[0].cid
+
+    def take_server_name(self) -> str:
+        """Return the server name that the client has asked for, or ''. Call this once, after the
+        handshake."""
+        hello, self._hello = bytes(self._hello), bytearray()
+        return parse_server_name(hello)
+
+    def _handle_crypto_frame(self, context: Any, frame_type: int, buf: Any) -> None:
+        start = buf.tell()
+        super()._handle_crypto_frame(context, frame_type, buf)
+        if context.epoch == Epoch.INITIAL:
+            # The ClientHello may come in several frames, in any order.
+            buf.seek(start)
+            offset = buf.pull_uint_var()
+            data = buf.pull_bytes(buf.pull_uint_var())
+            if (end := offset + len(data)) <= HELLO_OCTETS_MAX:
+                self._hello = self._hello.ljust(end, b"\0")
+                self._hello[offset:end] = data
 
     def has_stream(self, stream: int) -> bool:
         """Return whether *stream* is open, or holds octets that the client has not acknowledged."""

@@ -5,6 +5,7 @@ from collections import OrderedDict
 from functools import partial
 from typing import Any, Final
 
+import msgspec
 from twisted.internet.interfaces import IHalfCloseableProtocol, IPushProducer
 from twisted.internet.protocol import Factory, Protocol
 from zope.interface import implementer
@@ -18,6 +19,7 @@ from dns_node.transports.proxy import ProxyHeaderError, read_header
 from dns_node.transports.proxy_log import log_problem
 from dns_node.transports.relaying import RelayedReply
 from dns_node.transports.sending import has_unsent, write_now
+from dns_node.transports.server_name import find_device_id
 from dns_node.wire.transport import TCP, Transport
 
 QUERIES_PER_BATCH_MAX: Final = 64
@@ -148,6 +150,12 @@ class TcpConnection(Protocol):
         without TLS."""
         return False
 
+    def take_server_name(self, server_name: str) -> None:
+        """Note the device id in the *server_name* that the client has asked the TLS layer for."""
+        own_name = self.factory.answering.settings.config.encrypted_dns.name
+        claimed_id = find_device_id(server_name, own_name)
+        self._client = msgspec.structs.replace(self._client, claimed_id=claimed_id)
+
     @property
     def _may_answer(self) -> bool:
         """Whether a further query may be answered now."""
@@ -198,7 +206,7 @@ class TcpConnection(Protocol):
         """Answer one batch. Return the number of queries, and whether the batch limit was
         reached."""
         answering = self.factory.answering
-        if answering.native is not None:
+        if answering.is_native_for(self._client):
             return self._answer_natively(began_s)
         done = self._answer_in_python(QUERIES_PER_BATCH_MAX, began_s)
         answering.counters.add(_QUERIES_TCP, done)

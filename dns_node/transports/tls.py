@@ -13,6 +13,7 @@ from zope.interface import implementer
 from dns_node.diagnostics.metrics import INDEX
 from dns_node.transports.certificate import Certificate
 from dns_node.transports.sending import write_now
+from dns_node.transports.server_name import HELLO_OCTETS_MAX, join_records, parse_server_name
 from dns_node.transports.tcp import TcpConnection, TcpFactory
 from dns_node.wire.transport import TLS
 
@@ -42,6 +43,8 @@ class TlsConnection(Protocol):
         self._received, self._to_send = ssl.MemoryBIO(), ssl.MemoryBIO()
         self._tls: Any = None  # Created on the first data, as it takes 50 KiB.
         self._head: bytes | None = b""
+        self._hello = b""
+        """The first octets of the handshake, until it is done."""
         self._is_open = self._is_over = self._is_unencrypted = False
 
     # For the socket
@@ -64,6 +67,8 @@ class TlsConnection(Protocol):
         if self._tls is None:
             self._tls = self._context.wrap_bio(self._received, self._to_send, server_side=True)
         self._received.write(data)
+        if not self._is_open:
+            self._hello += data[: HELLO_OCTETS_MAX - len(self._hello)]
         try:
             if self._is_open or self._handshake():
                 self._read()
@@ -109,6 +114,8 @@ class TlsConnection(Protocol):
             self._flush()
             return False
         self._is_open = True
+        self._inner.take_server_name(parse_server_name(join_records(self._hello)))
+        self._hello = b""
         self._counters.add(_HANDSHAKES)
         if self._tls.session_reused:
             self._counters.add(_RESUMED)

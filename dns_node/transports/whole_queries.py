@@ -34,7 +34,7 @@ def answer_all(
     replies, and the reason for stopping (`Answering.serve_stream`).
     """
     while asked:
-        if served is None and answering.native is not None:
+        if served is None and answering.is_native_for(client):
             octets = b"".join([frame(query) for _, query in asked])
             served = answering.serve_stream(octets, client, local, len(asked))[1:]
         done, fallbacks = 0, len(asked)

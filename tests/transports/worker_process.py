@@ -46,7 +46,9 @@ def settings_of(**given) -> dict:
     """Return the settings of a worker that resolves for nobody unless *given* says so: sections, or
     keys of `SECTIONS`."""
     found = {"access": {"recursion": []}, "identity": {"server_id": "0"}}
-    found |= {name: given.pop(name) for name in ("views", "geo_database") if name in given}
+    found |= {
+        name: given.pop(name) for name in ("views", "devices", "geo_database") if name in given
+    }
     for name, value in given.items():
         section, keys = (SECTIONS[name], {name: value}) if name in SECTIONS else (name, value)
         found[section] = {**found.get(section, {}), **keys} if isinstance(keys, dict) else keys

@@ -16,6 +16,7 @@ from typing import Final
 
 import msgspec
 
+from dns_node.config.devices_section import Devices, Sender
 from dns_node.config.worker_settings import Identity, WorkerSettings
 from dns_node.diagnostics.errors import WireError
 from dns_node.dns.answer.access import ANYONE, NOBODY, Networks
@@ -68,6 +69,7 @@ from dns_node.wire.edns_codes import (
 )
 from dns_node.wire.names import parse_name
 from dns_node.wire.netblock import address_octets
+from dns_node.wire.router_options import parse_client_address, parse_client_mac
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import (
     AAAA,
@@ -116,6 +118,13 @@ class Client(msgspec.Struct, frozen=True, gc=False):
       recursion.  `respond` sets it on the client in the decision that it returns.
     - *may_update*: the key may update the queried zone, so it reads the same records that it writes
       (`Views.records_for`).
+    - *claimed_id*: the device id in the DoH path or the TLS server name. Anybody can send any id.
+
+    `respond` and `identify` also set these fields, which are '' if they don't apply:
+
+    - *forwarded_address*, *mac*: the client that a router in `access.routers` has named.
+    - *device_id*: *claimed_id*, if it is listed and counts at this address.
+    - *device*: the client's name in the setting `devices`.
     """
 
     address: str
@@ -126,6 +135,16 @@ class Client(msgspec.Struct, frozen=True, gc=False):
     key_name: WireName | None = None
     view_name: str = ""
     may_update: bool = False
+    claimed_id: str = ""
+    forwarded_address: str = ""
+    mac: str = ""
+    device_id: str = ""
+    device: str = ""
+
+    @property
+    def real_address(self) -> str:
+        """The address that a listed router has named, or else the source address."""
+        return self.forwarded_address or self.address
 
     def reply_size_limit(self, edns: Edns | None) -> int:
         """Return the maximum size of the reply to a query with *edns*, leaving room for its
@@ -157,15 +176,22 @@ class AnswerSettings(msgspec.Struct, frozen=True):
     dns64: Prefixes = ()
     views: Views = NO_VIEWS
     client_subnet: Networks = NOBODY
+    routers: Networks = NOBODY
     has_resolver: bool = True
+
+    def may_be_named(self, client: Client) -> bool:
+        """Return whether more than its address may identify *client*, because it is a listed router
+        or has sent a listed id. Only Python answers such clients."""
+        has_id = bool(client.claimed_id) and self.views.has_id(client.claimed_id)
+        return has_id or self.routers.lists(client.address)
 
     def may_recurse(self, client: Client) -> bool:
         """Return whether *client* is allowed recursion.  Its view's setting overrides
         `recursion`."""
         override = self.views.recursion.get(client.view_name)
-        return self.has_resolver and (
-            self.recursion.lists(client.address) if override is None else override
-        )
+        if override is None:
+            override = bool(client.device_id) or self.recursion.lists(client.address)
+        return self.has_resolver and override
 
     def routes_of(self, view_name: str) -> Routes:
         """Return the domain suffixes that are forwarded for the clients of *view_name*."""
@@ -193,8 +219,9 @@ def answer_settings(
         routes=frozenset(parse_name(route.suffix) for route in config.recursion.routes),
         designated=build_designation(config.encrypted_dns.name, config.ports),
         dns64=tuple(map(Prefix, config.recursion.policy.dns64)),
-        views=Views(config.views, find_place),
+        views=Views(config.views, find_place, Devices(config.devices)),
         client_subnet=Networks(config.access.client_subnet),
+        routers=Networks(config.access.routers),
     )
 
 
@@ -396,6 +423,50 @@ def find_view_name(
     return exchange.records_of if is_from_zones else exchange.client.view_name
 
 
+def identify(octets: bytes, client: Client, settings: AnswerSettings) -> Client:
+    """Return *client* with its view and its device, as `respond` determines them for the request
+    *octets*."""
+    exchange = _begin(octets, client, 0.0, settings)
+    return exchange.client if isinstance(exchange, _Exchange) else client
+
+
+def _identify(client: Client, edns: Edns | None, settings: AnswerSettings) -> Client:
+    """Return *client* with its view and its device. A key decides the view first, then an id, a MAC
+    address, and last the address."""
+    views, address, mac = settings.views, "", ""
+    if edns is not None and settings.routers.lists(client.address):
+        address, mac = parse_client_address(edns.options), parse_client_mac(edns.options)
+    sender, of_key = Sender(address or client.address, mac), views.name_of_key(client.key_name)
+    view_name = of_key or views.by_identifier.get(mac) or views.name_of(sender.address)
+    client = msgspec.structs.replace(
+        client, view_name=view_name, forwarded_address=address, mac=mac, device_id="", device=""
+    )
+    if client.claimed_id and not of_key and _does_id_count(client, settings):
+        sender = sender._replace(device_id=client.claimed_id)
+        view_name = views.by_identifier.get(client.claimed_id, view_name)
+        client = msgspec.structs.replace(client, view_name=view_name, device_id=client.claimed_id)
+    device = views.devices.find(sender) if views.devices else None
+    return client if device is None else msgspec.structs.replace(client, device=device.name)
+
+
+def _does_id_count(client: Client, settings: AnswerSettings) -> bool:
+    """Return whether the id that *client* claims is accepted; *client* has the view that applies
+    without the id.
+
+    Ids can be guessed, and a server name is sent in the clear. So an id never adds a private zone,
+    and it opens the resolver only to a roaming device. Hiding the zones would not be enough,
+    because a view's resolver follows aliases into them.
+    """
+    views, claimed = settings.views, client.claimed_id
+    if not views.has_id(claimed):
+        return False
+    wanted = views.by_identifier.get(claimed, client.view_name)
+    if not views.private_zones_of(wanted) <= views.private_zones_of(client.view_name):
+        return False
+    device = views.devices.find(Sender("", device_id=claimed))
+    return (device is not None and device.roaming) or settings.may_recurse(client)
+
+
 def _begin(
     octets: bytes, client: Client, now_s: float, settings: AnswerSettings
 ) -> "_Exchange | Reply | Drop":
@@ -492,9 +563,8 @@ class _Exchange:
     )  # fmt: skip
 
     def __init__(self, query: Query, client: Client, now_s: float, settings: AnswerSettings):
-        if settings.views:
-            view_name = settings.views.name_of(client.address, client.key_name)
-            client = msgspec.structs.replace(client, view_name=view_name)
+        if settings.views or settings.views.devices or settings.routers.texts:
+            client = _identify(client, query.edns, settings)
         self.query, self.client, self.settings = query, client, settings
         self.records_of, self.view_prefix = client.view_name, 0
         if client.may_update:
@@ -527,7 +597,9 @@ class _Exchange:
         self.subnet = parse_subnet(data)
         self.has_bad_subnet = self.subnet is None
         is_chosen_by_key = client.may_update or views.name_of_key(client.key_name)
-        if self.subnet and self.subnet.address and not is_chosen_by_key:
+        if client.forwarded_address or client.mac or client.device_id:
+            self.view_prefix = self.subnet.data[2] if self.subnet else 0
+        elif self.subnet and self.subnet.address and not is_chosen_by_key:
             self.records_of, self.view_prefix = views.find(self.subnet.address)
 
     def echo_subnet(self, sections: Sections | None) -> bytes:

@@ -1,7 +1,7 @@
 """Maps clients to views and geographic locations.
 
-The first matching view wins, and a TSIG key takes precedence over the address.  Clients that are in
-no view have the view name ''.
+The first matching view wins, but a TSIG key takes precedence over a device, and a device over the
+networks.  Clients that are in no view have the view name ''.
 """
 
 from bisect import bisect_right
@@ -10,6 +10,7 @@ from typing import Final
 
 import msgspec
 
+from dns_node.config.devices_section import Devices, Sender, parse_address
 from dns_node.config.network_ranges import BITS, first_owners
 from dns_node.config.views_section import ViewSection
 from dns_node.dns.answer.visibility import ZoneVisibility
@@ -41,10 +42,20 @@ def unknown_place(address: bytes) -> Place:
 
 class Views(ZoneVisibility):
     """The views configured in *sections*.  The object is falsy if there are no views and no private
-    zones.  *find_place* queries the geo database."""
+    zones.  *find_place* queries the geo database.  Without *devices*, the devices that views list
+    are ignored, as they are for transfers and updates."""
 
-    def __init__(self, sections: Sequence[ViewSection] = (), find_place: FindPlace = unknown_place):
+    def __init__(
+        self,
+        sections: Sequence[ViewSection] = (),
+        find_place: FindPlace = unknown_place,
+        devices: Devices | None = None,
+    ):
         super().__init__(sections)
+        self.devices = devices or Devices()
+        listed = () if devices is None else sections
+        self.by_identifier = self.devices.assign((each.name, each.devices) for each in listed)
+        """The view of each address, MAC address and id that belongs to a device in a view."""
         self.sections, self.find_place = tuple(sections), find_place
         self._names = (*(each.name for each in sections), "")
         self._ranges = first_owners([each.networks for each in sections])
@@ -76,7 +87,13 @@ class Views(ZoneVisibility):
         the request's verified signature, if any."""
         if not self.sections:
             return ""
-        return self.name_of_key(key_name) or self.find(address_octets(address))[0]
+        of_device = self.by_identifier and self.by_identifier.get(parse_address(address))
+        return self.name_of_key(key_name) or of_device or self.find(address_octets(address))[0]
+
+    def has_id(self, device_id: str) -> bool:
+        """Return whether a view or a device lists the id *device_id*."""
+        sender = Sender("", device_id=device_id)
+        return device_id in self.by_identifier or self.devices.find(sender) is not None
 
     def name_of_key(self, key_name: WireName | None) -> str:
         """Return the view that lists the key *key_name*."""

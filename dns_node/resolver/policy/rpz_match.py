@@ -66,7 +66,7 @@ def matches_of_question(
     if table is None:
         return
     if table.has_clients and position == 0 and request.client is not None:
-        address = address_octets(request.client.address)
+        address = address_octets(request.client.real_address)
         if by_client := find_address(table, Trigger.CLIENT_IP, (address,)):
             yield make_hit(zone, *by_client, position)
     if by_name := _find_question(table, name):

@@ -1,11 +1,12 @@
-"""The message cache interface, and cache lookups in Python for workers without a native core."""
+"""The message cache interface, and cache lookups in Python where the native core makes none."""
 
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
 from dns_node.dns.answer.edns import compose_opt
 from dns_node.dns.answer.query import Query
 from dns_node.dns.answer.respond import IDENTITY_SIZE_OCTETS_MAX, AnswerSettings, Recurse, Reply
-from dns_node.resolver.message_cache import MessageCache, MessageEntry, MessageKey
+from dns_node.resolver.message_cache import MessageCache, MessageKey
+from dns_node.resolver.native_message_cache import NativeMessageCache
 from dns_node.wire.codes import CD, RD
 from dns_node.wire.edns import UDP_SIZE_OCTETS, Edns
 from dns_node.wire.rrset import WireName
@@ -79,40 +80,52 @@ class PythonMessages(MessageCache):
         return due
 
 
+class CachedReply(NamedTuple):
+    """A *reply* from the message cache, with its extended *error*. *tag* is the tag under which the
+    caller must count the use, or 0."""
+
+    reply: Reply
+    error: int | None
+    tag: int
+
+
 def find_cached_reply(
     messages: Messages, recurse: Recurse, settings: AnswerSettings, now_s: float, scope: int = 0
-) -> tuple[Reply | None, MessageEntry | None]:
-    """Look up the query *recurse* in the partition *scope* of the message cache. Return the cached
-    reply and its cache entry.
-
-    Both are None on a miss. They are also None if *messages* is the native cache, which the native
-    core has already searched.
-    """
-    if not isinstance(messages, PythonMessages):
-        return None, None
-    query, client = recurse.query, recurse.client
-    edns = query.edns
-    is_do = edns is not None and edns.is_do
+) -> CachedReply | None:
+    """Look up the query *recurse* in the partition *scope* of the message cache; return None on a
+    miss."""
+    query = recurse.query
+    is_do = query.edns is not None and query.edns.is_do
     key = MessageKey(query.qname, query.qtype, query.qclass, is_do, bool(query.flags & CD), scope)
-    found = messages.find(key, now_s)
-    if found is None:
-        return None, None
-    if found.is_due:
-        messages.due.append(key)
-    opt = b""
-    if edns is not None:
-        idle_s = settings.config.limits.tcp_idle_s
-        opt = compose_opt(
-            edns,
-            0,
-            nsid=settings.identity[:IDENTITY_SIZE_OCTETS_MAX],
-            cookie=recurse.cookie,
-            idle_timeout_s=idle_s if client.transport.has_keepalive else 0,
-            error=found.entry.error,
-        )
-    octets = found.compose(query, opt, client.reply_size_limit(edns))
+    size_octets_max = recurse.client.reply_size_limit(query.edns)
+    octets, error, tag = None, None, 0
+    if isinstance(messages, NativeMessageCache):
+        error = messages.error_of(key)
+        opt = _compose_opt(recurse, settings, error)
+        octets = messages.reply(key, query, opt, size_octets_max, now_s)
+    elif isinstance(messages, PythonMessages) and (found := messages.find(key, now_s)):
+        if found.is_due:
+            messages.due.append(key)
+        error, tag = found.entry.error, found.entry.tag
+        octets = found.compose(query, _compose_opt(recurse, settings, error), size_octets_max)
+    if octets is None:
+        return None
     reply = Reply(octets, has_cookie=bool(recurse.cookie), has_good_cookie=recurse.has_good_cookie)
-    return reply, found.entry
+    return CachedReply(reply, error, tag)
+
+
+def _compose_opt(recurse: Recurse, settings: AnswerSettings, error: int | None) -> bytes:
+    if recurse.query.edns is None:
+        return b""
+    idle_s = settings.config.limits.tcp_idle_s
+    return compose_opt(
+        recurse.query.edns,
+        0,
+        nsid=settings.identity[:IDENTITY_SIZE_OCTETS_MAX],
+        cookie=recurse.cookie,
+        idle_timeout_s=idle_s if recurse.client.transport.has_keepalive else 0,
+        error=error,
+    )
 
 
 def query_of(key: MessageKey) -> Query:

@@ -161,7 +161,8 @@ class Pipeline:
             pending.budget = Budget(limits, self._clock.seconds() - waited_s)
             pending.budget.checks = CHECKS_BEFORE
         try:
-            if self._answering.native is None and self._answer_from_cache(pending):
+            is_looked_up = self._answering.is_native_for(recurse.client)
+            if not is_looked_up and self._answer_from_cache(pending):
                 return
             if self._admit(pending):
                 self._dispatch(pending)
@@ -185,20 +186,21 @@ class Pipeline:
         if recurse.name != recurse.query.qname:
             return False  # The alias chain starts in our own zones, which may change at any time.
         client = recurse.client
-        if self.policy.depends_on_client and self.policy.has_client_rule(client.address):
+        if self.policy.depends_on_client and self.policy.has_client_rule(client.real_address):
             return False
         now_s = self._clock.seconds()
         settings = self._answering.settings
-        reply, entry = find_cached_reply(self.messages, recurse, settings, now_s, self.scope)
+        found = find_cached_reply(self.messages, recurse, settings, now_s, self.scope)
+        reply = None if found is None else found.reply
         self._lookup.done(time.perf_counter() - pending.began_s)
         # A cached failure (RFC 9520) is no answer, so it is no hit.
         is_failure = reply is not None and reply.octets[3] & 15 == SERVFAIL
         self._counters.add(_MISSES if reply is None or is_failure else _HITS)
         if is_failure:
             self._counters.add(_CACHED_FAILURES)
-        if entry is not None and entry.tag:
-            self.policy_counts.add(entry.tag)
-        if entry is not None and entry.error in BLOCKING_CODES:
+        if found is not None and found.tag:
+            self.policy_counts.add(found.tag)
+        if found is not None and found.error in BLOCKING_CODES:
             self._answering.count_blocked(pending.octets, client)
         if reply is not None:
             pending.send(self._finish_reply(pending, reply))

@@ -39,6 +39,11 @@ impl Cache {
         self.with(python, |replies| replies.cache.tag_uses.iter_mut().map(std::mem::take).collect())
     }
 
+    /// The extended error of the reply under *key*. This does not count as a use.
+    fn error_of(&self, python: Python<'_>, key: KeyParts<'_>) -> Option<u16> {
+        self.with(python, |replies| replies.cache.error_of(&native_key(&key)))
+    }
+
     /// (reply without OPT's options composed by the caller, whether it is due, its error) or None.
     #[allow(clippy::too_many_arguments)]
     fn reply<'py>(

@@ -63,7 +63,7 @@ pub struct CachedReply {
     stored_s: f64,
     ttl_s: u32,
     required_size_octets: u16,
-    error: Option<u16>,
+    pub(crate) error: Option<u16>,
     qtype: u16,
     qclass: u16,
     is_do: bool,

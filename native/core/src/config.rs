@@ -5,6 +5,7 @@
 use serde::Deserialize;
 
 use crate::access::Networks;
+use crate::devices::Devices;
 use crate::views::Views;
 
 /// The settings of one node's workers.
@@ -29,6 +30,8 @@ pub struct WorkerSettings {
     pub identity: Identity,
     /// `views`.
     pub views: Views,
+    /// `devices`.
+    pub devices: Devices,
     /// `geo_database`.
     pub geo_database: Option<String>,
 }
@@ -45,6 +48,7 @@ impl Default for WorkerSettings {
             encrypted_dns: EncryptedDns::default(),
             identity: Identity::default(),
             views: Views::of(&[]),
+            devices: Devices::of(&[]),
             geo_database: None,
         }
     }
@@ -65,6 +69,10 @@ pub struct Access {
     /// Resolvers whose EDNS Client Subnet option (RFC 7871) chooses the view's records and the
     /// nearest member of a pool. From others, the option is ignored.
     pub client_subnet: Networks,
+    /// Routers that add their client's address or MAC address to the queries that they forward.
+    /// That client's view applies, including its private zones. From others, these EDNS options are
+    /// ignored.
+    pub routers: Networks,
     /// Clients that may use the key-value protocol; null: only loopback.
     pub kv: Option<Networks>,
 }
@@ -76,6 +84,7 @@ impl Default for Access {
             recursion: Networks::of(&["127.0.0.0/8", "::1/128"]),
             proxy: Networks::of(&[]),
             client_subnet: Networks::of(&[]),
+            routers: Networks::of(&[]),
             kv: None,
         }
     }

@@ -103,7 +103,8 @@ impl<'x> Exchange<'x> {
         if octets.len() < HEADER_SIZE_OCTETS || octets[2] & 0x80 != 0 || client.port == 0 {
             return Err(Decision::Drop);
         }
-        if out.len() < REPLY_OCTETS_MIN {
+        // Python reads the options in which a router names its client.
+        if out.len() < REPLY_OCTETS_MIN || settings.config.access.routers.lists(client.address) {
             return Err(Decision::Punt);
         }
         let query = match Query::parse(octets, client.transport) {

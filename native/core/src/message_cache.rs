@@ -189,6 +189,11 @@ impl MessageCache {
         self.slot_of(key).is_some_and(|slot| self.entry(slot).reply.has_error())
     }
 
+    /// Return the extended error of the last reply under *key*, live or expired.
+    pub fn error_of(&self, key: &Key) -> Option<u16> {
+        self.entry(self.slot_of(key)?).reply.error
+    }
+
     /// Forget all replies about *qname*; return how many there were.
     pub fn flush_name(&mut self, qname: &[u8]) -> usize {
         let mut slots = Vec::new();

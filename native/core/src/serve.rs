@@ -320,7 +320,8 @@ impl Server {
     }
 
     /// Do as *config* says from here on.
-    pub fn configure(&mut self, config: WorkerSettings) {
+    pub fn configure(&mut self, mut config: WorkerSettings) {
+        config.views.assign(&config.devices);
         self.limiter.limits = config.rate_limit.clone();
         self.samples.asked.switch(config.logging.top_lists);
         self.samples.blocked.switch(config.logging.top_lists);

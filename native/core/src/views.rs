@@ -6,6 +6,7 @@ use std::net::IpAddr;
 
 use serde::Deserialize;
 
+use crate::devices::Devices;
 use crate::geo::Geo;
 
 /// One of `views`, as far as the core reads it.
@@ -16,6 +17,7 @@ struct Section {
     networks: Vec<String>,
     countries: Vec<String>,
     continents: Vec<String>,
+    devices: Vec<String>,
     zones: Vec<String>,
     recursion: Option<bool>,
     routes: Option<Vec<Route>>,
@@ -41,6 +43,8 @@ pub struct View {
     pub routes: Option<Vec<Vec<u8>>>,
     /// Those of the zones that it lists.
     zones: Vec<Vec<u8>>,
+    /// The items of its `devices`.
+    devices: Vec<String>,
 }
 
 /// The views of a node.
@@ -55,6 +59,8 @@ pub struct Views {
     countries: Vec<([u8; 2], u8)>,
     continents: Vec<([u8; 2], u8)>,
     first_by_place: u8,
+    /// The addresses of the devices that views list, sorted, each with the number of its view.
+    by_device: Vec<(IpAddr, usize)>,
 }
 
 impl Views {
@@ -75,6 +81,17 @@ impl Views {
         self.others.hidden = private;
     }
 
+    /// Put the addresses of *devices* into the first view that lists them.
+    pub fn assign(&mut self, devices: &Devices) {
+        self.by_device.clear();
+        for view in &self.named {
+            let addresses = view.devices.iter().flat_map(|item| devices.addresses_of(item));
+            self.by_device.extend(addresses.map(|address| (address, view.number)));
+        }
+        self.by_device.sort_unstable();
+        self.by_device.dedup_by_key(|each| each.0);
+    }
+
     /// Say whether there is no view.
     #[inline]
     pub fn is_empty(&self) -> bool {
@@ -87,7 +104,11 @@ impl Views {
         if self.is_empty() {
             return &self.others;
         }
-        self.find(address.to_canonical(), geo).0
+        let address = address.to_canonical();
+        match self.by_device.binary_search_by_key(&address, |each| each.0) {
+            Ok(at) => &self.named[self.by_device[at].1],
+            Err(_) => self.find(address, geo).0,
+        }
     }
 
     /// Return the view of *address*, and the length of a prefix of it in which all addresses have
@@ -142,6 +163,7 @@ impl TryFrom<Vec<Section>> for Views {
                 name: section.name,
                 hidden: Vec::new(),
                 zones,
+                devices: section.devices,
                 recursion: section.recursion,
                 routes: section.routes.as_deref().map(suffixes).transpose()?,
             });

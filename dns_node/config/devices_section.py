@@ -1,0 +1,209 @@
+"""`devices`: names for clients, and the addresses, MAC addresses and ids that identify them."""
+
+import ipaddress
+import re
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from functools import lru_cache
+from itertools import islice
+from typing import Any, Final, NamedTuple
+
+from dns_node.config.section import section_shape
+from dns_node.config.typed_values import (
+    UNREADABLE,
+    ParseContext,
+    Shape,
+    boolean,
+    list_of,
+    setting,
+    shown_json,
+)
+from dns_node.diagnostics.errors import Problem
+from dns_node.wire.netblock import address_octets
+
+DEVICES: Final = "devices"
+NAME_CHARACTERS_MAX: Final = 64
+ROAMING_ID_CHARACTERS_MIN: Final = 16
+PROBLEMS_MAX: Final = 20
+
+_ID: Final = re.compile("[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?")
+_MAC: Final = re.compile(r"(?:[0-9a-f]{2}[:-]){5}[0-9a-f]{2}|(?:[0-9a-f]{4}\.){2}[0-9a-f]{4}")
+
+
+@lru_cache(4096)
+def parse_address(text: str) -> str:
+    """Return the IP address *text* in canonical form, or '' if it is not an address."""
+    try:
+        return str(ipaddress.ip_address(address_octets(text)))
+    except ValueError:
+        return ""
+
+
+def parse_mac(text: str) -> str:
+    """Return the MAC address *text* as ``aa:bb:cc:dd:ee:ff``, or '' if it is not one."""
+    if not _MAC.fullmatch(text.lower()):
+        return ""
+    return bytes.fromhex(re.sub("[:.-]", "", text)).hex(":")
+
+
+def parse_id(text: str) -> str:
+    """Return the device id *text* in lower case, or '' if it is not a host name's label."""
+    is_id = text.isascii() and _ID.fullmatch(text.lower()) and not parse_mac(text)
+    return text.lower() if is_id else ""
+
+
+def _parse_name(text: str) -> str:
+    is_text = text.isprintable() and len(text) <= NAME_CHARACTERS_MAX
+    name = text.strip()
+    return name if is_text and not parse_address(name) and not parse_mac(name) else ""
+
+
+def _parse_reference(text: str) -> str:
+    return parse_address(text) or parse_mac(text) or _parse_name(text)
+
+
+def _shape(parse: Callable[[str], str], expected: str) -> Shape:
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
+        if isinstance(value, str) and (found := parse(value)):
+            return found
+        return reading.refuse(path, f"expected {expected}, found {shown_json(value)}.")
+
+    return Shape(expected, read)
+
+
+def device_reference() -> Shape:
+    """Return the parser for an item of `views[].devices`."""
+    return _shape(_parse_reference, "the name, id, MAC address or IP address of a device")
+
+
+@dataclass(frozen=True, slots=True)
+class DeviceSection:
+    """One of `devices`: a client with a name."""
+
+    name: str = setting(
+        _shape(_parse_name, f"a name of up to {NAME_CHARACTERS_MAX} characters, not an address"),
+        "The name that the query log and the top lists show, and by which views list the device.",
+        is_live=True,
+    )
+    addresses: tuple[str, ...] = setting(
+        list_of(_shape(parse_address, 'a single address like "192.168.1.20"')),
+        "Its IP addresses.",
+        [],
+        is_live=True,
+    )
+    macs: tuple[str, ...] = setting(
+        list_of(_shape(parse_mac, 'a MAC address like "00:00:5e:00:53:01"')),
+        "Its MAC addresses. They are known only if a router in `access.routers` adds them to "
+        "queries.",
+        [],
+        is_live=True,
+    )
+    ids: tuple[str, ...] = setting(
+        list_of(_shape(parse_id, "an id of up to 63 letters, digits and hyphens")),
+        "The ids that it sends over encrypted DNS, in the path `/dns-query/ID` or as the first "
+        "label of the TLS server name.",
+        [],
+        is_live=True,
+    )
+    roaming: bool = setting(
+        boolean(),
+        "Whether its ids let it use the resolver from any address. They then need at least "
+        f"{ROAMING_ID_CHARACTERS_MIN} characters.",
+        False,
+        is_live=True,
+    )
+
+    @property
+    def identifiers(self) -> tuple[str, ...]:
+        """Its addresses, MAC addresses and ids. The three forms can't be confused."""
+        return (*self.addresses, *self.macs, *self.ids)
+
+
+def device_list() -> Shape:
+    """Return the parser for a list of devices. Conflicts are recorded as problems, but the list is
+    still returned, so that a stored value keeps working: the first matching device wins."""
+    inner = list_of(section_shape(DeviceSection))
+
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
+        devices = inner.read(value, path, reading)
+        if devices is not UNREADABLE:
+            reading.problems += islice(_find_mistakes(devices, path), PROBLEMS_MAX)
+        return devices
+
+    return Shape(inner.expected, read, is_list=True)
+
+
+def _find_mistakes(devices: Sequence[DeviceSection], path: str) -> Iterator[Problem]:
+    taken: dict[str, int] = {}
+    for number, device in enumerate(devices):
+        here = f"{path}.{number}"
+        for item in (device.name, *device.identifiers):
+            if (first := taken.setdefault(item.lower(), number)) != number:
+                what = f"{item} belongs to the device {devices[first].name} already."
+                yield Problem(here, what, "Change or remove it in one of them.")
+        if not device.identifiers:
+            what = f"nothing identifies the device {device.name}."
+            yield Problem(here, what, "Give it an address, a MAC address or an id.")
+        elif device.roaming and min(map(len, device.ids), default=0) < ROAMING_ID_CHARACTERS_MIN:
+            yield Problem(
+                f"{here}.ids",
+                f"anybody who guesses an id of the roaming device {device.name} can use the "
+                "resolver.",
+                f"Give it only random ids of at least {ROAMING_ID_CHARACTERS_MIN} characters.",
+            )
+
+
+class Sender(NamedTuple):
+    """What is known about the origin of a query; the unknown parts are ''."""
+
+    address: str
+    mac: str = ""
+    device_id: str = ""
+
+    @classmethod
+    def parse(cls, text: str) -> "Sender":
+        """Return the sender of which only *text* is known: an address, a MAC address or an id."""
+        return cls(parse_address(text), parse_mac(text), parse_id(text))
+
+
+class Devices:
+    """An index of the devices in *sections*. The object is falsy if there are none."""
+
+    def __init__(self, sections: Iterable[DeviceSection] = ()):
+        self.sections = tuple(sections)
+        last_first = self.sections[::-1]
+        self._by_identifier = {item: each for each in last_first for item in each.identifiers}
+        self._by_name = {each.name.lower(): each for each in last_first}
+
+    def __bool__(self) -> bool:
+        return bool(self.sections)
+
+    def find(self, sender: Sender) -> DeviceSection | None:
+        """Return the device that has the id of *sender*, else its MAC address, else its address."""
+        find = self._by_identifier.get
+        return find(sender.device_id) or find(sender.mac) or find(parse_address(sender.address))
+
+    def named(self, text: str) -> DeviceSection | None:
+        """Return the device whose name, address, MAC address or id is *text*, in any spelling."""
+        key = _parse_reference(text).lower()
+        return self._by_name.get(key) or self._by_identifier.get(key)
+
+    def identifiers_of(self, reference: str) -> tuple[str, ...]:
+        """Return the identifiers that *reference*, an item of `views[].devices`, stands for.
+
+        These are all identifiers of the device that it names. If it names none, it stands for
+        itself, provided that it is an address, a MAC address or an id in lower case.
+        """
+        if device := self.named(reference):
+            return device.identifiers
+        return (reference,) if reference in Sender.parse(reference) else ()
+
+    def assign(self, references: Iterable[tuple[str, Iterable[str]]]) -> dict[str, str]:
+        """Return {identifier: view name}, given each view's name with the items of its `devices`.
+        The first view that lists a device wins."""
+        found: dict[str, str] = {}
+        for view_name, items in references:
+            for item in items:
+                for identifier in self.identifiers_of(item):
+                    found.setdefault(identifier, view_name)
+        return found
