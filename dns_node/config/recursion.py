@@ -29,6 +29,7 @@ from dns_node.config.upstream import (
     Hint,
     Upstream,
     anchors_file,
+    bootstrap_server,
     domain_name,
     hints_file,
     upstream,
@@ -107,8 +108,8 @@ class RouteSection:
     )
     tls: bool = setting(
         boolean(),
-        "Whether the servers are queried over TLS (RFC 7858), on port 853 unless another port is "
-        "given.",
+        "Whether servers that are not URLs are queried over TLS (RFC 7858), on port 853 unless "
+        "another port is given.",
         False,
         is_live=True,
     )
@@ -284,14 +285,23 @@ class RecursionSection:
     )
     upstreams: tuple[Upstream, ...] = setting(
         list_of(upstream()),
-        "The resolvers for the modes `forwarding` and `parallel`.",
+        "The resolvers for the modes `forwarding` and `parallel`: IP addresses, or URLs that begin "
+        "with `https://`, `tls://`, `quic://`, `tcp://` or `udp://`.",
         [],
         is_live=True,
     )
+    bootstrap: tuple[Upstream, ...] = setting(
+        list_of(bootstrap_server()),
+        "The resolvers that look up the host names of upstreams and of the servers of routes. With "
+        "none, the node asks the machine's other resolvers, and then the root servers.",
+        [],
+        is_live=True,
+        since=7,
+    )
     upstream_tls: bool = setting(
         boolean(),
-        "Whether all upstreams are queried over TLS (RFC 7858), on port 853 unless another port is "
-        "given. Servers with a name after `#`, or with port 853, always are.",
+        "Whether upstreams that are not URLs are queried over TLS (RFC 7858), on port 853 unless "
+        "another port is given. Those with a name after `#`, or with port 853, always are.",
         False,
         is_live=True,
     )

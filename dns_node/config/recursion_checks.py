@@ -7,10 +7,10 @@ from typing import Final
 from dns_node.config.address import Address
 from dns_node.config.nodes import NodeEntry
 from dns_node.config.recursion import RecursionSection, RouteSection
-from dns_node.config.upstream import Upstream
+from dns_node.config.upstream import SCHEMES, Upstream
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.errors import Problem
-from dns_node.wire.transport import Transport
+from dns_node.wire.transport import TLS, UDP, Transport
 
 _PRIVATE_TOP_LEVEL_DOMAINS: Final = frozenset((
     "consul", "corp", "domain", "home", "internal", "intranet", "lab", "lan", "local",
@@ -43,6 +43,7 @@ def check_recursion(
     found += _check_root_routes(recursion, views)
     for each in _server_lists(recursion, views):
         found += [*_check_families(recursion, each), *_check_loops(each, nodes)]
+        found += _check_clear_text(each)
     for path, routes in _route_lists(recursion, views):
         found += _check_validation(recursion, path, routes)
     return list(dict.fromkeys(found))
@@ -110,6 +111,7 @@ def _server_lists(
         yield _ServerList(
             "recursion.upstreams", recursion.upstreams, recursion.upstream_transport, False
         )
+    yield _ServerList("recursion.bootstrap", recursion.bootstrap, UDP, False)
     for view in views:
         path = f"views.{view.name}.upstreams"
         yield _ServerList(path, view.upstreams or (), recursion.upstream_transport, False)
@@ -119,10 +121,19 @@ def _server_lists(
 
 
 def _check_families(recursion: RecursionSection, listed: _ServerList) -> Iterator[Problem]:
+    if any(server.is_named for server in listed.servers):
+        return
     families = {"ipv6" if ":" in server.host else "ipv4" for server in listed.servers}
     if len(families) == 1 and not getattr(recursion, family := families.pop()):
         what = f"{listed.servers[0]} is asked although recursion.{family} is false."
         yield Problem(listed.path, what, "Add a server of the other address family.")
+
+
+def _check_clear_text(listed: _ServerList) -> Iterator[Problem]:
+    for server in listed.servers if listed.transport is TLS else ():
+        if server.scheme and not SCHEMES[server.scheme].alpn:
+            what = f"{server} is asked in clear text, although TLS is switched on."
+            yield Problem(listed.path, what, "Write tls://, or switch TLS off.")
 
 
 def _check_loops(listed: _ServerList, nodes: Mapping[str, NodeEntry]) -> Iterator[Problem]:
@@ -142,7 +153,7 @@ def _answers_at(node: NodeEntry, place: Address) -> bool:
         or is_its_host
         and listener.is_wildcard
         and (listener.port, listener.is_ipv6) == (place.port, place.is_ipv6)
-        for listener in (*node.query_loc, *node.tls_loc)
+        for listener in (*node.query_loc, *node.tls_loc, *node.https_loc, *node.quic_loc)
     )
 
 

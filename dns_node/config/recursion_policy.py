@@ -24,7 +24,7 @@ from dns_node.config.typed_values import (
     shown_json,
     whole,
 )
-from dns_node.config.upstream import Upstream, domain_name, upstream
+from dns_node.config.upstream import Upstream, domain_name, server_address
 from dns_node.diagnostics.errors import Problem
 
 _INCLUDES_BELOW = "It includes all names below it."
@@ -86,7 +86,7 @@ class PolicyZoneSection:
         is_live=True,
     )
     primaries: tuple[Upstream, ...] = setting(
-        list_of(upstream()),
+        list_of(server_address()),
         "The servers to transfer the zone from (AXFR, then IXFR); the first that answers is used.",
         [],
         is_live=True,

@@ -18,7 +18,7 @@ from dns_node.config.typed_values import (
     shown_json,
     text,
 )
-from dns_node.config.upstream import Upstream, domain_name, upstream
+from dns_node.config.upstream import Upstream, domain_name, server_address
 
 PIN: Final = "pin-sha256:"
 """Prefix of a public-key pin that identifies a certificate (RFC 7858 section 4.2)."""
@@ -28,7 +28,7 @@ _TLS_SWITCHES: Final = ("none", "no", "off", "false", "yes", "on", "true", "ephe
 
 
 def _primary() -> Shape:
-    inner = upstream()
+    inner = server_address()
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         found = inner.read(value, path, ParseContext(reading.base_dir))

@@ -18,32 +18,52 @@ _SERVER: Final = re.compile(
 )
 _FOR_DOMAINS: Final = re.compile(r"\[?/(?P<domains>[^\]]*)/\]?(?P<servers>.*)")
 _FOR_NETWORK: Final = re.compile(r"(?:--)?rev-server=(?P<domains>[^,]+),?(?P<servers>.*)")
-_OTHER_PROTOCOLS: Final = {
-    "https": "DNS over HTTPS", "http": "DNS over HTTPS", "h3": "DNS over HTTP/3",
-    "quic": "DNS over QUIC", "doq": "DNS over QUIC", "sdns": "DNS stamps", "tcp": "TCP alone",
+_URL: Final = re.compile(r"(udp|tcp|tls|https|quic)://[^\s@]+", re.IGNORECASE)
+_SIMILAR_SCHEMES: Final = {
+    "http": "https", "h3": "https", "doh": "https", "dot": "tls", "doq": "quic", "dns": "udp",
 }  # fmt: skip
-_FOR_TLS: Final = 'For TLS, write its address and the name in its certificate: "ADDRESS#{}".'
+
+
+def upstream_hint(text: str) -> str:
+    """Return a hint for correcting the invalid upstream *text*; '' if the intent is not
+    recognized."""
+    bare = _without_keyword(text)
+    if routes := _routes(bare):
+        return f"Servers for certain domains belong in recursion.routes: {routes}."
+    scheme, is_url, rest = bare.partition("://")
+    if is_url and (similar := _SIMILAR_SCHEMES.get(scheme.lower())):
+        return f'The node does not use {scheme}://. Write "{similar}://{rest}".'
+    if is_url and scheme.lower() == "sdns":
+        return "The node can't read DNS stamps. Write the URL of the server."
+    if _URL.fullmatch(text):
+        return ""  # The parser's reason is more precise.
+    if servers := _servers(bare):
+        return _write(servers)
+    host = re.split("[:/#]", bare)[0]
+    if is_host(host) and not _is_address(host) and not is_url:
+        schemes = ("https",) if "/" in bare else ("tls", "https", "quic", "udp")
+        urls = " or ".join(json.dumps(f"{each}://{bare}") for each in schemes)
+        return f"A host name needs the protocol before it. Write {urls}."
+    return "" if is_url else server_hint(text)
 
 
 def server_hint(text: str) -> str:
-    """Return a hint for correcting the invalid server *text*; '' if the intent is not
-    recognized."""
+    """Return a hint for correcting *text*, which should be the address of a server; '' if the
+    intent is not recognized."""
     text = _without_keyword(text)
-    if routes := _routes(text):
-        return f"Servers for certain domains belong in recursion.routes: {routes}."
-    scheme, has_scheme, _ = text.lower().partition("://")
-    if has_scheme and scheme in _OTHER_PROTOCOLS:
-        cannot = f"The node can't use {_OTHER_PROTOCOLS[scheme]} to ask other servers."
-        return f"{cannot} Write the address alone. {_FOR_TLS.format('NAME')}"
-    if servers := _servers(text):
-        items = ", ".join(map(json.dumps, servers))
-        return f"Write {items}{', as separate items' * (len(servers) > 1)}."
+    if "://" not in text and (servers := _servers(text)):
+        return _write(servers)
     match = _SERVER.fullmatch(text)
-    if match and is_host(match["host"]) and not _is_address(match["host"]):
-        return f"Write the IP address of the server. {_FOR_TLS.format(match['host'])}"
+    if "://" in text or match and is_host(match["host"]) and not _is_address(match["host"]):
+        return "Write the IP address of the server."
     if _servers(text.partition("@")[0]):
         return "A source address or interface can't be chosen. Leave out @ and what follows."
     return ""
+
+
+def _write(servers: list[str]) -> str:
+    items = ", ".join(map(json.dumps, servers))
+    return f"Write {items}{', as separate items' * (len(servers) > 1)}."
 
 
 def route_hint(text: str) -> str:
@@ -82,7 +102,7 @@ def _servers(text: str) -> list[str]:
 
 
 def _server(text: str) -> str:
-    if _is_address(text):
+    if _is_address(text) or _URL.fullmatch(text):
         return text
     match = _SERVER.fullmatch(text)
     if not match or match["scheme"] not in (None, "udp", "dns", "tls"):

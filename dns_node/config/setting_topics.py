@@ -59,6 +59,7 @@ TITLES: Final = {
     "access.routers": "Routers that may name their clients",
     "access.kv": "Clients of the key-value store",
     "recursion.mode": "How names are resolved",
+    "recursion.bootstrap": "Resolvers for the names of upstreams",
     "recursion.upstream_tls": "Encrypt queries to upstreams",
     "recursion.parallel_upstreams": "Upstreams asked at once",
     "recursion.fallback": "Fall back to the root servers",

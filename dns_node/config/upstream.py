@@ -2,16 +2,20 @@
 
 import ipaddress
 import re
-from dataclasses import dataclass
+import string
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from typing import Any, Final
+from urllib.parse import quote
 
-from dns_node.config.address import canonical_host, lacks_interface, parse_address
-from dns_node.config.server_hints import server_hint
+from dns_node.config.address import Address, canonical_host, is_host, lacks_interface, parse_address
+from dns_node.config.server_hints import server_hint, upstream_hint
 from dns_node.config.typed_values import ParseContext, Shape, file_path, shown_json
 from dns_node.diagnostics.utf8 import decode_text_file
 from dns_node.wire.names import NAME_OCTETS_MAX, ROOT, name_text, parse_name
 from dns_node.wire.rrtypes import AAAA, DNSKEY, DS, A
-from dns_node.wire.transport import TLS, UDP, Transport
+from dns_node.wire.transport import HTTPS, QUIC, TCP, TLS, UDP, Transport
 
 DNS_PORT: Final = UDP.default_port
 
@@ -20,25 +24,50 @@ _PORT_AFTER_HASH: Final = re.compile(r"([0-9]{1,5})(@.*)?")
 address."""
 _HOST_NAME: Final = re.compile(r"[a-z0-9_.:-]*")
 
+SCHEMES: Final = {each.name: each for each in (UDP, TCP, TLS, HTTPS, QUIC)}
+"""The transports that an upstream's URL can name."""
+URL_CHARACTERS_MAX: Final = 1000
+_DEFAULT_PATH: Final = "/dns-query"
+_URL: Final = re.compile(
+    r"(?P<host>\[[^\]]+\]|[^\s:/?#\[\]]+)(?::(?P<port>[0-9]{1,5}))?"
+    r"(?P<path>[/?][^\s#{}]*)?(?:\{[?&]dns\})?(?:#(?P<name>\S+))?"
+)
+"""Matches a URL after its scheme. It may be a URI template for GET requests (RFC 8484)."""
+_WITH_LOGIN: Final = re.compile(r"://[^/]*@(?![0-9]+(#|$))")
+
 
 @dataclass(frozen=True, slots=True)
 class Upstream:
     """A server: an IP address in its canonical text, a port (0: the transport's default), and the
-    name expected in its certificate ('': any)."""
+    name expected in its certificate ('': any).
+
+    A server that was given as a URL has a *scheme*, which is a key of `SCHEMES`, and for HTTPS a
+    *path*. Its *host* may be a name, and its certificate must be valid for *tls_name* or else for
+    *host*.
+    """
 
     host: str
     port: int = 0
     tls_name: str = ""
+    scheme: str = ""
+    path: str = ""
 
     def __str__(self) -> str:
         host = f"[{self.host}]" if ":" in self.host else self.host
-        return (
-            host + (f":{self.port}" * bool(self.port)) + (f"#{self.tls_name}" * bool(self.tls_name))
-        )
+        place = f"{self.scheme}://" * bool(self.scheme) + host + f":{self.port}" * bool(self.port)
+        return place + self.path + f"#{self.tls_name}" * bool(self.tls_name)
+
+    @property
+    def is_named(self) -> bool:
+        """Whether *host* is a name, which has to be looked up."""
+        return Address(self.host, self.port).is_name
 
     def port_for(self, transport: Transport) -> int:
-        """Return the server's port, or else the default port of *transport*. A server with a
-        *tls_name* defaults to the TLS port, since it is never queried in clear text."""
+        """Return the server's port, or else the default port of its scheme or of *transport*. A
+        server with a *tls_name* defaults to the TLS port, since it is never queried in clear
+        text."""
+        if self.scheme:
+            transport = SCHEMES[self.scheme]
         return self.port or (TLS if self.tls_name and transport is UDP else transport).default_port
 
 
@@ -82,22 +111,58 @@ def domain_name(*, octets_max: int = NAME_OCTETS_MAX, may_be_root: bool = True) 
     return Shape(expected, read)
 
 
-def upstream() -> Shape:
-    """Return the parser for an upstream server: an IP address, optionally with a port and the name
-    expected in its TLS certificate."""
-    expected = 'a server like "192.0.2.1", "[2001:db8::1]:5353" or "192.0.2.1#dns.example.com"'
+def server_address() -> Shape:
+    """Return the parser for a server that is given by its IP address, optionally with a port."""
+    expected = 'a server like "192.0.2.1" or "[2001:db8::1]:5353"'
+    return _server_shape(expected, parse_upstream, server_hint)
 
+
+def upstream() -> Shape:
+    """Return the parser for a server that the resolver asks: a URL, or an IP address, optionally
+    with a port and the name expected in its TLS certificate."""
+    expected = (
+        'a server like "192.0.2.1", "tls://dns.example.com" or "https://dns.example.com/path"'
+    )
+    inner = _server_shape(expected, parse_resolver, upstream_hint)
+
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
+        if isinstance(value, str) and "://" in value:
+            reading.require_schema(7)
+            if _WITH_LOGIN.search(value):  # The message must not repeat the password.
+                return reading.refuse(path, "the URL of a server can't have a user or a password.")
+        return inner.read(value, path, reading)
+
+    return Shape(expected, read)
+
+
+def bootstrap_server() -> Shape:
+    """Return the parser for an upstream that can be reached without looking up a name."""
+    inner = upstream()
+
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
+        server = inner.read(value, path, reading)
+        if isinstance(server, Upstream) and server.is_named:
+            what = f"{shown_json(value)} has a host name, which would have to be looked up first."
+            return reading.refuse(path, what, "Write the IP address of the server.")
+        return server
+
+    return Shape('a server like "192.0.2.1" or "tls://192.0.2.1"', read)
+
+
+def _server_shape(
+    expected: str, parse: Callable[[str], Upstream], hint_for: Callable[[str], str]
+) -> Shape:
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         if not isinstance(value, str):
             return _refuse(value, expected, path, reading, "")
         try:
-            server = parse_upstream(value)
+            server = parse(value)
         except ValueError as error:
-            if hint := server_hint(value):
+            if hint := hint_for(value):
                 what = f"expected {expected}, found {shown_json(value)}."
                 return reading.refuse(path, what, hint)
             return _refuse(value, expected, path, reading, str(error))
-        if fault := _check_upstream(value, server):
+        if not server.is_named and (fault := _check_upstream(value, server)):
             reading.warn(path, f"{shown_json(value)} {fault[0]}.", fault[1])
         return server
 
@@ -108,7 +173,9 @@ def _check_upstream(text: str, server: Upstream) -> tuple[str, str] | None:
     """Return (problem, hint) if *server*, parsed from *text*, is probably a mistake; otherwise
     None."""
     address = ipaddress.ip_address(server.host)
-    if _PORT_AFTER_HASH.fullmatch(text.partition("#")[2]):
+    where, _, after_hash = text.partition("#")
+    is_dnsmasq_form = after_hash == str(server.port) and is_host(where.strip("[]"))
+    if _PORT_AFTER_HASH.fullmatch(after_hash) and not is_dnsmasq_form:
         return "has a port after #, where the name for TLS belongs", f'Write "{server}".'
     if not _HOST_NAME.fullmatch(server.tls_name):
         return "has no host name after #", "Write only the name from its certificate after #."
@@ -116,7 +183,7 @@ def _check_upstream(text: str, server: Upstream) -> tuple[str, str] | None:
         hint = f'For TLS, write "{Upstream(server.host, 0, server.tls_name)}"'
         return "asks for TLS on port 53", f'{hint}; for clear text, "{Upstream(server.host)}".'
     if lacks_interface(server.host):
-        example = Upstream(f"{server.host}%eth0", server.port, server.tls_name)
+        example = replace(server, host=f"{server.host}%eth0")
         return "is link-local, but names no interface", f'Write it like "{example}".'
     if address.is_unspecified or address.is_multicast or server.host == "255.255.255.255":
         return "is not the address of a server", "Write the address at which the server answers."
@@ -137,6 +204,45 @@ def parse_upstream(text: str) -> Upstream:
     except ValueError:
         address = parse_address(where)
         return Upstream(address.host, address.port, tls_name)
+
+
+def parse_resolver(text: str) -> Upstream:
+    """Return the server described by *text*, which may also be a URL; ValueError with the reason
+    when it is invalid."""
+    scheme, is_url, rest = text.strip().partition("://")
+    if not is_url:
+        return parse_upstream(text)
+    transport, url = SCHEMES.get(scheme.lower()), _URL.fullmatch(rest)
+    if transport is None:
+        raise ValueError(f"the scheme is none of {', '.join(SCHEMES)}")
+    if len(text) > URL_CHARACTERS_MAX:
+        raise ValueError(f"it is longer than {URL_CHARACTERS_MAX} characters")
+    if url is None:
+        raise ValueError("it is not one URL of the form SCHEME://HOST:PORT/PATH")
+    port, path, tls_name = int(url["port"] or 0), url["path"] or "", url["name"] or ""
+    if url["port"] and not 1 <= port <= 65535:
+        raise ValueError(f"port {port} is not between 1 and 65535")
+    if transport is HTTPS:
+        path = quote(f"/{path.removeprefix('/')}", string.punctuation) if path else _DEFAULT_PATH
+    elif path := path.removeprefix("/"):
+        raise ValueError("only HTTPS has a path")
+    if tls_name.isdigit():
+        raise ValueError("the port of a URL follows a colon")
+    if tls_name and not transport.alpn:
+        raise ValueError(f"{transport.name} is not encrypted, so it has no name after #")
+    host = _parse_host(url["host"])
+    return Upstream(host, port, tls_name and _parse_host(tls_name), transport.name, path)
+
+
+def _parse_host(text: str) -> str:
+    """Return the canonical form of a URL's IP address or host name; raises ValueError."""
+    with suppress(ValueError):
+        plain = text.removeprefix("[").removesuffix("]").replace("%25", "%")
+        return canonical_host(ipaddress.ip_address(plain))
+    name = name_text(parse_name(text)).rstrip(".")
+    if not is_host(name):
+        raise ValueError(f"{shown_json(text)} is neither an IP address nor a host name")
+    return name
 
 
 def hints_file() -> Shape:

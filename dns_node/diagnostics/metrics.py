@@ -219,7 +219,7 @@ COUNTERS: Final = {counter.name: counter for counter in (
             'upstream_failures_total{reason="timeout"}', "recursion: timeouts", is_native=True),
     Counter(100, "upstream_failures", "queries to servers that failed for another reason",
             'upstream_failures_total{reason="other"}', is_native=True),
-    Counter(101, "upstream_streams", "queries sent to servers over TCP or TLS",
+    Counter(101, "upstream_streams", "queries sent to servers over TCP, TLS, HTTPS or QUIC",
             "upstream_streams_total"),
     Counter(103, "upstream_near_misses", "datagrams from servers that did not match the query",
             "upstream_near_misses_total", "recursion: near misses", is_native=True),

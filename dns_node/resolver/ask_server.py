@@ -14,7 +14,7 @@ from dns_node.resolver.attempt import Attempt, first_attempt
 from dns_node.resolver.capabilities import CASE, EDNS, describe_omitted
 from dns_node.resolver.message import compose_query, parse_response
 from dns_node.resolver.name_servers import FIRST_TIMEOUT_S, OVER_TCP_S, STREAM_TIMEOUT_S, NameServer
-from dns_node.resolver.question import Failed, Fault, Question, Replied
+from dns_node.resolver.question import Failed, Fault, Question, Replied, UrlServer
 from dns_node.resolver.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.response_kinds import ErrorResponse, UnusableResponse
 from dns_node.resolver.trials import evaluate
@@ -115,6 +115,7 @@ def send_query(
         payload=payload,
         cookie=cookie,
         case_bits=case_bits,
+        is_padded=attempt.transport.is_padded,
     )
     attempt.sent_s, attempt.has_cookie = now_s, False
     if state.steps is not None:
@@ -323,4 +324,6 @@ def question_text(question: Question) -> str:
 
 def _server_text(name_server: NameServer, attempt: Attempt) -> str:
     server = name_server.server
+    if isinstance(server, UrlServer):
+        return f"{server.url} ({attempt.transport.name})"
     return f"{server.address}#{server.port} ({attempt.transport.name})"

@@ -35,6 +35,8 @@ class Cause(Enum):
     UNSIGNED_ROUTE = "unsigned route"
     CERTIFICATE = "certificate"
     NO_TLS = "no TLS"
+    NO_HTTPS = "no DNS over HTTPS"
+    NO_ADDRESS = "no address"
     REFUSED = "refused"
     ERRORS = "errors"
     CLOSED = "closed port"
@@ -60,6 +62,8 @@ EXPLANATIONS: Final = {
     Cause.UNSIGNED_ROUTE: "the answers fail DNSSEC validation, as those of a private domain do",
     Cause.CERTIFICATE: "the TLS certificate is not accepted",
     Cause.NO_TLS: "the TLS handshake fails",
+    Cause.NO_HTTPS: "the URL does not serve DNS over HTTPS",
+    Cause.NO_ADDRESS: "the host name can't be resolved",
     Cause.REFUSED: "the questions of this node are refused",
     Cause.ERRORS: "the replies are errors",
     Cause.CLOSED: "the port is closed",
@@ -87,9 +91,15 @@ REMEDIES: Final = {
     Cause.FORGED: _USE_FORWARDER,
     Cause.UNSIGNED_ROUTE: "If it is private, list it in recursion.negative_trust_anchors.",
     Cause.CERTIFICATE: (
-        "Check the name after # in {key}, the clock of this node and its CA certificates."
+        "Check the server's name in {key}, the clock of this node and its CA certificates."
     ),
-    Cause.NO_TLS: "Check that the port in {key} offers DNS over TLS; that is usually port 853.",
+    Cause.NO_TLS: (
+        "Check the protocol and the port in {key}; usually TLS and QUIC have port 853, HTTPS 443."
+    ),
+    Cause.NO_HTTPS: "Check the path of the URL in {key}; it is usually /dns-query.",
+    Cause.NO_ADDRESS: (
+        "Check the name in {key}, or put the address of a resolver into recursion.bootstrap."
+    ),
     Cause.REFUSED: "Allow this node's address on these servers, or choose others in {key}.",
     Cause.ERRORS: "Repair these servers or their network, or choose others in {key}.",
     Cause.CLOSED: "Start the servers or repair the firewall, or correct address and port in {key}.",
@@ -127,6 +137,10 @@ def cause_of_failures(failures: Collection[Failed]) -> tuple[Cause, str]:
     for each in failures:
         if each.fault in (Fault.TLS_ERROR, Fault.CLIENT_CERTIFICATE_REQUIRED):
             return Cause.NO_TLS, each.reason.removeprefix(f"{NO_TLS}: ")
+    for fault, cause in ((Fault.HTTP_ERROR, Cause.NO_HTTPS), (Fault.NO_ADDRESS, Cause.NO_ADDRESS)):
+        for each in failures:
+            if each.fault is fault:
+                return cause, each.reason
     # Many networks have no route for one address family; then the other family decides.
     routed = [each for each in failures if each.fault not in _NO_ROUTE]
     if not routed:

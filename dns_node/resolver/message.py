@@ -12,6 +12,8 @@ from dns_node.wire.names import ancestors, end_of_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import OPT
 
+PADDING_BLOCK_OCTETS: Final = 128
+
 _HEADER: Final = struct.Struct(">HHHHHH")
 _OPT: Final = struct.Struct(">HHIH")
 _CASE_MASK: Final = bytes(0x20 if 0x61 <= octet <= 0x7A else 0 for octet in range(256))
@@ -68,11 +70,12 @@ def compose_query(
     payload: int | None = None,
     cookie: bytes = b"",
     case_bits: int = 0,
+    is_padded: bool = False,
 ) -> bytes:
     """Return the query for *question*, without EDNS if *payload* is None.
 
     *case_bits* has one bit for each octet of the name. A letter is sent in upper case if its bit is
-    set.
+    set. *is_padded* hides the length of the name, with EDNS (RFC 8467 section 4.1).
     """
     # Written without `messages.compose`, which takes twice the time.
     qname = _mix_case(question.qname, case_bits) if case_bits else question.qname
@@ -82,6 +85,9 @@ def compose_query(
     if payload is None:
         return head + qname + asked
     option = b"\0\x0a" + len(cookie).to_bytes(2, "big") + cookie if cookie else b""
+    if is_padded:
+        size = -(len(head + qname + asked + option) + 1 + _OPT.size + 4) % PADDING_BLOCK_OCTETS
+        option += b"\0\x0c" + size.to_bytes(2, "big") + bytes(size)
     fixed = _OPT.pack(OPT, payload, 0x8000 if is_do else 0, len(option))
     return b"".join((head, qname, asked, b"\0", fixed, option))
 

@@ -121,7 +121,7 @@ class NameServer:
         self.lame_until_s: dict[WireName, float] | None = None
         self.client_cookie = self.server_cookie = b""
         self.capabilities = Capabilities()
-        self.is_private = _PRIVATE.lists(server.address.partition("%")[0])
+        self.is_private = not server.is_named and _PRIVATE.lists(server.address.partition("%")[0])
         self.asked = self.answered = self.in_flight = 0
 
     def timeout_s(self, tries: int, *, is_alone: bool = False) -> float:
@@ -255,7 +255,7 @@ class NameServers:
         if known is None:
             if len(self._known) >= SERVERS_MAX:
                 self._evict()
-            family = self._families[":" in server.address]
+            family = None if server.is_named else self._families[":" in server.address]
             known = self._known[server] = NameServer(server, family)
         return known
 

@@ -8,9 +8,10 @@ from enum import Enum, IntEnum, auto
 
 import msgspec
 
+from dns_node.config.address import Address
 from dns_node.wire.messages import Question as Question
 from dns_node.wire.rrset import RRset, WireName
-from dns_node.wire.transport import TLS, UDP, Transport
+from dns_node.wire.transport import TLS, TRANSPORTS, UDP, Transport
 
 
 class Server(msgspec.Struct, frozen=True, gc=False):
@@ -21,6 +22,16 @@ class Server(msgspec.Struct, frozen=True, gc=False):
     port: int = 53
     tls_name: str = ""
 
+    @property
+    def is_named(self) -> bool:
+        """Whether *address* is a host name, which is looked up when a query is sent."""
+        return False
+
+    @property
+    def label(self) -> str:
+        """The server's URL if it has one, or else its address."""
+        return self.address
+
     def transport_for(self, configured: Transport) -> Transport:
         """Return the transport to use for this server: the *configured* one, except that TLS
         replaces UDP if the server has a TLS name or the DNS over TLS port (RFC 7858 section
@@ -28,6 +39,33 @@ class Server(msgspec.Struct, frozen=True, gc=False):
         if configured is UDP and (self.tls_name or self.port == TLS.default_port):
             return TLS
         return configured
+
+
+class UrlServer(Server, frozen=True, gc=False, kw_only=True):
+    """A server that was configured as *url*. It is only ever asked over the transport named
+    *scheme*, or over TCP in place of UDP. *path* is for HTTPS.
+
+    This is a separate class because the fields of a `Server` are hashed to identify saved and
+    shared caches, also by older releases.
+    """
+
+    url: str
+    scheme: str
+    path: str = ""
+
+    @property
+    def is_named(self) -> bool:
+        """Whether *address* is a host name, which is looked up when a query is sent."""
+        return Address(self.address, self.port).is_name
+
+    @property
+    def label(self) -> str:
+        """The server's URL."""
+        return self.url
+
+    def transport_for(self, configured: Transport) -> Transport:
+        """Return the transport of the URL, whatever is *configured* for other servers."""
+        return TRANSPORTS[self.scheme]
 
 
 class Ask(msgspec.Struct, frozen=True, gc=False):
@@ -89,6 +127,10 @@ class Fault(Enum):
     BAD_CERTIFICATE = auto()
     CLIENT_CERTIFICATE_REQUIRED = auto()
     TLS_ERROR = auto()
+    HTTP_ERROR = auto()
+    """The server's HTTP response is not a DNS message."""
+    NO_ADDRESS = auto()
+    """The server's host name can't be resolved."""
     OTHER = auto()
 
 

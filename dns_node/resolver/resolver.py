@@ -123,6 +123,7 @@ class Resolver(ResolverState):
                 if known.answered
                 and not known.timeouts
                 and known.server.transport_for(UDP) is UDP
+                and not known.server.is_named
                 # Only the Python resolver tracks the kinds of queries that a server drops.
                 and not known.has_partial_backoff(now_s)
                 and not known.is_lame(apex, now_s)

@@ -138,7 +138,8 @@ class ResolverState:
         usable = [
             server
             for server in servers
-            if (settings.does_ipv6 if ":" in server.address else settings.does_ipv4)
+            if server.is_named
+            or (settings.does_ipv6 if ":" in server.address else settings.does_ipv4)
             and not (is_forwarder and self.is_own(server))
         ]
         # If no server is usable, try them all; the configuration check warns about this.

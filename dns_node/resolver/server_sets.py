@@ -197,7 +197,7 @@ class ServerSet:
         return SetReport(
             "" if delegation.apex == ROOT else name_text(delegation.apex)[:-1],
             delegation.is_forwarder,
-            tuple(known.server.address for known in delegation.servers),
+            tuple(known.server.label for known in delegation.servers),
             self.since_s,
             self.unanswered,
             cause=self.finding.cause,

@@ -9,8 +9,11 @@ from dns_node.config.ineffective import find_ineffective
 from dns_node.config.load import parse_settings
 from dns_node.config.recursion import route_list
 from dns_node.config.typed_values import ParseContext
-from dns_node.config.upstream import Upstream, upstream
+from dns_node.config.upstream import Upstream, bootstrap_server, server_address, upstream
+from dns_node.resolver.service.settings import resolver_settings
+from dns_node.wire.transport import HTTPS, QUIC, TCP, TLS, UDP
 from tests.config.test_recursion import NODES, read, told
+from tests.interfaces.fake_node import FakeNode, ask, session_at
 
 FORWARDING = {"mode": "forwarding"}
 
@@ -37,8 +40,6 @@ def route(suffix, server="192.0.2.1"):
 @pytest.mark.parametrize(
     ("text", "started_before", "meant"),
     [
-        ("127.0.0.1#5335", True, Upstream("127.0.0.1", 5335)),
-        ("::1#5335", True, Upstream("::1", 5335)),
         ("192.0.2.1#5353@eth0", True, Upstream("192.0.2.1", 5353)),
         ("192.0.2.1:53#dns.example", True, Upstream("192.0.2.1", 0, "dns.example")),
         ("fe80::1", True, Upstream("fe80::1%eth0")),
@@ -49,9 +50,10 @@ def route(suffix, server="192.0.2.1"):
         ("forwarders { 192.0.2.1; };", False, Upstream("192.0.2.1")),
         ("nameserver 192.0.2.1", False, Upstream("192.0.2.1")),
         ("server=192.0.2.1#5353", False, Upstream("192.0.2.1", 5353)),
-        ("udp://[2001:db8::1]:53", False, Upstream("2001:db8::1", 53)),
-        ("tls://192.0.2.1", False, Upstream("192.0.2.1", 0, "192.0.2.1")),
-        ("tls://[2001:db8::1]", False, Upstream("2001:db8::1", 0, "2001:db8::1")),
+        ("dns.example", False, Upstream("dns.example", scheme="tls")),
+        ("dns.example/a", False, Upstream("dns.example", scheme="https", path="/a")),
+        ("h3://dns.example/a", False, Upstream("dns.example", scheme="https", path="/a")),
+        ("tls://a.example, tls://b.example", False, Upstream("a.example", scheme="tls")),
         ("192.0.2.1 192.0.2.2", False, Upstream("192.0.2.1")),
     ],
 )
@@ -63,11 +65,70 @@ def test_the_hint_for_a_foreign_server_is_what_was_meant(text, started_before, m
 
 @pytest.mark.parametrize(
     "text",
-    ["tls://dns.example", "dns.example", "https://dns.example/dns-query", "quic://192.0.2.1",
-     "sdns://AQcAAAAAAAAA", "tcp://192.0.2.1", "192.0.2.1@eth0", "0.0.0.0", "192.0.2.1#a/b"],
-)  # fmt: skip
+    ["sdns://AQcAAAAAAAAA", "192.0.2.1@eth0", "0.0.0.0", "tls://0.0.0.0", "192.0.2.1#a/b"],
+)
 def test_a_server_that_cannot_be_used_gets_a_hint(text):
     assert complaint(upstream(), text)[1]
+
+
+@pytest.mark.parametrize(
+    ("text", "place", "transport", "tls_name"),
+    [
+        ("127.0.0.1#5335", ("127.0.0.1", 5335), UDP, ""),
+        ("::1#5335", ("::1", 5335), UDP, ""),
+        ("udp://[2001:db8::1]:853", ("2001:db8::1", 853), UDP, ""),
+        ("tcp://unbound", ("unbound", 53), TCP, ""),
+        ("tls://192.0.2.1", ("192.0.2.1", 853), TLS, "192.0.2.1"),
+        ("tls://[fe80::1%25eth0]", ("fe80::1%eth0", 853), TLS, "fe80::1"),
+        (" TLS://DNS.Example./ ", ("dns.example", 853), TLS, "dns.example"),
+        ("quic://büro.example:784", ("xn--bro-hoa.example", 784), QUIC, "xn--bro-hoa.example"),
+        ("https://dns.example", ("dns.example", 443), HTTPS, "dns.example"),
+        ("https://192.0.2.1/a#dns.example", ("192.0.2.1", 443), HTTPS, "dns.example"),
+    ],
+)
+def test_a_server_is_asked_as_it_is_written(text, place, transport, tls_name):
+    found = accepted(upstream(), text)
+    assert accepted(upstream(), str(found)) == found
+    [server] = resolver_settings(read(upstreams=[text]).recursion).upstreams
+    assert (server.address, server.port) == place
+    assert (server.transport_for(UDP), server.tls_name) == (transport, tls_name)
+
+
+@pytest.mark.parametrize(
+    ("written", "path"),
+    [("", "/dns-query"), ("/", "/"), ("/Ab/c?d=e", "/Ab/c?d=e"), ("/q{?dns}", "/q"),
+     ("/B%C3%BCro/Büro", "/B%C3%BCro/B%C3%BCro")],
+)  # fmt: skip
+def test_the_path_of_a_url_is_kept(written, path):
+    assert accepted(upstream(), f"https://dns.example{written}").path == path
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["tls://", "tls://a.example:0", "tls://a.example:65536", "tls://a.example/path", "ftp://a",
+     "udp://192.0.2.1#a.example", "tls://192.0.2.1#853", "tls://192.0.2.999", "tls://a..example",
+     "tls://*.example", "https://a.example/a b", "https://a.example/" + "a" * 1000, "tls://[a]",
+     "https://me:secret@a.example/", "http://me:secret@a.example/"],
+)  # fmt: skip
+def test_a_malformed_url_is_refused_without_its_password(text):
+    reading = ParseContext("/")
+    upstream().read(text, "key", reading)
+    assert reading.problems and "secret" not in str(reading.problems)
+
+
+@pytest.mark.parametrize(("text", "schema"), [("192.0.2.1#a.example", 1), ("tls://192.0.2.1", 7)])
+def test_a_url_needs_members_that_can_read_it(text, schema):
+    reading = ParseContext("/", schema=1)
+    upstream().read(text, "key", reading)
+    assert reading.schema == schema
+
+
+@pytest.mark.parametrize(
+    ("shape", "text"), [(bootstrap_server(), "tls://a.example"), (server_address(), "tls://::1")]
+)
+def test_bootstrap_servers_and_primaries_need_an_address(shape, text):
+    is_fatal, hint = complaint(shape, text)
+    assert is_fatal and hint
 
 
 @pytest.mark.parametrize("shape", [upstream(), route_list()])
@@ -141,6 +202,9 @@ def test_hints_and_anchors_are_read_as_editors_save_them(tmp_path, encoding, end
         ({**FORWARDING, "upstreams": ["::1"], "ipv6": False}, {}, "recursion.upstreams"),
         ({**FORWARDING, "upstreams": ["::1"], "routes": [route(".")]}, {}, "recursion.upstreams"),
         ({}, {"upstreams": ["127.0.0.1:10053"]}, "views.a.upstreams"),
+        ({"bootstrap": ["127.0.0.1:10053"]}, {}, "recursion.bootstrap"),
+        ({"ipv4": False}, {"upstreams": ["tls://a.example"]}, None),
+        ({"upstream_tls": True}, {"upstreams": ["udp://192.0.2.1"]}, "views.a.upstreams"),
         ({"routes": [{**route("a.example", "127.0.0.1:10053"), "kind": "stub"}]}, {}, None),
         ({"routes": [route("nas.lan")]}, {}, "recursion.routes"),
         ({"routes": [route("nas.lan")], "negative_trust_anchors": ["lan"]}, {}, None),
@@ -166,3 +230,18 @@ def test_a_key_that_others_make_ineffective_is_named(recursion, view, key):
 def test_a_key_of_the_shared_cache_that_others_make_ineffective_is_named(keys, key):
     found = read(shared_cache=keys).recursion.shared_cache.find_ineffective()
     assert [each.where for each in found] == [key] * bool(key)
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        'SETTINGS recursion.upstreams ["https://dns.example"]',
+        'SETTINGS recursion.bootstrap ["192.0.2.1"]',
+        'SETTINGS recursion.routes [{"suffix": "lan", "servers": ["tls://192.0.2.1"]}]',
+    ],
+)
+@pytest.mark.parametrize(("schema", "status"), [(6, 1), (7, 0)])
+def test_urls_and_bootstrap_servers_wait_for_schema_7(tmp_path, command, schema, status):
+    node = FakeNode(tmp_path, schema)
+    assert ask(session_at(node), command).exit_status == status
+    node.close()

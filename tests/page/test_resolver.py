@@ -78,7 +78,9 @@ def test_servers_are_tried_before_they_are_saved(person: Person, upstreams: list
     page = person.page
     person.open("resolver")
     page.get_by_label("How names are resolved").select_option("forwarding")
-    page.get_by_label("Upstreams, one address per line").fill(f"{upstreams[0]}\n{upstreams[2]}")
+    page.get_by_label("Upstreams, one address or URL per line").fill(
+        f"{upstreams[0]}\n{upstreams[2]}"
+    )
     person.click("+ Add a route")
     page.get_by_label("Domain", exact=True).first.fill("corp.example.net")
     page.locator("[name=servers]").fill(upstreams[1])

@@ -169,9 +169,9 @@ export const t = {
     allowed: (name: string, view?: string) => `${name} is no longer blocked${view ? ` in ${view}` : ""}.`,
   },
   upstreams: {
-    title: "Upstreams", mode: "How names are resolved", list: "Upstreams, one address per line", hint: "192.0.2.53\n[2001:db8::53]:5353\n192.0.2.54#dns.example.com", perLine: "one address per line",
+    title: "Upstreams", mode: "How names are resolved", list: "Upstreams, one address or URL per line", hint: "192.0.2.53\nhttps://dns.example.com/dns-query\ntls://dns.example.com", perLine: "one address or URL per line",
     modes: { recursive: "From the root servers down", forwarding: "Ask the best upstream", parallel: "Ask several upstreams at once" },
-    tls: "Ask them over TLS", fallback: "Resolve from the root when none answers", routes: "Routes: other servers for certain domains", addRoute: "Add a route",
+    tls: "Ask them over TLS, unless they are URLs", fallback: "Resolve from the root when none answers", routes: "Routes: other servers for certain domains", addRoute: "Add a route",
     try: "Try them", tried: (node: string) => `Tried from node ${node}:`, nothing: "There are no upstreams or routes to try.", works: "works", fails: "fails", saved: "Saved.",
     fixed: (names: string) => `This node’s configuration file sets ${names}. The fields show the cluster’s values, which the file overrides on this node.`,
     overtaken: "Somebody else has changed these settings since you opened them. Reload the page.",

@@ -105,7 +105,8 @@ class CacheState(Struct):
 
 class Upstream(Struct):
     """A server that the resolver has queried. *paused* is true while it is temporarily skipped for
-    not responding."""
+    not responding. *url* is null unless the server was configured as a URL; *address* may then be
+    a host name."""
 
     address: str
     port: int
@@ -114,6 +115,7 @@ class Upstream(Struct):
     rtt_ms: float | None
     timeouts: int
     paused: bool
+    url: str | None = None
 
 
 class Upstreams(Struct):
@@ -199,18 +201,19 @@ class CacheReport(Result):
 
 @dataclass(frozen=True, slots=True)
 class UpstreamReport(Result):
-    """Statistics of the queried servers, merged over all workers and keyed by (address, port)."""
+    """Statistics of the queried servers, merged over all workers and keyed by (address, port,
+    URL)."""
 
-    servers: Mapping[tuple[str, int], dict[str, Any]]
+    servers: Mapping[tuple[str, int, str | None], dict[str, Any]]
 
     def document(self) -> Upstreams:
         """Return the list of servers."""
         return Upstreams([
             Upstream(
                 address, port, row["asked"], row["answered"], row["rtt_ms"], row["timeouts"],
-                row["is_paused"],
+                row["is_paused"], url,
             )
-            for (address, port), row in self.servers.items()
+            for (address, port, url), row in self.servers.items()
         ])  # fmt: skip
 
 
@@ -503,12 +506,12 @@ def _merge_policy_zones(replies: Replies) -> Iterator[dict[str, Any]]:
     yield from merged.values()
 
 
-def _merge_servers(replies: Replies) -> dict[tuple[str, int], dict[str, Any]]:
-    """Merge the workers' statistics of upstream servers, keyed by (address, port)."""
-    found: dict[tuple[str, int], dict[str, Any]] = {}
+def _merge_servers(replies: Replies) -> dict[tuple[str, int, str | None], dict[str, Any]]:
+    """Merge the workers' statistics of upstream servers, keyed by (address, port, URL)."""
+    found: dict[tuple[str, int, str | None], dict[str, Any]] = {}
     for reply in replies.values():
         for row in reply["servers"]:
-            _add_server(found.setdefault((row["address"], row["port"]), {}), row)
+            _add_server(found.setdefault((row["address"], row["port"], row.get("url")), {}), row)
     return found
 
 

@@ -1,5 +1,6 @@
 """A request that tests upstream servers and routes before they are saved."""
 
+from dataclasses import replace
 from typing import Any, Final
 
 from msgspec import Struct
@@ -9,9 +10,10 @@ from dns_node.config.section import read_section
 from dns_node.config.typed_values import ParseContext
 from dns_node.config.upstream import Upstream
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.resolver.question import Server, UrlServer
 from dns_node.resolver.service.own_addresses import OwnAddresses
 from dns_node.resolver.service.server_trial import Candidate, Verdict, try_servers
-from dns_node.resolver.service.settings import resolver_settings
+from dns_node.resolver.service.settings import bootstrap_settings, resolver_settings
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
@@ -58,27 +60,44 @@ async def try_upstreams(call: Call) -> TriedServers:
     """Send one test query to each server, and report the results. Changes nothing."""
     from twisted.internet import reactor
 
-    candidates = _read(call.body, call.api.settings.recursion)
-    obstacles = {one: why for one in candidates if (why := _find_obstacle(call, one))}
+    now, node = call.api.settings.recursion, call.api.launch.node
+    section = _read(call.body)
+    candidates = _candidates(section, now)
+    places = [*node.query_loc, *(one for each in node.encrypted.values() for one in each)]
+    own = OwnAddresses((place.host, place.port) for place in places)
+    obstacles = {one: why for one in candidates if (why := _find_obstacle(one, now, own))}
     asked = [one for one in candidates if one not in obstacles]
-    verdicts = dict(zip(asked, await try_servers(reactor, asked) if asked else (), strict=True))
+    lookups = bootstrap_settings(replace(now, routes=section.routes or now.routes))
+    found = await try_servers(reactor, asked, lookups, own) if asked else ()
+    verdicts = dict(zip(asked, found, strict=True))
     rows = []
     for one in candidates:
         verdict = verdicts.get(one) or Verdict(False, obstacles[one])
-        server = Upstream(one.server.address, one.server.port, one.server.tls_name)
         suffix = None if one.suffix == ROOT else name_text(one.suffix)
-        rows.append(TriedServer(str(server), suffix, verdict.works, verdict.text, verdict.time_ms))
+        rows.append(
+            TriedServer(_text(one.server), suffix, verdict.works, verdict.text, verdict.time_ms)
+        )
     return TriedServers(call.api.node_id, rows)
 
 
-def _read(trial: Trial, now: RecursionSection) -> list[Candidate]:
-    """Parse the upstream settings in *trial*, and return the distinct servers to test. Raises
-    ActionError if the settings are invalid or list too many servers."""
+def _text(server: Server) -> str:
+    if isinstance(server, UrlServer):
+        return server.url
+    return str(Upstream(server.address, server.port, server.tls_name))
+
+
+def _read(trial: Trial) -> RecursionSection:
+    """Parse the upstream settings in *trial*. Raises ActionError if they are invalid."""
     reading = ParseContext("/")
     given = {name: getattr(trial, name) for name in Trial.__struct_fields__}
-    section = read_section(RecursionSection, given, "recursion", reading)
+    section: RecursionSection = read_section(RecursionSection, given, "recursion", reading)
     if reading.problems:
         raise ActionError.of(Code.INVALID, " ".join(map(str, reading.problems[:5])))
+    return section
+
+
+def _candidates(section: RecursionSection, now: RecursionSection) -> list[Candidate]:
+    """Return the distinct servers of *section*. Raises ActionError if there are too many."""
     settings = resolver_settings(section)
     is_root_validated = now.validation and now.trust_anchors is None
     is_root_validated &= "." not in now.negative_trust_anchors
@@ -99,14 +118,14 @@ def _read(trial: Trial, now: RecursionSection) -> list[Candidate]:
     return list(dict.fromkeys(found))
 
 
-def _find_obstacle(call: Call, candidate: Candidate) -> str:
+def _find_obstacle(candidate: Candidate, now: RecursionSection, own: OwnAddresses) -> str:
     """Return why the server could not be used even if it responded, or ''."""
-    node, server = call.api.launch.node, candidate.server
+    server = candidate.server
+    if server.is_named:
+        return ""
     family = "ipv6" if ":" in server.address else "ipv4"
-    if not getattr(call.api.settings.recursion, family):
+    if not getattr(now, family):
         return f"Not asked: recursion.{family} is off."
-    places = [*node.query_loc, *(one for each in node.encrypted.values() for one in each)]
-    own = OwnAddresses((place.host, place.port) for place in places)
     if not candidate.is_stub and (server.address, server.port) in own:
         return "Not asked: this is the node itself."
     return ""

@@ -264,8 +264,8 @@ def _pairs(row: Mapping[str, Any]) -> str:
     return ", ".join(f"{key} {value}" for key, value in row.items())
 
 
-def _location(address: str, port: int) -> str:
-    return f"[{address}]:{port}" if ":" in address else f"{address}:{port}"
+def _location(address: str, port: int, url: str | None) -> str:
+    return url or (f"[{address}]:{port}" if ":" in address else f"{address}:{port}")
 
 
 def _name(text: str) -> str:

@@ -124,7 +124,7 @@ class Recorder:
         for worker, reply in replies.items():
             for row in reply.get("servers", ()):
                 host = f"[{row['address']}]" if ":" in row["address"] else row["address"]
-                server = f"{host}:{row['port']}"
+                server = row.get("url") or f"{host}:{row['port']}"
                 now = self._servers[worker, server] = row["asked"], row["answered"]
                 then = before.get((worker, server), (0, 0))
                 if now[0] < then[0] or now[1] < then[1]:

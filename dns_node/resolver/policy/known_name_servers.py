@@ -26,7 +26,9 @@ def find_name_servers(resolver: Resolver, name: WireName, now_s: float) -> tuple
             names.update(delegation.names)
             pending = tuple(delegation.pending)
             addresses = frozenset(
-                address_octets(known.server.address) for known in delegation.servers
+                address_octets(known.server.address)
+                for known in delegation.servers
+                if not known.server.is_named
             )
         if own is not None and isinstance(own.kept, OwnedRRset):
             more = set(own.kept.rrset.rdatas) - names

@@ -10,7 +10,7 @@ from typing import Any, Final, assert_never
 import msgspec
 
 from dns_node.resolver.name_servers import NameServer
-from dns_node.resolver.question import Server
+from dns_node.resolver.question import Server, UrlServer
 from dns_node.resolver.service.existing_names import check_existence
 from dns_node.resolver.service.explain import explain
 from dns_node.resolver.service.generated_zones import CANARY
@@ -203,6 +203,7 @@ def _server_row(known: NameServer, now_s: float) -> dict[str, Any]:
     return {
         "address": known.server.address,
         "port": known.server.port,
+        "url": known.server.url if isinstance(known.server, UrlServer) else None,
         "asked": known.asked,
         "answered": known.answered,
         "rtt_ms": round(known.rtt_s * 1000, 1) if known.rtt_s >= 0 else None,

@@ -22,11 +22,21 @@ class OverloadError(OSError):
     """A query was not sent, because this worker has too many queries or connections."""
 
 
+class QueryError(OSError):
+    """A query has failed with a known *fault*; *reason* describes it for the operator."""
+
+    def __init__(self, fault: Fault, reason: str):
+        super().__init__(reason)
+        self.fault = fault
+
+
 def classify(error: Exception) -> tuple[Fault, str]:
     """Return the fault that *error* stands for, and one line that describes it."""
     text = str(error).strip().rstrip(".").lower()
     line = text.splitlines()[0][:160] if text else type(error).__name__
     match error:
+        case QueryError():
+            return error.fault, str(error)[:160]
         case OverloadError():
             return Fault.NOT_SENT, line
         case OSError():

@@ -21,7 +21,8 @@ from typing import Any, Final, TypeVar
 from dns_node.resolver.question import Ask, Event, Failed, Replied, Server
 from dns_node.resolver.service.datagrams import DatagramQuery, Datagrams
 from dns_node.resolver.service.faults import OverloadError, classify
-from dns_node.resolver.service.streams import StreamQuery, Streams
+from dns_node.resolver.service.named_servers import NamedQuery, NamedServers
+from dns_node.resolver.service.streams import OnFailure, OnReply, StreamQuery, Streams
 from dns_node.wire.transport import UDP
 
 FLIGHTS_MAX: Final = 4096
@@ -66,7 +67,7 @@ class _Transmission:
     def __init__(self, query: bytes, sent_s: float):
         self.query = query
         self.sent_s = sent_s
-        self.inquiry: DatagramQuery | StreamQuery | None = None
+        self.inquiry: DatagramQuery | StreamQuery | NamedQuery | None = None
 
 
 class _Flight:
@@ -96,9 +97,12 @@ class _Flight:
 
 class OutgoingQueries:
     """Sends and tracks one worker's outgoing queries. *clock* is the reactor, or a fake one in
-    tests."""
+    tests. Without *named*, all servers must have an IP address."""
 
-    def __init__(self, datagrams: Datagrams, streams: Streams, clock: Any):
+    def __init__(
+        self, datagrams: Datagrams, streams: Streams, clock: Any, named: NamedServers | None = None
+    ):
+        self._named = named
         self._datagrams = datagrams
         self._streams = streams
         self._clock = clock
@@ -185,16 +189,24 @@ class OutgoingQueries:
         sent = _Transmission(ask.query, self._clock.seconds())
         on_reply = partial(self._on_reply, flight, sent)
         on_failure = partial(self._on_failure, flight, sent)
-        if ask.transport is UDP:
-            sent.inquiry = self._datagrams.send(ask.server, ask.query, on_reply, on_failure)
+        if self._named is not None and ask.server.is_named:
+            send_to = partial(self._send_to, ask)
+            sent.inquiry = self._named.send(ask.server, send_to, self._cancel, on_reply, on_failure)
         else:
-            sent.inquiry = self._streams.send(
-                ask.server, ask.transport, ask.query, ask.timeout_s, on_reply, on_failure
-            )
+            sent.inquiry = self._send_to(ask, ask.server, on_reply, on_failure)
         flight.sent.append(sent)
         self.sent += 1
         self._unanswered[flight.server] += 1
         self._unanswered_of[flight.server, flight.client] += 1
+
+    def _send_to(
+        self, ask: Ask, server: Server, on_reply: OnReply, on_failure: OnFailure
+    ) -> DatagramQuery | StreamQuery:
+        if ask.transport is UDP:
+            return self._datagrams.send(server, ask.query, on_reply, on_failure)
+        return self._streams.send(
+            server, ask.transport, ask.query, ask.timeout_s, on_reply, on_failure
+        )
 
     def _refused(self, ask: Ask, flight: _Flight, take: Take, error: Exception) -> Ticket:
         ticket = Ticket(ask, flight, take)
@@ -219,9 +231,13 @@ class OutgoingQueries:
         flight.sent.remove(sent)
         _decrement(self._unanswered, flight.server)
         _decrement(self._unanswered_of, (flight.server, flight.client))
-        inquiry = sent.inquiry
+        self._cancel(sent.inquiry)
+
+    def _cancel(self, inquiry: DatagramQuery | StreamQuery | NamedQuery | None) -> None:
         if isinstance(inquiry, DatagramQuery):
             self._datagrams.forget(inquiry)
+        elif isinstance(inquiry, NamedQuery):
+            inquiry.cancel()
         elif inquiry is not None:
             self._streams.forget(inquiry)
 

@@ -1,6 +1,7 @@
 """Tests servers before they are configured as upstreams, with one query each, sent the way the
 resolver would send it."""
 
+import logging
 import secrets
 from collections.abc import Sequence
 from typing import Any, Final
@@ -10,19 +11,26 @@ import msgspec
 from twisted.internet.defer import Deferred
 
 from dns_node.diagnostics.errors import WireError
+from dns_node.diagnostics.metrics import Counters
 from dns_node.resolver.message import compose_query, parse_response
 from dns_node.resolver.question import Ask, Event, Failed, Fault, Question, Server
+from dns_node.resolver.service.bootstrap import Bootstrap
 from dns_node.resolver.service.datagrams import Datagrams
 from dns_node.resolver.service.outgoing_queries import OutgoingQueries
+from dns_node.resolver.service.own_addresses import OwnAddresses
 from dns_node.resolver.service.random_numbers import RandomBits
 from dns_node.resolver.service.streams import Streams
+from dns_node.resolver.settings import ResolverSettings
 from dns_node.wire.codes import AA, NOERROR, NXDOMAIN, RA, TC
 from dns_node.wire.names import ROOT, name_text
 from dns_node.wire.rrtypes import NS, RRSIG, SOA
-from dns_node.wire.transport import TLS, Transport
+from dns_node.wire.transport import Transport
 
 TIMEOUT_S: Final = 3.0
+NAMED_TIMEOUT_S: Final = 8.0
 PAYLOAD_OCTETS: Final = 1232
+
+_log = logging.getLogger("dns_node.recursion")
 
 
 class Candidate(msgspec.Struct, frozen=True):
@@ -35,6 +43,11 @@ class Candidate(msgspec.Struct, frozen=True):
     is_stub: bool = False
     needs_signatures: bool = False
 
+    @property
+    def timeout_s(self) -> float:
+        """How long the test waits for the server."""
+        return NAMED_TIMEOUT_S if self.server.is_named else TIMEOUT_S
+
 
 class Verdict(msgspec.Struct, frozen=True):
     """The result of testing a candidate: whether it *works*, a one-sentence explanation, and the
@@ -45,18 +58,24 @@ class Verdict(msgspec.Struct, frozen=True):
     time_ms: float = 0.0
 
 
-async def try_servers(reactor: Any, candidates: Sequence[Candidate]) -> list[Verdict]:
+async def try_servers(
+    reactor: Any, candidates: Sequence[Candidate], lookups: ResolverSettings, own: OwnAddresses
+) -> list[Verdict]:
     """Ask all *candidates* at once for the SOA record of their suffix; return a verdict for each,
-    within `TIMEOUT_S`."""
+    within `TIMEOUT_S`, or `NAMED_TIMEOUT_S` if a host name has to be resolved with the settings
+    *lookups*."""
     datagrams, streams = Datagrams(RandomBits()), Streams(reactor)
-    asks, began_s = OutgoingQueries(datagrams, streams, reactor), reactor.seconds()
+    bootstrap = Bootstrap(datagrams, streams, reactor, own, Counters(), _report)
+    bootstrap.configure(lookups)
+    asks = OutgoingQueries(datagrams, streams, reactor, bootstrap.named_servers)
+    began_s = reactor.seconds()
 
     def begin(candidate: Candidate) -> Deferred[tuple[Event, float]]:
         query = compose_query(
             Question(candidate.suffix, SOA), secrets.randbits(16), is_rd=not candidate.is_stub,
-            is_do=True, payload=PAYLOAD_OCTETS,
+            is_do=True, payload=PAYLOAD_OCTETS, is_padded=candidate.transport.is_padded,
         )  # fmt: skip
-        ask = Ask(0, candidate.server, candidate.transport, query, TIMEOUT_S)
+        ask = Ask(0, candidate.server, candidate.transport, query, candidate.timeout_s)
         ended: Deferred[tuple[Event, float]] = Deferred()
         asks.put(ask, lambda event: ended.callback((event, reactor.seconds() - began_s)))
         return ended
@@ -66,14 +85,19 @@ async def try_servers(reactor: Any, candidates: Sequence[Candidate]) -> list[Ver
         events = [await ended for ended in list(map(begin, candidates))]
     finally:
         # Close later: this code may be running in the callback of one of these sockets.
-        reactor.callLater(0, _close, reactor, datagrams, streams)
+        reactor.callLater(0, _close, reactor, bootstrap, datagrams, streams)
     return [
         Verdict(*evaluate(candidate, event), round(time_s * 1000, 1))
         for candidate, (event, time_s) in zip(candidates, events, strict=True)
     ]
 
 
-def _close(reactor: Any, datagrams: Datagrams, streams: Streams) -> None:
+def _report(what: str, error: BaseException) -> None:
+    _log.error("%s", what, exc_info=error)
+
+
+def _close(reactor: Any, bootstrap: Bootstrap, datagrams: Datagrams, streams: Streams) -> None:
+    bootstrap.stop()
     reactor.removeReader(datagrams)
     datagrams.close()
     streams.close()
@@ -84,7 +108,7 @@ def evaluate(candidate: Candidate, event: Event) -> tuple[bool, str]:
     usable, and a one-sentence explanation for the operator."""
     if isinstance(event, Failed):
         if event.is_timeout:
-            return False, f"No reply within {TIMEOUT_S:.0f} seconds."
+            return False, f"No reply within {candidate.timeout_s:.0f} seconds."
         return False, _describe_failure(candidate, event)
     try:
         reply = parse_response(event.octets)
@@ -116,6 +140,13 @@ def _describe_failure(candidate: Candidate, event: Failed) -> str:
         return f"Its certificate is not trusted, or not valid for {candidate.server.tls_name}."
     if event.fault is Fault.PORT_CLOSED:
         return "Nothing listens on this port."
-    if candidate.transport is TLS and event.fault in (Fault.TLS_ERROR, Fault.CONNECTION_LOST):
-        return "No reply over TLS. Check that it offers DNS over TLS on this port, usually 853."
+    if event.fault is Fault.HTTP_ERROR:
+        return f"Check the URL: {event.reason}."
+    if event.fault is Fault.NO_ADDRESS:
+        return f"Not asked: {event.reason}. Check the name, or set recursion.bootstrap."
+    transport = candidate.transport
+    if transport.alpn and event.fault in (Fault.TLS_ERROR, Fault.CONNECTION_LOST):
+        name, port = transport.name.upper(), transport.default_port
+        check = f"Check that it offers DNS over {name} on this port, usually {port}."
+        return f"No reply over {name}. {check}"
     return f"No reply: {event.reason}."

@@ -1,6 +1,6 @@
 """Converts the configuration section `recursion` into resolver settings."""
 
-from dataclasses import fields
+from dataclasses import fields, replace
 from typing import Any, Final
 
 import dns.name
@@ -9,8 +9,8 @@ from dns_node.config.recursion import Cache, RecursionSection
 from dns_node.config.section import read_section
 from dns_node.config.typed_values import ParseContext
 from dns_node.config.upstream import DNS_PORT as DNS_PORT
-from dns_node.config.upstream import Upstream
-from dns_node.resolver.question import Server
+from dns_node.config.upstream import SCHEMES, Upstream
+from dns_node.resolver.question import Server, UrlServer
 from dns_node.resolver.root_hints import ROOT_HINTS
 from dns_node.resolver.settings import CacheSettings, Limits, Mode, ResolverSettings, Route
 from dns_node.wire.rrset import WireName
@@ -77,6 +77,32 @@ def resolver_settings(section: RecursionSection) -> ResolverSettings:
     )
 
 
+def bootstrap_settings(section: RecursionSection) -> ResolverSettings:
+    """Return the settings for resolving the host names of servers, which use no server that has a
+    host name itself. Without `recursion.bootstrap`, they have no upstreams, and fall back to the
+    root servers.
+
+    Answers are not validated: a certificate proves more, and validation would fail wherever the
+    bootstrap servers strip signatures.
+    """
+    routes = [
+        replace(route, servers=servers)
+        for route in (() if section.bootstrap else section.routes)
+        if (servers := tuple(one for one in route.servers if not one.is_named))
+    ]
+    return resolver_settings(
+        replace(
+            section,
+            mode="forwarding",
+            upstreams=section.bootstrap,
+            upstream_tls=False,
+            fallback=not section.bootstrap,
+            routes=tuple(routes),
+            validation=False,
+        )
+    )
+
+
 def wire_name(text: str) -> WireName:
     """Return the wire form of a name of the configuration."""
     octets: WireName = dns.name.from_text(text).canonicalize().to_wire() or b""
@@ -84,4 +110,12 @@ def wire_name(text: str) -> WireName:
 
 
 def _servers(upstreams: tuple[Upstream, ...], transport: Transport) -> tuple[Server, ...]:
-    return tuple(Server(one.host, one.port_for(transport), one.tls_name) for one in upstreams)
+    return tuple(_server(one, one.port_for(transport)) for one in upstreams)
+
+
+def _server(upstream: Upstream, port: int) -> Server:
+    host, scheme = upstream.host, upstream.scheme
+    if not scheme:
+        return Server(host, port, upstream.tls_name)
+    tls_name = (upstream.tls_name or host.partition("%")[0]) if SCHEMES[scheme].alpn else ""
+    return UrlServer(host, port, tls_name, url=str(upstream), scheme=scheme, path=upstream.path)

@@ -1,4 +1,4 @@
-"""Outgoing queries over TCP (RFC 7766) and TLS (RFC 7858), with connection reuse.
+"""Outgoing queries over TCP, TLS, HTTPS and QUIC, with connection reuse (RFC 7766).
 
 Queries are pipelined, and replies may arrive in any order. The server may close a reused connection
 at any moment; its unanswered queries are then retried once over a new connection.
@@ -11,20 +11,25 @@ the silent connection stays open while queries wait, and the first reply wins.
 
 import contextlib
 from collections.abc import Callable
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from OpenSSL import SSL
-from twisted.internet.interfaces import IOpenSSLClientConnectionCreator
+from twisted.internet.interfaces import IHandshakeListener, IOpenSSLClientConnectionCreator
 from twisted.internet.protocol import ClientFactory, Protocol
 from twisted.internet.ssl import optionsForClientTLS, platformTrust
 from twisted.protocols.tls import TLSMemoryBIOFactory
 from zope.interface import implementer
 
+from dns_node.resolver.failure_causes import BAD_CERTIFICATE
 from dns_node.resolver.message import is_reply
-from dns_node.resolver.question import Server
-from dns_node.resolver.service.faults import OverloadError
+from dns_node.resolver.question import Fault, Server, UrlServer
+from dns_node.resolver.service.faults import OverloadError, QueryError
 from dns_node.transports.framing import frame, take_message
-from dns_node.wire.transport import TLS, Transport
+from dns_node.wire.transport import HTTPS, QUIC, TCP, UDP, Transport
+
+if TYPE_CHECKING:
+    from dns_node.resolver.service.doq_client import DoqClient
+    from dns_node.transports.doh_client import DohClient, Result
 
 CONNECTIONS_MAX: Final = 256
 """Maximum number of outgoing connections per worker, including those still being opened."""
@@ -41,8 +46,8 @@ IDLE_S: Final = 5.0
 """Idle timeout for TCP connections (RFC 7766 section 6.2.3)."""
 
 TLS_IDLE_S: Final = 60.0
-"""Idle timeout for TLS connections, which carry all queries to an upstream and cost more to open
-(RFC 7858 section 3.4)."""
+"""Idle timeout for encrypted connections and for `tcp://` upstreams, which carry all queries to an
+upstream (RFC 7858 section 3.4)."""
 
 SILENT_MIN_S: Final = 1.0
 SILENT_MAX_S: Final = 3.0
@@ -66,7 +71,7 @@ _Key = tuple[Server, Transport]
 
 
 class StreamQuery:
-    """An outstanding query over TCP or TLS. *is_retried* is set once it has been retried."""
+    """An outstanding query over a connection. *is_retried* is set once it has been retried."""
 
     __slots__ = ("connections", "is_retried", "near_misses", "on_failure", "on_reply", "query")
 
@@ -81,7 +86,7 @@ class StreamQuery:
 
 class _Connection(Protocol):
     """An outgoing connection, open or still connecting; *waiting* holds its outstanding queries by
-    message ID."""
+    message ID. This class speaks TCP and TLS; its subclasses speak the other transports."""
 
     transport: Any
 
@@ -118,7 +123,29 @@ class _Connection(Protocol):
         if self._silence_timer is None:
             self._expect_reply()
         if self.is_open:
-            self.transport.write(frame(inquiry.query))
+            self._write([inquiry.query])
+
+    def connect(self, timeout_s: float) -> None:
+        """Begin to connect. Raises OSError if that is impossible."""
+        server, transport = self.key
+        clock = self.streams.clock
+        factory: Any = _Factory(self)
+        if transport.alpn:
+            tls = self.streams.tls_to(server.tls_name, transport)
+            factory = TLSMemoryBIOFactory(tls, True, factory, clock)
+        connector = clock.connectTCP(server.address, server.port, factory, timeout_s)
+        if not self.is_over:
+            self.connector = connector
+
+    def _write(self, queries: list[bytes]) -> None:
+        self.transport.write(b"".join(map(frame, queries)))
+
+    def _close(self) -> None:
+        if self.is_open and self.is_silent:
+            # An orderly close would wait until the server has taken what was written.
+            self.transport.abortConnection()
+        elif self.connector is not None:
+            self.connector.disconnect()
 
     def abandon(self, inquiry: StreamQuery) -> None:
         """Cancel a query. The dead-connection timer keeps running, since a reply is still due."""
@@ -137,7 +164,7 @@ class _Connection(Protocol):
             return
         if hasattr(self.transport, "setTcpNoDelay"):
             self.transport.setTcpNoDelay(True)
-        self.transport.write(b"".join(frame(one.query) for one in self.waiting.values()))
+        self._write([one.query for one in self.waiting.values()])
 
     def dataReceived(self, data: bytes) -> None:  # noqa: N802
         """Buffer *data* from the server, and process each complete reply."""
@@ -160,11 +187,7 @@ class _Connection(Protocol):
         self._idle_timer = _cancel(self._idle_timer)
         self._silence_timer = _cancel(self._silence_timer)
         self.streams.discard(self)
-        if self.is_open and self.is_silent:
-            # An orderly close would wait until the server has taken what was written.
-            self.transport.abortConnection()
-        elif self.connector is not None:
-            self.connector.disconnect()
+        self._close()
         while self.waiting:  # A callback may cancel other queries.
             inquiry = self.waiting.pop(next(iter(self.waiting)))
             inquiry.connections.remove(self)
@@ -197,6 +220,27 @@ class _Connection(Protocol):
                 self.replies = 0  # Prevents retries with this server.
                 self.fail(ConnectionError("too many messages that match no query"))
 
+    def _end_request(self, query: bytes, result: bytes | Exception) -> None:
+        """Handle the *result* of a *query* that had a request or stream of its own. Such queries
+        are sent with the ID 0, and one can fail while the connection goes on."""
+        if self.is_over:
+            return
+        if isinstance(result, bytes):
+            if is_reply(query, reply := query[:2] + result[2:]):
+                self._take(reply)
+                return
+            result = ConnectionError("the reply does not match the query")
+        inquiry = self.waiting.get(query[:2])
+        if inquiry is None or inquiry.query != query:
+            self._abandoned.discard(query[:2])
+            self._note_reply()
+            return
+        inquiry.connections.remove(self)
+        del self.waiting[query[:2]]
+        self._note_reply()
+        if not inquiry.connections:
+            inquiry.on_failure(result)
+
     def _note_reply(self) -> None:
         took_s = self.streams.clock.seconds() - self._waiting_since_s
         self._silent_after_s = min(max(2 * took_s, SILENT_MIN_S), SILENT_MAX_S)
@@ -227,11 +271,89 @@ class _Connection(Protocol):
         if self._is_retired or not self.is_open:
             self.fail(ConnectionError("not needed any more"))
         elif self._idle_timer is None:
-            _, transport = self.key
-            idle_s = TLS_IDLE_S if transport is TLS else IDLE_S
+            server, transport = self.key
+            is_kept = transport.alpn or server.transport_for(UDP) is TCP
+            idle_s = TLS_IDLE_S if is_kept else IDLE_S
             self._idle_timer = self.streams.clock.callLater(
                 idle_s, self.fail, ConnectionError("idle")
             )
+
+
+@implementer(IHandshakeListener)
+class _HttpsConnection(_Connection):
+    """A connection for DNS over HTTPS. Queries wait until the handshake has chosen the version of
+    HTTP."""
+
+    def __init__(self, streams: "Streams", key: _Key):
+        super().__init__(streams, key)
+        self._http: DohClient | None = None
+        self._unsent: list[bytes] = []
+
+    def handshakeCompleted(self) -> None:  # noqa: N802
+        """Send the queued queries."""
+        from dns_node.transports.doh_client import make_client  # Slow to load, and rarely needed.
+
+        server, _ = self.key
+        assert isinstance(server, UrlServer)
+        protocol = self.transport.negotiatedProtocol
+        self._http = make_client(protocol, server.tls_name, server.port, server.path)
+        self._write(self._unsent)
+
+    def dataReceived(self, data: bytes) -> None:  # noqa: N802
+        """Process the responses in *data*, and send the requests that waited for them."""
+        if self._http is None or self.is_over:
+            return
+        self._end_requests(self._http.receive(data))
+        if self._http.error is not None:
+            self.fail(QueryError(Fault.HTTP_ERROR, self._http.error))
+        elif self._http.is_closed:
+            self.fail(QueryError(Fault.CONNECTION_LOST, "the server closed the connection"))
+        else:
+            self._write([])
+
+    def connectionLost(self, reason: Any = None) -> None:  # noqa: N802
+        """Process a response that ends with the connection, as those without a length do."""
+        self.is_open = False
+        if self._http is not None:
+            self._end_requests(self._http.receive(b""))
+        super().connectionLost(reason)
+
+    def _end_requests(self, results: "list[Result]") -> None:
+        for query, result in results:
+            if isinstance(result, str):
+                self._end_request(query, QueryError(Fault.HTTP_ERROR, result))
+            else:
+                self._end_request(query, result)
+
+    def _write(self, queries: list[bytes]) -> None:
+        if self._http is None:
+            self._unsent += queries
+        elif not self.is_over:
+            self.transport.write(self._http.send(queries))
+
+
+class _QuicConnection(_Connection):
+    """A connection for DNS over QUIC."""
+
+    _quic: "DoqClient"
+
+    def connect(self, timeout_s: float) -> None:
+        """Begin the handshake; queries can be sent at once. Raises OSError if the server can't be
+        reached."""
+        from dns_node.resolver.service.doq_client import DoqClient  # Slow to load.
+
+        self._quic = DoqClient(self.streams.clock, self.key[0], self._end_request, self.fail)
+        self.is_open = True
+
+    def _write(self, queries: list[bytes]) -> None:
+        for query in queries:
+            self._quic.send(query)
+
+    def _close(self) -> None:
+        self._quic.close()
+
+
+_CONNECTIONS: Final = {HTTPS: _HttpsConnection, QUIC: _QuicConnection}
 
 
 def _cancel(timer: Any) -> Any:
@@ -269,7 +391,7 @@ class _Opportunistic:
 
 
 class Streams:
-    """One worker's pool of outgoing TCP and TLS connections. *clock* is the reactor."""
+    """One worker's pool of outgoing connections. *clock* is the reactor."""
 
     def __init__(self, clock: Any):
         self.clock = clock
@@ -290,10 +412,10 @@ class Streams:
         on_reply: OnReply,
         on_failure: OnFailure,
     ) -> StreamQuery:
-        """Send *query* to *server* over TCP or TLS.  One of the two callbacks is called later,
+        """Send *query* to *server* over *transport*.  One of the two callbacks is called later,
         unless the query is forgotten.
 
-        Raises OSError if the limit of connections is reached.
+        Raises OSError if no connection can be opened.
         """
         inquiry = StreamQuery(query, on_reply, on_failure)
         self._find((server, transport), query[:2], timeout_s).put(inquiry)
@@ -341,22 +463,24 @@ class Streams:
         in_use = sum(not each.is_silent for each in self._by_server.get(key, ()))
         if in_use >= CONNECTIONS_PER_SERVER_MAX or self._number >= CONNECTIONS_MAX:
             raise OverloadError("too many connections to servers")
-        server, transport = key
-        connection = _Connection(self, key)
-        factory: Any = _Factory(connection)
-        if transport is TLS:
-            factory = TLSMemoryBIOFactory(self._tls_to(server.tls_name), True, factory, self.clock)
-        self._by_server.setdefault(key, []).append(connection)
-        self._number += 1
-        connector = self.clock.connectTCP(server.address, server.port, factory, timeout_s)
+        connection = _CONNECTIONS.get(key[1], _Connection)(self, key)
+        connection.connect(timeout_s)
         if not connection.is_over:
-            connection.connector = connector
+            self._by_server.setdefault(key, []).append(connection)
+            self._number += 1
         return connection
 
-    def _tls_to(self, name: str) -> Any:
+    def tls_to(self, name: str, transport: Transport) -> Any:
+        """Return the TLS options for a server whose certificate must be valid for *name*; with '',
+        any certificate is accepted. Raises OSError if no certificate can have that name."""
         if name:
             trust = platformTrust()  # type: ignore[no-untyped-call]
-            return optionsForClientTLS(name, trustRoot=trust, acceptableProtocols=[ALPN_DOT])
+            protocols = [each.encode() for each in transport.alpn]
+            try:
+                return optionsForClientTLS(name, trustRoot=trust, acceptableProtocols=protocols)
+            except ValueError:
+                why = f"{BAD_CERTIFICATE}: no certificate can be valid for {name}"
+                raise QueryError(Fault.BAD_CERTIFICATE, why) from None
         if self._opportunistic is None:
             self._opportunistic = _Opportunistic()
         return self._opportunistic

@@ -27,6 +27,7 @@ from dns_node.resolver.recall import group_of
 from dns_node.resolver.resolver import Resolver
 from dns_node.resolver.root_probe import note_outage, probe_lost_servers, probe_root_servers
 from dns_node.resolver.service.admission import Admission
+from dns_node.resolver.service.bootstrap import Bootstrap
 from dns_node.resolver.service.cache_persistence import ResolverFiles
 from dns_node.resolver.service.cached_replies import Messages, PythonMessages
 from dns_node.resolver.service.datagrams import Datagrams
@@ -39,7 +40,7 @@ from dns_node.resolver.service.pipeline import FAULT, Pipeline
 from dns_node.resolver.service.policy_settings import make_policy
 from dns_node.resolver.service.policy_tables import PolicyTables, policy_directory
 from dns_node.resolver.service.random_numbers import RandomBits
-from dns_node.resolver.service.settings import resolver_settings
+from dns_node.resolver.service.settings import bootstrap_settings, resolver_settings
 from dns_node.resolver.service.shared_questions import Questions, SharedQuestion
 from dns_node.resolver.service.sharing import Sharing, counting_link
 from dns_node.resolver.service.streams import Streams
@@ -116,6 +117,7 @@ class Resolving:
         self._native_miss: NativeMiss | None = None
         self._housekeeper: Housekeeper | None = None
         self._asks: OutgoingQueries | None = None
+        self._bootstrap: Bootstrap | None = None
         self.sharing: Sharing | None = None
 
     @property
@@ -137,6 +139,8 @@ class Resolving:
         }
         try:
             self._configure(clients, settings, section.limits)
+            if self._bootstrap is not None:
+                self._bootstrap.configure(bootstrap_settings(section))
             if self.pipelines is not None and rules != self._rules:
                 self._use_policy(self.pipelines, section)
                 self._rules = rules
@@ -269,8 +273,10 @@ class Resolving:
         answering, clock = self.answering, self._clock
         self.datagrams, self.streams = Datagrams(self._rng), Streams(clock)
         self.datagrams.start(clock)
-        self._asks = asks = OutgoingQueries(self.datagrams, self.streams, clock)
         counters, report = answering.counters, answering.report
+        links = self.datagrams, self.streams, clock
+        self._bootstrap = Bootstrap(*links, self._own, counters, report)
+        self._asks = asks = OutgoingQueries(*links, self._bootstrap.named_servers)
         link = None if self._directory is None else counting_link(clock, self._directory, counters)
         first = Pipeline(
             answering,

@@ -202,8 +202,8 @@ pub struct RecursionSection {
     /// `recursive`: from the root servers down; `forwarding`: ask the best upstream; `parallel`:
     /// ask several upstreams at once and take the first good answer.
     pub mode: String,
-    /// Whether all upstreams are queried over TLS (RFC 7858), on port 853 unless another port is
-    /// given. Servers with a name after `#`, or with port 853, always are.
+    /// Whether upstreams that are not URLs are queried over TLS (RFC 7858), on port 853 unless
+    /// another port is given. Those with a name after `#`, or with port 853, always are.
     pub upstream_tls: bool,
     /// How many upstreams `parallel` asks at once.
     pub parallel_upstreams: u32,

@@ -30,11 +30,11 @@ export function Resolver() {
                 </tr>
               </thead>
               <tbody>
-                {found.map(({ address, port, rtt_ms, asked: number, timeouts, paused }) => (
-                  <tr key={`${address} ${port}`}>
+                {found.map(({ address, port, url, rtt_ms, asked: number, timeouts, paused }) => (
+                  <tr key={`${address} ${port} ${url}`}>
                     <td>
-                      {address}
-                      {port !== 53 && `:${port}`} {paused && <span class="badge warning">{t.resolver.paused}</span>}
+                      {url ?? address}
+                      {!url && port !== 53 && `:${port}`} {paused && <span class="badge warning">{t.resolver.paused}</span>}
                     </td>
                     <td class="number">{rtt_ms === null || rtt_ms === undefined ? "–" : `${Math.round(rtt_ms)} ms`}</td>
                     <td class="number">{number}</td>
