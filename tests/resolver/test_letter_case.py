@@ -9,7 +9,8 @@ from dns_node.resolver.lookup_result import from_cache
 from dns_node.resolver.policy.policy import Policy
 from dns_node.resolver.policy.rpz_match import PolicyZone
 from dns_node.resolver.policy.rpz_rules import SkippedRules, read_rules
-from dns_node.resolver.policy.rpz_table import Table, make_table
+from dns_node.resolver.policy.rpz_table import Table
+from dns_node.resolver.policy.table_writer import make_table
 from dns_node.resolver.response_classifier import classify_response
 from dns_node.resolver.rrset_cache import RRsetCache
 from dns_node.wire.rrtypes import CNAME, PTR, SRV

@@ -22,7 +22,8 @@ from dns_node.dns.zone.owner import BlockList, belonging, is_upload, owner_of
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.zone_files.actions import ZoneUploads
 from dns_node.features.zone_files.load_run import ZonePush
-from dns_node.resolver.policy.name_lists import compose_list, decode_list, is_web_page
+from dns_node.resolver.policy.list_text import BlockListError, read_pieces
+from dns_node.resolver.policy.name_lists import compose_list
 from dns_node.resolver.policy.rpz_rules import SkippedRules
 from dns_node.resolver.service.list_sources import ListTooLargeError, unpacked
 from dns_node.service.access.rules import Need
@@ -227,10 +228,9 @@ def _read_rules(file: BinaryIO, directory: Path, apex: WireName, left_out: Skipp
     too large, damaged or a web page. A gzipped file is decompressed into *directory*."""
     try:
         with unpacked(file, directory, OCTETS_MAX) as plain_file:
-            text = decode_list(plain_file.read())
+            return "".join(compose_list(apex, read_pieces(plain_file), left_out))
+    except BlockListError:
+        raise ActionError.of(Code.INVALID, "This is a web page, not a list.") from None
     except ValueError as error:
         code = Code.TOO_LARGE if isinstance(error, ListTooLargeError) else Code.INVALID
         raise ActionError.of(code, f"The list can't be read: {error}.") from None
-    if is_web_page(text):
-        raise ActionError.of(Code.INVALID, "This is a web page, not a list.")
-    return "".join(compose_list(apex, text, left_out))

@@ -5,8 +5,6 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from dns_node.dns.zone.chunks import SEARCHED_CHARACTERS
-
 _NAME: Final = r"(?:[A-Za-z0-9_-]{1,63}+\.)+(?!(?i:rpz-))[A-Za-z][A-Za-z0-9-]{1,62}+"
 
 
@@ -20,10 +18,12 @@ class Form(NamedTuple):
 
 
 _HOSTS: Final = Form(
-    rf"(?:0\.0\.0\.0|127\.0\.0\.1|::1?)[ \t]++{_NAME}", re.compile(r"[^ \t]++[ \t]++(.*)\n")
+    rf"(?:0\.0\.0\.0|127\.0\.0\.1|::1?|0)[ \t]++{_NAME}(?:[ \t]++#.*+)?",
+    re.compile(r"[^ \t]++[ \t]++([^ \t\n]++).*\n"),
 )
-_DOMAINS: Final = Form(_NAME, re.compile(r".+"))
-_ADBLOCK: Final = Form(rf"\|\|{_NAME}\^", re.compile(r"\|\|([^^]*)"), has_below=True)
+DOMAINS: Final = Form(_NAME, re.compile(r".+"))
+_WILDCARDS: Final = Form(rf"\*\.{_NAME}", re.compile(r"\*\.(.+)"), has_below=True)
+ADBLOCK: Final = Form(rf"\|\|{_NAME}\^", re.compile(r"\|\|([^^]*)"), has_below=True)
 _DNSMASQ: Final = Form(
     rf"(?i:address)=/{_NAME}/(?:#|0\.0\.0\.0)?", re.compile(r"=/([^/]*)"), has_below=True
 )
@@ -37,7 +37,7 @@ ZONE: Final = Form(
     re.compile(r"([^ \t]++).*\n"),
 )
 """The format of NXDOMAIN rules in a response policy zone file."""
-_FORMS: Final = (_HOSTS, _DOMAINS, _ADBLOCK, ZONE, _DNSMASQ, _UNBOUND)
+_FORMS: Final = (_HOSTS, DOMAINS, ADBLOCK, ZONE, _WILDCARDS, _DNSMASQ, _UNBOUND)
 # The lookahead limits the line length, so that no name can be too long.
 _RUN: Final = re.compile(
     "|".join(rf"((?:(?=.{{,253}}+\n){form.line}\n)+)" for form in _FORMS) + r"|.*\n", re.ASCII
@@ -47,9 +47,5 @@ _RUN: Final = re.compile(
 def find_runs(text: str) -> Iterator[tuple[Form | None, str]]:
     """Split *text* into runs of lines in the same format, and yield each run with its `Form`. A
     line in no known format is yielded alone, with None. Every line ends with a line feed."""
-    start = 0
-    while start < len(text):
-        end = text.find("\n", start + SEARCHED_CHARACTERS) + 1 or len(text)
-        for run in _RUN.finditer("\n".join([*text[start:end].splitlines(), ""])):
-            yield _FORMS[run.lastindex - 1] if run.lastindex else None, run[0]
-        start = end
+    for run in _RUN.finditer("\n".join([*text.splitlines(), ""])):
+        yield _FORMS[run.lastindex - 1] if run.lastindex else None, run[0]

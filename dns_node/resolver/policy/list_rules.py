@@ -1,8 +1,7 @@
 """The rule keys and actions that block list lines are parsed into."""
 
 import ipaddress
-from collections.abc import Iterable
-from enum import IntEnum
+import re
 from typing import Final, NamedTuple
 
 from dns_node.resolver.policy.rpz_rules import Action, ActionKind, RuleKey, Trigger, address_key
@@ -15,6 +14,7 @@ BLOCK: Final = Action(ActionKind.NXDOMAIN, TTL_S)
 EXEMPT: Final = Action(ActionKind.PASSTHRU, TTL_S)
 UNKNOWN: Final = "the line is in none of the known formats"
 OTHER_ADDRESS: Final = "the line gives the name an address instead of blocking it"
+_ADDRESS: Final = re.compile(r"\[?[0-9a-fA-F.:]+\]?(?:/[0-9]+)?")
 _WILDCARD: Final = b"\1*"
 
 
@@ -22,25 +22,11 @@ class LeftOut(ValueError):
     """A line is skipped because it can't be enforced as intended. The message gives the reason."""
 
 
-class Rank(IntEnum):
-    """The priority of an ad blocker rule. A higher rank wins, even over a rule for a more specific
-    name."""
-
-    UNLESS_BLOCKED = 0
-    PLAIN = 1
-    EXCEPTION = 2
-    IMPORTANT = 3
-    IMPORTANT_EXCEPTION = 4
-
-
 class Found(NamedTuple):
-    """A parsed rule: apply *action* to *keys*. With *is_cancelled* (``$badfilter``), it instead
-    disables an identical rule elsewhere in the list."""
+    """A parsed rule: apply *action* to *keys*."""
 
     keys: tuple[RuleKey, ...]
     action: Action = BLOCK
-    rank: Rank = Rank.PLAIN
-    is_cancelled: bool = False
 
 
 def keys_of(text: str, *, has_name: bool = True, has_below: bool = False) -> tuple[RuleKey, ...]:
@@ -68,33 +54,28 @@ def keys_for(
 
 
 def key_of_address(text: str) -> RuleKey | None:
-    """Return the rule key that matches answers containing the IP address *text*, or None if *text*
-    is not an address. Raises LeftOut for an address that is not global."""
+    """Return the rule key that matches answers with an address in *text*, an IP address or network,
+    or None if *text* is neither. Raises LeftOut if it is not global, or too large."""
+    if not _ADDRESS.fullmatch(text):
+        return None
     try:
-        address = ipaddress.ip_address(text.strip("[]"))
+        network = ipaddress.ip_network(text.strip("[]"), strict=False)
     except ValueError:
         return None
-    if not address.is_global:
+    if not network.is_global:
         raise LeftOut("not a public IP address")
-    return address_key(Trigger.IP, address.max_prefixlen, address.packed)
+    if network.prefixlen < network.max_prefixlen // 4:
+        raise LeftOut(TOO_WIDE)
+    return address_key(Trigger.IP, network.prefixlen, network.network_address.packed)
 
 
 def is_sink_address(text: str) -> bool | None:
     """Return whether *text* is an unspecified or loopback address, which lists use to mark blocked
     names. Return None if *text* is not an address."""
+    if text in ("0.0.0.0", "127.0.0.1", "0"):
+        return True
     try:
         address = ipaddress.ip_address(text.partition("%")[0])
     except ValueError:
         return None
     return address.is_unspecified or address.is_loopback
-
-
-def is_below(key: RuleKey, names: Iterable[WireName]) -> bool:
-    """Return whether the name of the QNAME rule *key*, ignoring a wildcard label, is at or below
-    one of *names*."""
-    name = key[1:].removeprefix(_WILDCARD)
-    while name[0]:
-        if name in names:
-            return True
-        name = name[name[0] + 1 :]
-    return False

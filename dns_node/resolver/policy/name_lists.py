@@ -8,24 +8,16 @@
 The format is detected line by line, so a list may mix formats.
 """
 
-import codecs
 import re
 import struct
-from collections.abc import Collection, Iterable, Iterator
-from typing import Final
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final, NamedTuple
 
-from dns_node.resolver.policy.ad_filters import is_filter, read_filter
-from dns_node.resolver.policy.line_forms import ZONE, Form, find_runs
-from dns_node.resolver.policy.list_rules import (
-    BLOCK,
-    EXEMPT,
-    TTL_S,
-    Found,
-    LeftOut,
-    Rank,
-    is_below,
-    keys_for,
-)
+from dns_node.resolver.policy.ad_filters import check_width, is_filter, read_filter
+from dns_node.resolver.policy.filters import FilterLine, Rank
+from dns_node.resolver.policy.line_forms import ADBLOCK, DOMAINS, ZONE, Form, find_runs
+from dns_node.resolver.policy.list_rules import BLOCK, EXEMPT, TTL_S, Found, LeftOut, keys_for
+from dns_node.resolver.policy.pi_hole_lines import is_pi_hole_line
 from dns_node.resolver.policy.rpz_rules import (
     Action,
     ActionKind,
@@ -33,11 +25,12 @@ from dns_node.resolver.policy.rpz_rules import (
     SkippedRules,
     Trigger,
     compose_rules,
+    filter_rule,
 )
 from dns_node.resolver.policy.server_lines import read_plain_line, read_server_line
 from dns_node.resolver.policy.wide_rules import TOO_WIDE, find_too_wide
 from dns_node.resolver.policy.zone_lines import ZoneLines
-from dns_node.wire.names import NAME_OCTETS_MAX, name_text, parse_name, plain_names
+from dns_node.wire.names import NAME_OCTETS_MAX, name_text, plain_names
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import CNAME, SOA
 
@@ -45,108 +38,173 @@ LINE_MAX: Final = 4000
 """Maximum line length in characters. Longer lines are skipped as garbage."""
 EXAMPLE_MAX: Final = 80
 
-_ENCODINGS: Final = (
-    (codecs.BOM_UTF8, "utf-8"),
-    (codecs.BOM_UTF16_LE, "utf-16-le"),
-    (codecs.BOM_UTF16_BE, "utf-16-be"),
-)
 _BELOW: Final = re.compile(r"syntax:.*(wildcard|including)", re.IGNORECASE)
 """Matches the header comment with which a plain list declares that its entries include
 subdomains."""
-_COMMENT: Final = re.compile(r"(?:^|\s)#.*|\s;.*")
-_END_CHARACTERS: Final = 8
+_COMMENT: Final = re.compile(r"(?:^|\s)#.*|\s[;!].*")
+_HOSTS_COMMENT: Final = re.compile(r"^([0-9.:]+\s[^#]*)#.*")
+_HEADER: Final = re.compile(r"\[[\w .;-]+\]")
+_PRIVOXY_ACTIONS: Final = re.compile(r"\{\s*[+-][a-z].*")
+_CHUNK_NAMES: Final = 4000
 _QNAME: Final = bytes((Trigger.QNAME,))
-
-
-def decode_list(octets: bytes) -> str:
-    """Return the text of a file, which may begin with a byte order mark."""
-    for mark, encoding in _ENCODINGS:
-        if octets.startswith(mark):
-            return octets[len(mark) :].decode(encoding, errors="replace")
-    return octets.decode(errors="replace")
-
-
-def is_web_page(text: str) -> bool:
-    """Return whether *text* is an HTML page, such as a captive portal, instead of a list. No list
-    begins with a tag."""
-    return text.lstrip("\ufeff \t\r\n").startswith("<")
 
 
 def read_list(text: str, left_out: SkippedRules) -> dict[RuleKey, Action]:
     """Parse the list *text* into rules. Lines that can't be enforced are recorded in *left_out*."""
-    found = _read(text, left_out)
-    for names in found.blocked:
-        parts = "..".join([*names, ""]).encode().split(b".")[:-1]
-        found.rules |= dict.fromkeys(plain_names(parts, _QNAME), BLOCK)
-    return found.rules
+    rules = ListRules([text.removeprefix("\ufeff")], left_out)
+    return rules.others | {key: BLOCK for keys in rules.take_keys() for key in keys}
 
 
-def compose_list(apex: WireName, text: str, left_out: SkippedRules) -> Iterator[str]:
-    """Parse the list *text* and yield its rules as zone file text for the policy zone *apex*, many
-    lines per chunk. Equivalent to `read_list` followed by `compose_rules`, but faster."""
-    found = _read(text, left_out)
-    yield from compose_rules(apex, found.rules.items())
+def compose_list(
+    apex: WireName, text: str | Iterable[str], left_out: SkippedRules
+) -> Iterator[str]:
+    """Parse the list *text*, given whole or in pieces of whole lines, and yield its rules as zone
+    file text for the policy zone *apex*, many lines per chunk. A record may occur repeatedly."""
+    rules = ListRules([text] if isinstance(text, str) else text, left_out)
+    yield from compose_rules(apex, rules.others.items())
     rest = f".{name_text(apex).removeprefix('.')} {TTL_S} CNAME .\n"
     characters_max = NAME_OCTETS_MAX - 1 - len(apex)
-    while found.blocked:  # Freeing all names at once would hold up other threads.
-        names = found.blocked.pop()
+    for names in rules.take_names():
+        for name in names if max(map(len, names)) > characters_max else ():
+            if len(name) > characters_max:
+                left_out.add(name[:EXAMPLE_MAX], "the name is too long for this policy zone")
         yield rest.join([name for name in names if len(name) <= characters_max] + [""])
 
 
-class _Rules:
-    """The rules of a list while it is being parsed.
+class _Kind(NamedTuple):
+    """How names were listed: with all names below them or not, and whether as ``||name^``, which
+    ``$badfilter`` can cancel."""
 
-    Names blocked by lines in the common formats are kept as text, without the final dot, in the
-    chunks of *blocked*. All other rules are in *rules*. If a name is in both, *blocked* wins.
+    has_below: bool = False
+    is_filter: bool = False
+
+
+class ListRules:
+    """The rules of the list in *pieces* of whole lines. Lines that can't be enforced are recorded
+    in *left_out*. All rules of an allow list are exceptions.
+
+    Nearly all rules of a large list apply `action` to a name. These names are kept as compact text
+    until `take_names` or `take_keys` hands them out. All other rules are in `others`.
     """
 
-    def __init__(self) -> None:
-        self.blocked: list[list[str]] = []
-        self.rules: dict[RuleKey, Action] = {}
-        self._ruled: set[str] = set()
+    def __init__(
+        self, pieces: Iterable[str], left_out: SkippedRules, *, is_allow_list: bool = False
+    ):
+        self.action = EXEMPT if is_allow_list else BLOCK
+        self.others: dict[RuleKey, Action] = {}
+        self._is_allow_list = is_allow_list
+        self._chunks: list[tuple[_Kind, str]] = []
+        self._waiting: dict[_Kind, list[str]] = {}
+        self._filters: list[FilterLine] = []
+        self._cancelled: set[str] = set()
+        self._excepted: set[str] = set()
+        parser = _LineParser()
+        for text in pieces:
+            for form, run in find_runs(text):
+                if form is not None and not parser.is_special(form):
+                    has_below = form.has_below or (form is DOMAINS and parser.has_below)
+                    names = parser.read_run(form, run, left_out)
+                    self._add_names(_Kind(has_below, form is ADBLOCK), names)
+                else:
+                    self._read_lines(parser, run, left_out)
+        self._add_filters()
+        self._chunks += [(kind, " ".join(names)) for kind, names in self._waiting.items()]
 
-    def block(self, names: list[str]) -> None:
-        """Block the *names* that have no rule yet."""
-        fresh = dict.fromkeys(names)
-        self.blocked.append([name for name in fresh if name not in self._ruled])
-        self._ruled.update(fresh)
+    def take_names(self) -> Iterator[list[str]]:
+        """Yield the names that get `action`, in batches, as text without the final dot. A name may
+        occur in several batches. This can be done only once."""
+        ruled = {_text_of(key) for key in self.others}
+        ends = {tuple(parent.split(".")[-2:]) for parent in self._excepted}
+        self._chunks.reverse()
+        while self._chunks:
+            kind, text = self._chunks.pop()
+            names = text.split()
+            if kind.is_filter and self._cancelled:
+                names = [name for name in names if f"||{name}^" not in self._cancelled]
+            if self._excepted:
+                names = _without_subdomains(names, self._excepted, ends)
+            if kind.has_below:
+                names += ["*." + name for name in names]
+            if not ruled.isdisjoint(names):
+                names = [name for name in names if name not in ruled]
+            if names:
+                yield list(dict.fromkeys(names))
 
-    def put(self, found: Found) -> None:
-        """Add a rule unless its key already has one. Local data for the same name is merged."""
+    def take_keys(self) -> Iterator[list[RuleKey]]:
+        """Like `take_names`, but yield rule keys."""
+        for names in self.take_names():
+            yield plain_names("..".join([*names, ""]).encode().split(b".")[:-1], _QNAME)
+
+    def _read_lines(self, parser: "_LineParser", run: str, left_out: SkippedRules) -> None:
+        for line in run.splitlines():
+            try:
+                for found in parser.read(line):
+                    if isinstance(found, Found):
+                        self._put(found)
+                    else:
+                        self._note_filter(found)
+            except LeftOut as error:
+                left_out.add(line.strip()[:EXAMPLE_MAX], str(error))
+
+    def _add_names(self, kind: _Kind, names: list[str]) -> None:
+        waiting = self._waiting.setdefault(kind, [])
+        waiting += names
+        if len(waiting) >= _CHUNK_NAMES:
+            self._chunks.append((kind, " ".join(self._waiting.pop(kind))))
+
+    def _put(self, found: Found) -> None:
+        """Add a rule. For one key, any other action goes before blocking, and otherwise the first
+        one stays. Local data is merged."""
+        action = EXEMPT if self._is_allow_list else found.action
         for key in found.keys:
-            before = self.rules.setdefault(key, found.action)
-            if found.action != BLOCK:
-                self._ruled.add(_text_of(key))
-            if before.rrsets and before != found.action:
-                self.rules[key] = _merge_data(before, found.action)
+            if action == self.action and (text := _text_of(key)) and "\\" not in text:
+                self._add_names(_Kind(), [text])
+            elif (before := self.others.get(key, BLOCK)) == BLOCK:
+                self.others[key] = action
+            elif before.rrsets and before != action:
+                self.others[key] = _merge_data(before, action)
 
-    def remove(self, keys: Collection[RuleKey]) -> None:
-        """Remove the rules with these *keys*."""
-        for key in keys:
-            self.rules.pop(key, None)
-        if gone := set(map(_text_of, keys)):
-            self.blocked = [[name for name in chunk if name not in gone] for chunk in self.blocked]
+    def _note_filter(self, found: FilterLine) -> None:
+        if found.is_badfilter:
+            self._cancelled.add(found.identity)
+            return
+        check_width(found)
+        if self._is_allow_list and found.filter.rewrite is not None:
+            raise LeftOut("an allow list can't rewrite answers")
+        self._filters.append(found)
 
-    def remove_below(self, names: set[WireName]) -> None:
-        """Remove the rules for *names* and for all below them."""
-        self.rules = {key: each for key, each in self.rules.items() if not _is_covered(key, names)}
-        # Cheap suffix test first: only names that pass it are parsed and checked.
-        ends = {name_text(name)[:-1][-_END_CHARACTERS:] for name in names}
-        short = tuple(end for end in ends if len(end) < _END_CHARACTERS)
-        for chunk in self.blocked:
-            chunk[:] = [
-                name
-                for name in chunk
-                if not (name[-_END_CHARACTERS:] in ends or name.endswith(short))
-                or not _is_covered(_QNAME + parse_name(name), names)
-            ]
+    def _add_filters(self) -> None:
+        """Add the ad blocker rules that are not cancelled: as standard rules of a policy zone where
+        these mean the same, and otherwise as filters."""
+        lines = [each for each in self._filters if each.identity not in self._cancelled]
+        self._filters.clear()
+        is_rank_needed = any(each.filter.action != BLOCK for each in lines)
+        for each in sorted(lines, key=lambda each: each.filter.rank):
+            rule = each.filter
+            if each.keys[0][0] == Trigger.IP:
+                self.others[each.keys[0]] = EXEMPT if self._is_allow_list else rule.action
+            elif rule.is_conditional or (is_rank_needed and not rule.is_standard):
+                line = f"@@{rule.line.removeprefix('@@')}" if self._is_allow_list else rule.line
+                self.others.update([filter_rule(line)])
+            elif rule.rank is Rank.EXCEPTION and not self._is_allow_list:
+                self.others |= dict.fromkeys(each.keys, EXEMPT)
+                self._excepted |= {_text_of(key)[2:] for key in each.keys if key[1:3] == b"\1*"}
+            else:
+                self._put(Found(each.keys, rule.action))
 
-    def drop_duplicates(self) -> None:
-        """Remove the individually parsed rules for names that the fast path has blocked too."""
-        keys = {_text_of(key): key for key in self.rules} if self.blocked else {}
-        for names in self.blocked if keys else ():
-            for name in keys.keys() & names:
-                del self.rules[keys.pop(name)]
+
+def _without_subdomains(
+    names: list[str], parents: set[str], ends: set[tuple[str, ...]]
+) -> list[str]:
+    """Return the *names* that are not below one of *parents*. An exception also overrides the rules
+    for more specific names, which in a policy zone would win. *ends* holds the last two labels of
+    each parent, for a cheap first test."""
+    return [
+        name
+        for name in names
+        if ((end := tuple(name.split(".")[-2:])) not in ends and end[1:] not in ends)
+        or parents.isdisjoint(name[at + 1 :] for at, each in enumerate(name) if each == ".")
+    ]
 
 
 def _text_of(key: RuleKey) -> str:
@@ -154,44 +212,23 @@ def _text_of(key: RuleKey) -> str:
     return name_text(key[1:])[:-1] if key[0] == Trigger.QNAME else ""
 
 
-def _read(text: str, left_out: SkippedRules) -> _Rules:
-    rules, lines, others = _Rules(), _LineParser(), list[Found]()
-    for form, run in find_runs(text.removeprefix("\ufeff")):
-        if form is not None and not lines.is_special(form):
-            rules.block(lines.read_run(form, run, left_out))
-            continue
-        for line in run.splitlines():
-            try:
-                found = lines.read(line)
-            except LeftOut as error:
-                left_out.add(line.strip()[:EXAMPLE_MAX], str(error))
-                continue
-            for each in found:
-                if each.rank is Rank.PLAIN and not each.is_cancelled:
-                    rules.put(each)
-                else:
-                    others.append(each)
-    _apply_priorities(rules, others)
-    rules.drop_duplicates()
-    return rules
-
-
 class _LineParser:
     """Parses lines in any supported format, and keeps the state by which earlier lines affect later
-    ones."""
+    ones. *has_below*: a header has declared that plain names include their subdomains."""
 
     def __init__(self) -> None:
         self._zone = ZoneLines()
-        self._has_below = False
+        self.has_below = False
+        self._is_blocking = True
+        """False in a section of a Privoxy file that does something else than blocking."""
 
     def is_special(self, form: Form) -> bool:
         """Return whether earlier lines change the meaning of lines in *form*, so that they can't be
-        parsed in bulk. This happens after zone file directives, or a header that includes
-        subdomains."""
-        return not self._zone.is_plain if form is ZONE else self._has_below and not form.has_below
+        parsed in bulk."""
+        return not self._is_blocking or (form is ZONE and not self._zone.is_plain)
 
     def read_run(self, form: Form, run: str, left_out: SkippedRules) -> list[str]:
-        """Return the names, without the final dot, that are blocked by *run*, consecutive lines in
+        """Return the names, without the final dot, that are listed in *run*, consecutive lines in
         the format *form*."""
         names: list[str] = form.name.findall(run.lower())
         if form is ZONE:
@@ -199,28 +236,37 @@ class _LineParser:
         if wide := find_too_wide(names):
             for name, line in zip(names, run.splitlines(), strict=True):
                 if name in wide:
-                    left_out.add(line, TOO_WIDE)
+                    left_out.add(line[:EXAMPLE_MAX], TOO_WIDE)
             names = [name for name in names if name not in wide]
-        return names + ["*." + name for name in names] if form.has_below else names
+        if "localhost.localdomain" in names:  # Hosts files begin with it.
+            names = [name for name in names if name != "localhost.localdomain"]
+        return names
 
-    def read(self, raw: str) -> list[Found]:
+    def read(self, raw: str) -> Sequence[Found | FilterLine]:
         """Parse one line into rules. Raises LeftOut if the line must be skipped."""
-        line = raw.strip()
+        line = raw.strip().lstrip("\ufeff")
         if not line:
             return []
         if len(line) > LINE_MAX:
             raise LeftOut(f"the line has more than {LINE_MAX} characters")
-        if line[0] in "#!;" or line[:3] == "// " or re.match(r"\[[\w .-]+\]$", line):
-            self._has_below |= bool(_BELOW.search(line))
+        if line[0] in "#!;" or line[:3] == "// " or _HEADER.fullmatch(line):
+            self.has_below |= bool(_BELOW.search(line))
             return []
-        if (found := self._zone.read(raw)) is not None:
-            return found
-        plain = _COMMENT.sub("", line).strip()
+        if _PRIVOXY_ACTIONS.fullmatch(line):
+            self._is_blocking = "+block" in line
+            return []
+        if not self._is_blocking:
+            raise LeftOut("the line is in a section that does not block")
+        if (rules := self._zone.read(raw)) is not None:
+            return rules
+        plain = _COMMENT.sub("", _HOSTS_COMMENT.sub(r"\1", line)).strip()
+        if not plain:
+            return []
         if (found := read_server_line(plain)) is not None:
             return found
-        if is_filter(line):
-            return read_filter(line)
-        return read_plain_line(plain, has_below=self._has_below)
+        if is_filter(plain) or is_pi_hole_line(plain):
+            return [read_filter(plain)]
+        return read_plain_line(plain, has_below=self.has_below)
 
 
 def _merge_data(before: Action, other: Action) -> Action:
@@ -236,42 +282,6 @@ def _merge_data(before: Action, other: Action) -> Action:
         rdatas = dict.fromkeys((*(known.rdatas if known else ()), *rrset.rdatas))
         rrsets[rrset.rrtype] = RRset(rrset.rrtype, rrset.ttl_s, tuple(rdatas))
     return Action(ActionKind.DATA, TTL_S, tuple(rrsets.values()))
-
-
-def _apply_priorities(known: _Rules, others: list[Found]) -> None:
-    """Apply the ad blocker rules in *others* to the rules in *known*, in order of priority.
-
-    *others* holds exceptions (``@@``), ``$important`` rules, and ``$badfilter`` rules, which cancel
-    another rule. Exceptions and important rules also override rules for more specific names.
-    """
-    cancelled = {
-        (key, each.rank is Rank.EXCEPTION)
-        for each in others
-        if each.is_cancelled
-        for key in each.keys
-    }
-    known.remove([key for key, is_exception in cancelled if not is_exception])
-    for rank in (Rank.EXCEPTION, Rank.IMPORTANT, Rank.IMPORTANT_EXCEPTION):
-        stronger: dict[RuleKey, Action] = {
-            key: each.action
-            for each in others
-            if each.rank is rank and not each.is_cancelled
-            for key in each.keys
-            if (key, rank is Rank.EXCEPTION) not in cancelled
-        }
-        names = {key[3:] for key in stronger if key[:3] == _QNAME + b"\1*"}
-        if names:
-            known.remove_below(names)
-        known.remove(stronger)
-        known.rules |= stronger
-    for each in others:
-        if each.rank is Rank.UNLESS_BLOCKED:
-            for key in each.keys:
-                known.rules.setdefault(key, each.action)
-
-
-def _is_covered(key: RuleKey, names: set[WireName]) -> bool:
-    return key[0] == Trigger.QNAME and is_below(key, names)
 
 
 def exempt(names: Iterable[WireName]) -> Iterator[tuple[RuleKey, Action]]:

@@ -4,10 +4,11 @@ The expressions come from third-party lists, and every question is checked again
 would try them one by one, and a single malicious expression could take minutes. Here they are
 compiled into one NFA, and DFA states are built lazily during matching.
 
-An expression may contain literals, ``.``, ``[a-z]``, ``\d``, groups, ``|``, ``* + ? {2,5}``, and
-the anchors ``^`` and ``$``. Matching is case-insensitive.
+An expression may contain literals, ``.``, ``[a-z]``, ``[[:digit:]]``, ``\d``, groups, ``|``,
+``* + ? {2,5}``, and the anchors ``^`` and ``$``. Matching is case-insensitive.
 """
 
+import string
 from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
@@ -20,14 +21,30 @@ OCTETS_MAX: Final = 255
 DEPTH_MAX: Final = 50
 KEPT_MAX: Final = 200_000
 """Maximum total number of NFA states in all cached DFA states. Above this, the cache is cleared."""
+VISITS_MAX: Final = 100_000
+"""Maximum number of NFA states that are visited for one name: some tens of milliseconds. Published
+lists need a small fraction of it."""
 
+_DFA_STATE_COST: Final = 10
 _DIGITS: Final = frozenset("0123456789")
 _WORD: Final = _DIGITS | frozenset("abcdefghijklmnopqrstuvwxyz_")
+_LETTERS: Final = string.ascii_lowercase
+_VISIBLE: Final = _LETTERS + string.digits + string.punctuation
+_POSIX_CLASSES: Final = {
+    "alnum": _LETTERS + string.digits, "alpha": _LETTERS, "blank": " \t", "digit": string.digits,
+    "graph": _VISIBLE, "lower": _LETTERS, "print": _VISIBLE + " ", "punct": string.punctuation,
+    "space": string.whitespace, "upper": _LETTERS, "word": _LETTERS + string.digits + "_",
+    "xdigit": string.hexdigits.lower(),
+}  # fmt: skip
 _REPEATS: Final = {"*": (0, None), "+": (1, None), "?": (0, 1)}
 
 
 class PatternError(ValueError):
     """The regular expression is invalid or unsupported. The message gives the reason."""
+
+
+class TooCostlyError(Exception):
+    """Matching a name was given up after `VISITS_MAX` steps."""
 
 
 class _CharacterClass(NamedTuple):
@@ -143,13 +160,18 @@ class _Parser:
         character = self._next()
         if character in _CLASSES:
             return _CLASSES[character]
-        if character.isalnum():
+        if character.isalnum() or character in "<>":  # In Pi-hole, these are word boundaries.
             raise PatternError(f"\\{character} is not supported")
         return _CharacterClass(frozenset(character))
 
     def _class(self) -> _CharacterClass:
         is_negated, found = self._accept("^"), set[str]()
+        if self._accept("]"):
+            found.add("]")
         while (character := self._next()) != "]":
+            if character == "[" and self._text[self.at : self.at + 1] in (":", "="):
+                found |= self._posix_class()
+                continue
             one = self._escaped() if character == "\\" else _CharacterClass(frozenset(character))
             if one.is_negated:
                 raise PatternError("\\D, \\S and \\W are not supported inside a character class")
@@ -163,6 +185,12 @@ class _Parser:
             else:
                 found |= {each.lower() for each in one.members}
         return _CharacterClass(frozenset(found), is_negated)
+
+    def _posix_class(self) -> set[str]:
+        for name, members in _POSIX_CLASSES.items():
+            if self._accept(f":{name}:]"):
+                return set(members)
+        raise PatternError("unknown character class")
 
     def _begins_range(self) -> bool:
         return self._text[self.at + 1 : self.at + 2] not in ("", "]") and self._accept("-")
@@ -200,6 +228,7 @@ class _Nfa:
     def __init__(self) -> None:
         self.characters: list[_CharacterClass | None] = []
         self.successors: list[tuple[int, ...]] = []
+        self.visits = 0
 
     def add(self, characters: _CharacterClass | None, *successors: int) -> int:
         """Add an NFA state and return its number."""
@@ -222,7 +251,7 @@ class _Nfa:
                     first = self.add(None)
                     self.successors[first] = (self.put(inner, first, until), then)
                 else:
-                    first = then
+                    first = self.add(None, then)  # Without a state, a{0}{999}{999} would be free.
                     for _ in range(maximum - minimum):
                         first = self.add(None, self.put(inner, first, until), then)
                 for _ in range(minimum):
@@ -248,7 +277,25 @@ class _Nfa:
                 waiting += self.successors[nfa_state]
             else:
                 found.add(nfa_state)
+        self.visits += len(seen)
         return frozenset(found)
+
+    def follow(self, nfa_states: frozenset[int], character: str) -> frozenset[int]:
+        """Return the states reached from *nfa_states* by consuming *character*."""
+        found = self._consume(nfa_states, character)
+        if character in (START, END):  # Anchors have no width, so several may match in a row.
+            fresh = found
+            while fresh := self._consume(fresh, character) - found:
+                found |= fresh
+        return found
+
+    def _consume(self, nfa_states: frozenset[int], character: str) -> frozenset[int]:
+        self.visits += len(nfa_states)
+        return self.closure(
+            self.successors[nfa_state][0]
+            for nfa_state in nfa_states
+            if (characters := self.characters[nfa_state]) and characters.has(character)
+        )
 
 
 class NamePatterns:
@@ -264,68 +311,71 @@ class NamePatterns:
             self._ends[end] = number
             until = len(self._nfa.successors) + STATES_MAX
             starts.append(self._nfa.put(_Parser(text).read(), end, until))
-        self._starts = self._nfa.closure(starts)
-        self._after: dict[int, frozenset[int]] = {}
+        self._starts, self._accepting = self._nfa.closure(starts), frozenset(self._ends)
         self._clear_dfa()
 
-    def _clear_dfa(self) -> None:
-        self._first: dict[str, frozenset[int]] = {}
-        self._numbers: dict[frozenset[int], int] = {}
-        self._states: list[frozenset[int]] = []
-        self._transitions: list[dict[str, int]] = []
-        self._found: list[int | None] = []
-        self._kept = 0
-        self._dfa_state(frozenset())
+    @property
+    def size(self) -> int:
+        """The number of NFA states."""
+        return len(self._nfa.successors)
 
-    def find(self, name: str) -> int | None:
-        """Return the index of an expression that matches anywhere in *name*, or None. *name* must
-        be in lower case and without the final dot."""
+    def _clear_dfa(self) -> None:
+        # An expression may begin anywhere in the name. The states of those that began with the last
+        # character can be many, so a DFA state holds that character in their place.
+        self._begun: dict[str, frozenset[int]] = {"": frozenset()}
+        self._numbers: dict[tuple[str, frozenset[int]], int] = {}
+        self._states: list[tuple[str, frozenset[int]]] = []
+        self._transitions: list[dict[str, int]] = []
+        self._found: list[tuple[int, ...]] = []
+        self._kept = 0
+        self._dfa_state("", frozenset())
+        self._found[0] = self._reached(self._starts)
+
+    def find_all(self, name: str) -> set[int]:
+        """Return the indexes of the expressions that match anywhere in *name*, which must be in
+        lower case and without the final dot. Raises TooCostlyError."""
         if self._kept > KEPT_MAX:
             self._clear_dfa()
+        self._nfa.visits = 0
         state, steps, found = 0, self._transitions, self._found
-        if found[0] is not None:
-            return found[0]
+        matches = set(found[0])
         for character in f"{START}{name}{END}":
             following = steps[state].get(character)
-            if following is None:
-                following = self._step(state, character)
-            state = following
-            if found[state] is not None:
-                return found[state]
-        return None
+            state = self._step(state, character) if following is None else following
+            if found[state]:
+                matches.update(found[state])
+        return matches
 
     def _step(self, state: int, character: str) -> int:
-        first = self._first.get(character)
-        if first is None:  # An expression may begin anywhere in the name.
-            first = self._first[character] = self._follow(self._starts, character)
-        following = self._dfa_state(first | self._follow(self._states[state], character))
-        self._transitions[state][character] = following
+        if self._nfa.visits > VISITS_MAX:
+            raise TooCostlyError
+        last, nfa_states = self._states[state]
+        self._after_beginning(character)
+        nfa_states = self._nfa.follow(nfa_states, character)
+        if last:
+            nfa_states |= self._after_beginning(last + character)
+        following = self._transitions[state][character] = self._dfa_state(character, nfa_states)
         return following
 
-    def _follow(self, nfa_states: Iterable[int], character: str) -> frozenset[int]:
-        """Return the NFA states reached from *nfa_states* by consuming *character*."""
-        each, found = self._nfa.characters, set[int]()
-        for nfa_state in nfa_states:
-            characters = each[nfa_state]
-            if characters is not None and characters.has(character):
-                after = self._after.get(nfa_state)
-                if after is None:
-                    after = self._after[nfa_state] = self._nfa.closure(
-                        self._nfa.successors[nfa_state]
-                    )
-                found |= after
-        return frozenset(found)
+    def _after_beginning(self, characters: str) -> frozenset[int]:
+        """Return the NFA states of the expressions that begin with one or two *characters*."""
+        if characters not in self._begun:
+            before = self._begun[characters[0]] if characters[1:] else self._starts
+            self._begun[characters] = self._nfa.follow(before, characters[-1])
+            self._kept += len(self._begun[characters]) + 1
+        return self._begun[characters]
 
-    def _dfa_state(self, nfa_states: frozenset[int]) -> int:
-        """Return the number of the DFA state for the set of NFA states *nfa_states*, creating it if
-        necessary."""
-        number = self._numbers.get(nfa_states)
+    def _dfa_state(self, last: str, nfa_states: frozenset[int]) -> int:
+        """Return the number of the DFA state for the *last* character and the set *nfa_states*,
+        creating it if necessary."""
+        number = self._numbers.get((last, nfa_states))
         if number is None:
-            number = self._numbers[nfa_states] = len(self._states)
-            self._kept += len(nfa_states) + 1
-            self._states.append(nfa_states)
+            number = self._numbers[last, nfa_states] = len(self._states)
+            self._kept += len(nfa_states) + _DFA_STATE_COST
+            self._states.append((last, nfa_states))
             self._transitions.append({})
-            ends = nfa_states if number else nfa_states | self._starts
-            reached = [self._ends[end] for end in ends & self._ends.keys()]
-            self._found.append(min(reached, default=None))
+            self._found.append(self._reached(nfa_states) + self._reached(self._begun[last]))
         return number
+
+    def _reached(self, nfa_states: frozenset[int]) -> tuple[int, ...]:
+        return tuple(self._ends[end] for end in self._accepting & nfa_states)

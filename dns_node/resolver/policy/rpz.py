@@ -34,6 +34,7 @@ from dns_node.resolver.policy.rpz_match import (
     Hit,
     PolicyZone,
     find_address,
+    has_client_filter,
     make_hit,
     matches_of_question,
     matches_of_servers,
@@ -102,6 +103,21 @@ class Rpz:
 
     def steps(self, request: PolicyRequest) -> Steps:
         """Resolve the question of *request* and apply the matching rule, if any."""
+        decision = yield from self._decide(request)
+        if isinstance(decision, Answered) and self._is_personal(request.question, decision.outcome):
+            return msgspec.structs.replace(decision, is_shared=False)
+        return decision
+
+    def _is_personal(self, question: Question, outcome: Outcome) -> bool:
+        """Return whether a filter may give other clients another answer than *outcome*."""
+        return any(
+            has_client_filter(zone.table, name)
+            for zone in self.zones
+            if zone.table is not None and zone.table.header.has_client_filters
+            for name in _chain_of(question, outcome).names
+        )
+
+    def _decide(self, request: PolicyRequest) -> Steps:
         keeps_signed = request.is_do and not self._breaks_dnssec
         hit, is_final = self._match_question(request)
         if hit is None or not is_final or keeps_signed:

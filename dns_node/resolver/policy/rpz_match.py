@@ -7,8 +7,9 @@ from typing import Final
 import msgspec
 
 from dns_node.resolver.policy.decision import PolicyRequest, ZoneServers
+from dns_node.resolver.policy.filters import Filter, Query, choose_rule
 from dns_node.resolver.policy.rpz_rules import Action, ActionKind, RuleKey, Trigger, address_key
-from dns_node.resolver.policy.rpz_table import Table
+from dns_node.resolver.policy.rpz_table import FILTERS, Table
 from dns_node.wire.names import ROOT, ancestors, canonical_key
 from dns_node.wire.netblock import address_octets
 from dns_node.wire.rrset import WireName
@@ -69,18 +70,39 @@ def matches_of_question(
         address = address_octets(request.client.real_address)
         if by_client := find_address(table, Trigger.CLIENT_IP, (address,)):
             yield make_hit(zone, *by_client, position)
-    if by_name := _find_question(table, name):
+    if by_name := _find_question(table, request, position, name):
         yield make_hit(zone, *by_name, position)
 
 
-def _find_question(table: Table, name: WireName) -> tuple[RuleKey, Action] | None:
+def _find_question(
+    table: Table, request: PolicyRequest, position: int, name: WireName
+) -> tuple[RuleKey, Action] | None:
     """Return the rule for the query name *name*. PASSTHRU pattern rules come first, then QNAME
-    rules, then the other pattern rules."""
-    by_pattern = table.find_pattern(name) if table.has_patterns else None
-    if by_pattern and by_pattern[1].kind is ActionKind.PASSTHRU:
-        return by_pattern
-    by_name = find_name(table, Trigger.QNAME, name) if table.has_names else None
-    return by_name or by_pattern
+    rules, then the other pattern rules. Filters compete with that rule by their rank."""
+    found = find_name(table, Trigger.QNAME, name) if table.has_names else None
+    keys = table.find_patterns(name) if table.has_patterns else []
+    for key in keys:
+        action = table.find(key) if key[0] == Trigger.PATTERN else None
+        if action is not None and (found is None or action.kind is ActionKind.PASSTHRU):
+            found = key, action
+    if table.has_filters and (filters := _find_filters(table, name, keys)):
+        query = Query(name, request.question.qtype, position > 0, request.client)
+        return choose_rule(filters, query, found)
+    return found
+
+
+def _find_filters(table: Table, name: WireName, pattern_keys: list[RuleKey]) -> list[Filter]:
+    """Return the filters for *name*, whatever their conditions: the closest first."""
+    first = FILTERS + bytes((Trigger.QNAME,))
+    keys = [first + name, *(first + b"\1*" + above for above in [*ancestors(name)][1:])]
+    keys += [key for key in pattern_keys if key[0] == Trigger.FILTER]
+    return [each for key in keys for each in table.find_filters(key)]
+
+
+def has_client_filter(table: Table, name: WireName) -> bool:
+    """Return whether a filter for *name* applies to some clients only."""
+    keys = table.find_patterns(name) if table.has_patterns else []
+    return any(each.is_personal for each in _find_filters(table, name, keys))
 
 
 def matches_of_servers(

@@ -67,6 +67,9 @@ class Trigger(IntEnum):
     PATTERN = 6
     """The query name matches a regular expression. This is a dns-node extension for ad blocker
     lists. PASSTHRU patterns take precedence over QNAME rules; other patterns come after them."""
+    FILTER = 7
+    """A line of an ad blocker's or Pi-hole's list that no other trigger can express, such as a rule
+    for some clients or record types. This is a dns-node extension; the key holds the line."""
 
     @property
     def label(self) -> str:
@@ -82,6 +85,7 @@ _BY_LABEL: Final = {
 }
 _QNAME: Final = bytes((Trigger.QNAME,))
 _PATTERN: Final = b"\x0brpz-pattern\0"
+_FILTER: Final = b"\x0arpz-filter\0"
 _TEXTS: Final = {trigger: label.decode() for label, trigger in _BY_LABEL.items()}
 
 
@@ -169,6 +173,9 @@ def read_rules(
             if is_pattern_rule(relative_name):
                 yield read_pattern(node)
                 continue
+            if is_filter_rule(relative_name):
+                yield filter_rule(read_filter_line(node))
+                continue
             key = read_trigger(relative_name)
             action = read_action(relative_name, node, apex)
         except RuleError as error:
@@ -204,6 +211,25 @@ def is_pattern_rule(name: WireName) -> bool:
     """Return whether the owner *name*, relative to the apex, marks a regular expression rule
     (``rpz-pattern``)."""
     return name.endswith(_PATTERN)
+
+
+def is_filter_rule(name: WireName) -> bool:
+    """Return whether the owner *name*, relative to the apex, marks a filter (``rpz-filter``)."""
+    return name.endswith(_FILTER)
+
+
+def read_filter_line(node: Mapping[int, RRset]) -> str:
+    """Return the line in the TXT record of a filter. Raises RuleError."""
+    rrset = node.get(TXT)
+    if rrset is None or len(rrset.rdatas) != 1:
+        raise RuleError("a filter must have exactly one TXT record")
+    return b"".join(_strings(rrset.rdatas[0])).decode(errors="replace")
+
+
+def filter_rule(line: str) -> tuple[RuleKey, Action]:
+    """Return the rule for the filter *line*. Its action is a placeholder: the line says what to
+    do."""
+    return bytes((Trigger.FILTER,)) + line.encode(), _nxdomain_action(0)
 
 
 @lru_cache
@@ -314,7 +340,7 @@ def compose_rules(apex: WireName, rules: Iterable[tuple[RuleKey, Action]]) -> It
     key_octets_max = NAME_OCTETS_MAX + 2 - len(apex)
     last, rest = None, ""
     for key, action in rules:
-        if len(key) > key_octets_max and key[0] != Trigger.PATTERN:
+        if len(key) > key_octets_max and key[0] not in (Trigger.PATTERN, Trigger.FILTER):
             continue
         if action is not last:  # Block lists mostly repeat one action.
             last, rest = action, ""
@@ -334,6 +360,10 @@ def _compose_rule(apex: WireName, key: RuleKey, action: Action) -> str:
         target = "" if action.kind is ActionKind.NXDOMAIN else f' "{_TARGET_TEXTS[action.kind]}"'
         digest = sha256(key).hexdigest()[:32]
         return f'{digest}.rpz-pattern.{name_text(apex)} {action.ttl_s} TXT "{text}"{target}\n'
+    elif key[0] == Trigger.FILTER:
+        parts = [key[at : at + 255] for at in range(1, len(key), 255)]
+        text = rdata_text(TXT, b"".join(bytes((len(part),)) + part for part in parts))
+        return f"{sha256(key).hexdigest()[:32]}.rpz-filter.{name_text(apex)} 300 TXT {text}\n"
     else:
         owner = rule_text(apex, key)
     if action.kind in _TARGET_TEXTS:
@@ -347,11 +377,13 @@ def _compose_rule(apex: WireName, key: RuleKey, action: Action) -> str:
 
 def rule_text(apex: WireName, key: RuleKey) -> str:
     """Return the name of the rule *key* for display: its owner name in the policy zone *apex*, or
-    for a pattern rule its regular expression."""
+    the regular expression of a pattern rule, or the line of a filter."""
     trigger = Trigger(key[0])
     zone = "" if apex == ROOT else name_text(apex)
     if trigger is Trigger.PATTERN:
         return f"/{key[1:].decode()}/ of {zone}"
+    if trigger is Trigger.FILTER:
+        return f"{key[1:].decode()} of {zone}"
     if trigger is Trigger.QNAME:
         return name_text(key[1:]) + zone
     if trigger is Trigger.NSDNAME:

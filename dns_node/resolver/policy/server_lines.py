@@ -1,4 +1,5 @@
-"""Parses block list lines in hosts file, plain domain, dnsmasq and Unbound syntax."""
+"""Parses block list lines in hosts file and plain domain syntax, and in the configuration syntax of
+dnsmasq, Unbound, BIND, SmartDNS and proxies such as Clash."""
 
 import re
 from typing import Final
@@ -32,15 +33,41 @@ _BLOCKING: Final = frozenset(
 _RESOLVING: Final = frozenset(
     {"transparent", "typetransparent", "always_transparent", "inform", "nodefault"}
 )
+_BIND: Final = re.compile(r'zone\s+"([^"]+)"\s*(?:in\s*)?\{.*\btype\s+(?:master|primary)\s*;.*\};?')
+_SMARTDNS: Final = re.compile(r"address\s+/([^/]+)/(\S+)")
+_PROXY: Final = re.compile(
+    r"(?:-\s+)?['\"]?(?:domain|host)(-suffix)?\s*,\s*([\w.-]+)\s*(?:,\s*([\w-]+)[\w,-]*)?['\"]?"
+)
+_YAML_ITEM: Final = re.compile(r"-\s+(['\"]?)(\+?\.)?([\w-]+\.[\w.-]+)\1")
+_PREFIXED: Final = re.compile(r"(domain:|full:|\+\.|=)([\w-]+\.[\w.-]+)(?::@\w+)?")
 
 
 def read_server_line(line: str) -> list[Found] | None:
-    """Parse a dnsmasq or Unbound configuration line into rules. Return None if *line* is in neither
-    syntax. Raises LeftOut if it must be skipped."""
+    """Parse a line of a server's or proxy's configuration into rules. Return None if *line* is in
+    no such syntax. Raises LeftOut if it must be skipped."""
+    line = line.lower()
     if match := _DNSMASQ.fullmatch(line):
         return _dnsmasq(match[1], match[2], match[3])
     if match := _UNBOUND.fullmatch(line):
         return _unbound(match[1], match[2] or "")
+    if match := _BIND.fullmatch(line):
+        return [Found(keys_of(match[1], has_below=True))]
+    if match := _SMARTDNS.fullmatch(line):
+        if match[2] == "-":
+            return [Found(keys_of(match[1], has_below=True), EXEMPT)]
+        return _dnsmasq("address", match[1], match[2])
+    return _read_proxy_line(line)
+
+
+def _read_proxy_line(line: str) -> list[Found] | None:
+    if match := _PROXY.fullmatch(line):
+        if match[3] and not match[3].startswith(("reject", "block", "adblock", "advertis")):
+            raise LeftOut("the line routes a domain instead of blocking it")
+        return [Found(keys_of(match[2], has_below=bool(match[1])))]
+    if match := _YAML_ITEM.fullmatch(line):
+        return [Found(keys_of(match[3], has_name=match[2] != ".", has_below=bool(match[2])))]
+    if match := _PREFIXED.fullmatch(line):
+        return [Found(keys_of(match[2], has_below=match[1] in ("domain:", "+.")))]
     return None
 
 
@@ -58,7 +85,7 @@ def _dnsmasq(option: str, names: str | None, value: str) -> list[Found]:
 
 
 def _unbound(option: str, value: str) -> list[Found]:
-    if option == "server" and not value:
+    if option in ("server", "payload") and not value:
         return []
     if option == "local-zone" and (zone := _ZONE.fullmatch(value)):
         if zone[2] in _BLOCKING:

@@ -5,14 +5,14 @@ One such line in a third-party list, whether accidental or malicious, would bloc
 the DNS for all clients.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from functools import cache
 from typing import Final, NamedTuple
 
 from publicsuffixlist import PSLFILE, PublicSuffixList, encode_idn
 
-from dns_node.resolver.policy.name_patterns import NamePatterns
-from dns_node.resolver.policy.rpz_rules import Action, RuleKey, SkippedRules, Trigger, rule_text
+from dns_node.resolver.policy.name_patterns import NamePatterns, PatternError, TooCostlyError
+from dns_node.resolver.policy.rpz_rules import RuleKey, Trigger
 from dns_node.wire.names import ROOT, labels, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
@@ -89,11 +89,15 @@ def find_too_wide(names: Iterable[str]) -> set[str]:
     }
 
 
-def is_pattern_too_wide(pattern: str) -> bool:
+def is_pattern_too_wide(pattern: str, *, is_inverted: bool = False) -> bool:
     """Return whether the regular expression *pattern* is so broad that it matches made-up names
-    which no list would block. Raises PatternError."""
+    which no list would block. With *is_inverted*, the rule is for the names that it does not match.
+    Raises PatternError."""
     found = NamePatterns((pattern,))
-    return any(found.find(name) is not None for name in _CANARY_NAMES)
+    try:
+        return any(bool(found.find_all(name)) != is_inverted for name in _CANARY_NAMES)
+    except TooCostlyError:
+        raise PatternError("the pattern is too complex") from None
 
 
 def is_top_level_domain(label: str) -> bool:
@@ -104,18 +108,11 @@ def is_top_level_domain(label: str) -> bool:
     )
 
 
-def without_wide(
-    apex: WireName, rules: Iterable[tuple[RuleKey, Action]], left_out: SkippedRules
-) -> Iterator[tuple[RuleKey, Action]]:
-    """Yield the *rules* of the policy zone *apex*, except overly broad ones, which are recorded in
-    *left_out*."""
-    for key, action in rules:
-        if (key[0] in _NAME_TRIGGERS and is_too_wide(key[1:])) or (
-            key[0] == Trigger.PATTERN and is_pattern_too_wide(key[1:].decode())
-        ):
-            left_out.add(rule_text(apex, key), TOO_WIDE)
-        else:
-            yield key, action
+def is_key_too_wide(key: RuleKey, *, is_inverted: bool = False) -> bool:
+    """Return whether *key* is a name or a pattern that is too broad. Raises PatternError."""
+    if key[0] == Trigger.PATTERN:
+        return is_pattern_too_wide(key[1:].decode(), is_inverted=is_inverted)
+    return key[0] in _NAME_TRIGGERS and is_too_wide(key[1:])
 
 
 @cache

@@ -4,16 +4,22 @@ Unlike in a zone file, an invalid line is skipped and does not affect the other 
 """
 
 import re
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
 
+from dns_node.resolver.policy.ad_filters import read_filter
+from dns_node.resolver.policy.filters import FilterLine
 from dns_node.resolver.policy.list_rules import BLOCK, TTL_S, Found, LeftOut
+from dns_node.resolver.policy.name_patterns import PatternError
 from dns_node.resolver.policy.rpz_rules import (
     RuleError,
     RuleKey,
     Trigger,
+    is_filter_rule,
     is_pattern_rule,
     read_action,
+    read_filter_line,
     read_pattern,
     read_trigger,
 )
@@ -51,7 +57,7 @@ class ZoneLines:
         with suppress(ParseError):
             self._owner = parse_name(owner, self.origin)
 
-    def read(self, line: str) -> list[Found] | None:
+    def read(self, line: str) -> Sequence[Found | FilterLine] | None:
         """Parse *line* into rules. Return None if it is not in zone file syntax. Raises LeftOut if
         it must be skipped."""
         line = _COMMENT.sub(lambda match: match[1] or "", line).rstrip()
@@ -65,7 +71,7 @@ class ZoneLines:
             return None
         try:
             return self._record(match[1], parse_type(match[2]), match[3])
-        except (ParseError, RuleError) as error:
+        except (ParseError, PatternError, RuleError) as error:
             raise LeftOut(str(error)) from None
 
     def _directive(self, what: str, *values: str) -> list[Found]:
@@ -80,7 +86,7 @@ class ZoneLines:
             raise LeftOut(f"{what[:20]} is not supported in a block list")
         return []
 
-    def _record(self, owner: str, rrtype: int, data: str) -> list[Found]:
+    def _record(self, owner: str, rrtype: int, data: str) -> Sequence[Found | FilterLine]:
         if owner:
             self._owner = parse_name(owner, self.origin)
         if rrtype == SOA:
@@ -99,6 +105,8 @@ class ZoneLines:
             if is_pattern_too_wide(key[1:].decode()):
                 raise LeftOut(TOO_WIDE)
             return [Found((key,), action)]
+        if is_filter_rule(name):
+            return [read_filter(read_filter_line({rrtype: rrset}))]
         if rrtype == TXT:
             return []
         key = read_trigger(name)

@@ -12,8 +12,9 @@ from dns_node.resolver.policy.list_rules import BLOCK, TTL_S, keys_for
 from dns_node.resolver.policy.name_lists import exempt, make_soa
 from dns_node.resolver.policy.rpz_match import PolicyZone
 from dns_node.resolver.policy.rpz_rules import Action, ActionKind, RuleKey
-from dns_node.resolver.policy.rpz_table import Table, make_table
+from dns_node.resolver.policy.rpz_table import Table
 from dns_node.resolver.policy.safe_search import safe_search_aliases
+from dns_node.resolver.policy.table_writer import make_table
 from dns_node.wire.names import ROOT, ancestors, is_wildcard, name_text, parent, parse_name
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import CNAME

@@ -24,9 +24,10 @@ import sys
 import tempfile
 import threading
 import time
+import zlib
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterable
-from contextlib import AbstractContextManager, suppress
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import AbstractContextManager, contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any, BinaryIO, Final, cast
@@ -39,14 +40,15 @@ from dns_node.diagnostics.errors import DnsNodeError, InputError
 from dns_node.dns.zone.contents import read_text
 from dns_node.dns.zone.master_file import read_master_file
 from dns_node.dns.zone.node_row import parse_node
-from dns_node.dns.zone.nodes import PlainNodes
+from dns_node.dns.zone.nodes import PlainNodes, StoredRow
 from dns_node.dns.zone.owner import is_secondary
-from dns_node.resolver.policy.list_rules import EXEMPT
-from dns_node.resolver.policy.name_lists import decode_list, is_web_page, make_soa, read_list
+from dns_node.resolver.policy.ad_filters import without_wide
+from dns_node.resolver.policy.list_text import BlockListError, read_pieces
+from dns_node.resolver.policy.name_lists import ListRules, make_soa
 from dns_node.resolver.policy.rpz_rules import Action, RuleKey, SkippedRules, read_rules
-from dns_node.resolver.policy.rpz_table import EDITION, Table, make_table
+from dns_node.resolver.policy.rpz_table import EDITION, Table
 from dns_node.resolver.policy.stored_rules import read_stored_rules
-from dns_node.resolver.policy.wide_rules import without_wide
+from dns_node.resolver.policy.table_writer import TableWriter
 from dns_node.resolver.service.list_sources import (
     Validators,
     download,
@@ -123,36 +125,12 @@ def publish(
     rules = read(left_out)
     if not may_be_wide:
         rules = without_wide(apex, rules, left_out)
-    octets = make_table(apex, soa, rules, left_out)
+    with _new_table(directory, apex) as target, temporary_file(directory) as scratch:
+        writer = TableWriter(apex, left_out, scratch)
+        writer.add(rules)
+        count = writer.finish(soa, target)
     _warn(left_out, f"the policy zone {name_text(apex)}")
-    return write_table(directory, apex, octets)
-
-
-class BlockListError(ValueError):
-    """The text is not a usable block list."""
-
-
-def make_list_table(
-    apex: WireName,
-    text: str,
-    subject: str,
-    left_out: SkippedRules | None = None,
-    *,
-    is_allow_list: bool = False,
-) -> bytes:
-    """Return the table for the block list *text*. Skipped lines are logged, with *subject* as the
-    list's name. Raises BlockListError."""
-    if is_web_page(text):
-        raise BlockListError("it is a web page, not a list")
-    left_out = left_out or SkippedRules()
-    rules = read_list(text, left_out)
-    if is_allow_list:
-        rules = dict.fromkeys(rules, EXEMPT)
-    if not rules:
-        why = f"; the first line that is left out: {left_out.example}" if left_out.count else ""
-        raise BlockListError(f"the list has no names that can be blocked{why}")
-    _warn(left_out, subject)
-    return make_table(apex, make_soa(int(time.time())), rules.items(), left_out)
+    return count
 
 
 def _warn(left_out: SkippedRules, subject: str) -> None:
@@ -163,20 +141,20 @@ def _warn(left_out: SkippedRules, subject: str) -> None:
         _log.warning("%s: %d more rules were skipped", subject, more)
 
 
-def write_table(directory: Path, apex: WireName, octets: bytes) -> int:
-    """Atomically write the compiled rules *octets* of the policy zone *apex* for the workers to
-    load. Return the number of rules. Raises OSError."""
+@contextmanager
+def _new_table(directory: Path, apex: WireName) -> Iterator[BinaryIO]:
+    """Give a file that atomically replaces the table of the policy zone *apex* if the block ends
+    without an exception. Raises OSError."""
     directory.mkdir(mode=0o700, exist_ok=True)
     with tempfile.NamedTemporaryFile(dir=directory, suffix=".new", delete=False) as file:
         try:
-            file.write(octets)
+            yield cast(BinaryIO, file)
             file.flush()
             os.fsync(file.fileno())
             os.replace(file.name, table_path(directory, apex))
         except BaseException:
             os.unlink(file.name)
             raise
-    return len(Table(octets))
 
 
 class Feed(ABC):
@@ -216,6 +194,25 @@ class Feed(ABC):
             self.name, count, serial, time.monotonic() - started_s,
         )  # fmt: skip
 
+    def _write_list(
+        self, source: BinaryIO, target: BinaryIO, subject: str, left_out: SkippedRules, *,
+        is_allow_list: bool = False,
+    ) -> int:  # fmt: skip
+        """Write the table for the list in *source* to *target*; return the number of rules. Skipped
+        lines are logged, with *subject* as the list's name. Raises BlockListError and OSError."""
+        rules = ListRules(read_pieces(source), left_out, is_allow_list=is_allow_list)
+        with temporary_file(self.directory) as scratch:
+            writer = TableWriter(self.apex, left_out, scratch, may_repeat=True)
+            writer.add(rules.others.items())
+            for keys in rules.take_keys():
+                writer.add_names(keys, rules.action)
+            count = writer.finish(make_soa(int(time.time())), target)
+        if not count:
+            why = f"; the first line that is left out: {left_out.example}" if left_out.count else ""
+            raise BlockListError(f"the list has no names that can be blocked{why}")
+        _warn(left_out, subject)
+        return count
+
     def _report_problem(self, text: str) -> None:
         """Report why the zone is not being updated, by writing *text* to a file. The node raises an
         alarm for as long as that file exists."""
@@ -253,14 +250,17 @@ class FileFeed(Feed):
                 return FILE_CHECK_S
             self._seen = seen
             with open(self.path, "rb") as file:
-                is_zone = not is_packed(file)
-            if is_zone and _HAS_SOA.search(text := read_text(self.path)):
-                self._load_zone(text)
+                is_zone = not is_packed(file) and _has_soa(file)
+            if is_zone:
+                self._load_zone(read_text(self.path))
             else:
-                with open(self.path, "rb") as packed, unpacked(packed, self.directory) as file:
-                    octets = file.read()
-                table = make_list_table(self.apex, decode_list(octets), f"the list {self.path}")
-                write_table(self.directory, self.apex, table)
+                with (
+                    _READING,
+                    open(self.path, "rb") as packed,
+                    unpacked(packed, self.directory) as file,
+                    _new_table(self.directory, self.apex) as target,
+                ):
+                    self._write_list(file, target, f"the list {self.path}", SkippedRules())
             self._clear_problem()
         except OSError as error:
             self._seen = None
@@ -282,6 +282,11 @@ class FileFeed(Feed):
         verify_zone(self.apex, contents.nodes, self.path)
         read = partial(read_rules, self.apex, contents.nodes.items())
         self._publish(contents.nodes[self.apex][SOA], read)
+
+
+def _has_soa(file: BinaryIO) -> bool:
+    """Return whether *file* has an SOA record. Raises BlockListError."""
+    return any("soa" in text.lower() and _HAS_SOA.search(text) for text in read_pieces(file))
 
 
 class StoreFeed(Feed):
@@ -334,17 +339,20 @@ class StoreFeed(Feed):
             if seen == self._seen:
                 return header is not None
             # Copy the rows first: the snapshot must not stay open while the table is built.
-            rows = (
-                [] if header is None else list(snapshot.stored_rows(header.zone_id, ROWS_AT_ONCE))
-            )
+            found = () if header is None else snapshot.stored_rows(header.zone_id, ROWS_AT_ONCE)
+            packed = [zlib.compress(msgspec.msgpack.encode(rows), 1) for rows in found if rows]
         # The apex comes first.  A deleted zone has no rules, and keeps its last SOA.
-        soa = parse_node(rows[0][0][1])[SOA] if rows and rows[0] else self._soa
+        soa = parse_node(_unpack_rows(packed[0])[0][1])[SOA] if packed else self._soa
         if soa is not None:
             is_ours = header is None or not is_secondary(header)
-            read = partial(read_stored_rules, self.apex, rows)
+            read = partial(read_stored_rules, self.apex, map(_unpack_rows, packed))
             self._publish(soa, read, may_be_wide=is_ours or self._has_wide)
         self._seen, self._soa = seen, soa
         return header is not None
+
+
+def _unpack_rows(packed: bytes) -> list[StoredRow]:
+    return msgspec.msgpack.decode(zlib.decompress(packed), type=list[tuple[bytes, bytes]])
 
 
 class TransferFeed(Feed):
@@ -519,12 +527,13 @@ class ListFeed(Feed):
             digest = hashlib.file_digest(cast(Any, file), "sha256").hexdigest()
             if digest != last.digest:
                 file.seek(0)
-                table = make_list_table(
-                    self.apex, decode_list(file.read()), f"the list {self.url}",
-                    _Unquoted() if self._is_local else None, is_allow_list=self._is_allow_list,
-                )  # fmt: skip
-                self._check_size(len(Table(table)))
-                count = write_table(self.directory, self.apex, table)
+                left_out = _Unquoted() if self._is_local else SkippedRules()
+                with _new_table(self.directory, self.apex) as target:
+                    count = self._write_list(
+                        file, target, f"the list {self.url}", left_out,
+                        is_allow_list=self._is_allow_list,
+                    )  # fmt: skip
+                    self._check_size(count)
                 _log.info("the list %s has %d rules", self.url, count)
         return digest
 

@@ -5,7 +5,8 @@ from dns_node.resolver.policy.decision import Answered, PolicyRequest, Resolve, 
 from dns_node.resolver.policy.policy import Policy
 from dns_node.resolver.policy.rpz_match import PolicyZone
 from dns_node.resolver.policy.rpz_rules import SkippedRules, read_rules
-from dns_node.resolver.policy.rpz_table import Table, make_table
+from dns_node.resolver.policy.rpz_table import Table
+from dns_node.resolver.policy.table_writer import make_table
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import parse_rdata, parse_type, type_text
 from dns_node.wire.rrset import RRset

@@ -1,11 +1,14 @@
 """Lists of names to block, as they are published."""
 
+import io
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from dns_node.resolver.policy.decision import PolicyRequest
-from dns_node.resolver.policy.name_lists import compose_list, decode_list, make_soa, read_list
+from dns_node.resolver.policy.list_text import read_pieces
+from dns_node.resolver.policy.name_lists import compose_list, make_soa, read_list
 from dns_node.resolver.policy.rpz_match import PolicyZone, matches_of_question
 from dns_node.resolver.policy.rpz_rules import (
     ActionKind,
@@ -14,7 +17,8 @@ from dns_node.resolver.policy.rpz_rules import (
     read_rules,
     rule_text,
 )
-from dns_node.resolver.policy.rpz_table import Table, make_table
+from dns_node.resolver.policy.rpz_table import Table
+from dns_node.resolver.policy.table_writer import make_table
 from dns_node.wire.names import parse_name
 from tests.resolver.policy.outcomes import question
 from tests.resolver.policy.policy_zones import APEX, nodes_of
@@ -80,6 +84,20 @@ ONLY, BELOW, ALL = NAMES[:1], NAMES[1:2], NAMES[:2]
         ("*.ads.example CNAME *.", BELOW),
         ("ads.example A 0.0.0.0", ONLY),
         ("ads.example CNAME walled.garden.", ONLY),
+        (r"(\.|^)ads\.example$", ALL),
+        (r"^ad[sv][[:digit:]]*\.", ONLY),
+        (r"^(.+[_.-])?ads?[0-9]*[_.-]", ALL),
+        ("^ads;querytype=A", ONLY),
+        ("^ads;querytype=!A", ()),
+        ("^ads;reply=nodata", ONLY),
+        ('zone "ads.example" { type master; notify no; file "null.zone"; };', ALL),
+        ("address /ads.example/#", ALL),
+        ("DOMAIN-SUFFIX,ads.example,REJECT", ALL),
+        ("  - DOMAIN,ads.example", ONLY),
+        ("  - '+.ads.example'", ALL),
+        ("domain:ads.example", ALL),
+        ("full:ads.example", ONLY),
+        ("{+block{ads}}\n.ads.example", ALL),
     ],
 )
 @pytest.mark.parametrize("ending", ["\n", "\r\n"])
@@ -94,8 +112,16 @@ def test_a_line_blocks_what_its_format_says(line, blocked, ending):
     [
         "||ads.example^$third-party",
         "||ads.example^$domain=one.example",
-        "||ads.example^$client=192.0.2.1",
-        "||ads.example^$dnstype=AAAA",
+        "||ads.example^$client=",
+        "||ads.example^$dnstype=NONSENSE",
+        "||ads.example^$dnsrewrite=NOERROR;A;nonsense",
+        "^ads;querytype=NONSENSE",
+        "^ads;querytype=",
+        "^ads;reply=nonsense",
+        r"^(ads)\1",
+        "DOMAIN-SUFFIX,ads.example,PROXY",
+        "DOMAIN-KEYWORD,ads",
+        "https://ads.example/malware.exe",
         "||ads.example^$popup",
         "||ads.example/banner",
         "||ads.example^*/track",
@@ -158,7 +184,8 @@ def test_a_policy_zone_may_exempt_names():
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 def test_the_encoding_makes_no_difference(encoding):
     octets = "ads.example\nбаннер.example\n".encode(encoding)
-    assert blocked_by(decode_list(octets), *NAMES, "баннер.example") == [*ONLY, "баннер.example"]
+    text = "".join(read_pieces(io.BytesIO(octets)))
+    assert blocked_by(text, *NAMES, "баннер.example") == [*ONLY, "баннер.example"]
 
 
 def test_a_list_from_an_enemy_takes_no_longer_than_others():
@@ -225,7 +252,7 @@ def test_lines_that_are_read_together_mean_what_each_means_alone(lines):
     # With a blank at its end, no line is a usual one.
     assert rules == read_list("".join(f"{line} \n" for line in lines), alone)
     assert together.reasons == alone.reasons
-    composed = "".join(compose_list(APEX, text, SkippedRules()))
+    composed = "".join(compose_list(APEX, [text], SkippedRules()))
     assert {*composed.splitlines()} == {*"".join(compose_rules(APEX, rules.items())).splitlines()}
 
 

@@ -31,21 +31,20 @@ NAMES = st.text("abc-.1", min_size=1, max_size=8)
 
 @given(st.lists(EXPRESSIONS, min_size=1, max_size=4), NAMES)
 def test_all_expressions_at_once_match_as_the_library_does_one_by_one(texts, name):
-    found = NamePatterns(texts).find(name)
-    matching = [number for number, text in enumerate(texts) if re.search(text, name)]
-    assert (found in matching) if matching else found is None
+    matching = {number for number, text in enumerate(texts) if re.search(text, name)}
+    assert NamePatterns(texts).find_all(name) == matching
 
 
 def test_the_number_is_that_of_the_expression():
     patterns = NamePatterns([r"^ads\d+\.", r"(^|\.)track", r"-trk\.example$"])
     names = ["ads12.example", "www.tracker.example", "any-trk.example", "loads1.example"]
-    assert [patterns.find(name) for name in names] == [0, 1, 2, None]
+    assert [patterns.find_all(name) for name in names] == [{0}, {1}, {2}, set()]
 
 
 @pytest.mark.parametrize(
     "text",
     ["(a", "a)", "[a", "*a", r"a\b", "(?=a)a", "(?!a)b", "a{x}", "a{1000}", r"a\1", "a" * 256,
-     "(" * 60 + ")" * 60, "((a{99}){99}){99}", "\\"],
+     "(" * 60 + ")" * 60, "((a{99}){99}){99}", "\\", "[[:nothing:]]", r"\<a"],
 )  # fmt: skip
 def test_what_is_not_understood_is_refused(text):
     with pytest.raises(PatternError):
@@ -54,4 +53,4 @@ def test_what_is_not_understood_is_refused(text):
 
 def test_an_expression_from_an_enemy_takes_no_longer_than_others():
     patterns = NamePatterns(["(a*)*$b", "(a|a)*c", "(.*)*(.*)*(.*)*x", "^(([a-z])+.)+b$"])
-    assert patterns.find("a" * 250) is None
+    assert not patterns.find_all("a" * 250)

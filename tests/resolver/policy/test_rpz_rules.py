@@ -17,7 +17,8 @@ from dns_node.resolver.policy.rpz_rules import (
     redirect,
     rule_text,
 )
-from dns_node.resolver.policy.rpz_table import RuleTableError, Table, make_table
+from dns_node.resolver.policy.rpz_table import RuleTableError, Table
+from dns_node.resolver.policy.table_writer import make_table
 from dns_node.wire.names import NameParseError, from_labels, parse_name
 from tests.resolver.policy.outcomes import owned
 from tests.resolver.policy.policy_zones import APEX, nodes_of, rules_of

@@ -15,7 +15,8 @@ from msgspec import structs
 from dns_node.dns.zone.owner import Secondary, compose_owner
 from dns_node.resolver.policy.rpz_match import PolicyZone
 from dns_node.resolver.policy.rpz_rules import Action, ActionKind
-from dns_node.resolver.policy.rpz_table import Table, make_table
+from dns_node.resolver.policy.rpz_table import Table
+from dns_node.resolver.policy.table_writer import make_table
 from dns_node.resolver.service.policy_feed import (
     LIST_RETRY_S,
     FileFeed,

@@ -1,0 +1,39 @@
+"""Reads the text of a list in pieces, so that a large file is never in memory as a whole."""
+
+import codecs
+from collections.abc import Iterator
+from typing import BinaryIO, Final
+
+PIECE_OCTETS: Final = 1 << 17
+
+_ENCODINGS: Final = (
+    (codecs.BOM_UTF32_LE, "utf-32"),
+    (codecs.BOM_UTF32_BE, "utf-32"),
+    (codecs.BOM_UTF16_LE, "utf-16"),
+    (codecs.BOM_UTF16_BE, "utf-16"),
+)
+
+
+class BlockListError(ValueError):
+    """The text is not a usable block list."""
+
+
+def read_pieces(file: BinaryIO) -> Iterator[str]:
+    """Yield the text of *file* in pieces of whole lines. A line that is longer than a piece loses
+    its middle.
+
+    Raises BlockListError for a web page, such as a captive portal: no list begins with a tag.
+    """
+    octets = file.read(PIECE_OCTETS)
+    encoding = next((name for mark, name in _ENCODINGS if octets.startswith(mark)), "utf-8-sig")
+    decoder = codecs.getincrementaldecoder(encoding)(errors="replace")
+    rest, has_begun = "", False
+    while octets:
+        text = rest + decoder.decode(octets)
+        if not has_begun and text.lstrip().startswith("<"):
+            raise BlockListError("it is a web page, not a list")
+        has_begun = has_begun or bool(text.strip())
+        end = max(text.rfind("\n"), text.rfind("\r")) + 1
+        yield text[:end]
+        rest, octets = text[end : end + PIECE_OCTETS], file.read(PIECE_OCTETS)
+    yield rest + decoder.decode(b"", final=True)
