@@ -71,6 +71,7 @@ class ImportActions:
             "data_dir": node.data_dir,
             "query_address": str(query_address(node)),
             "upload_dir": self._upload_dir,
+            "file_clients": list(self._api.settings.access.recursion),
         }
         os.mkdir(self._upload_dir, mode=0o700)
         # Unlike pipes, files in memory never make the reactor wait for the helper.

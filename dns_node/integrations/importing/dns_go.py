@@ -4,8 +4,13 @@ log settings."""
 from collections.abc import Mapping
 from typing import Any, Final
 
-from dns_node.integrations.importing.keyed_values import Rows, convert_settings, place, seconds
 from dns_node.integrations.importing.model.configuration import OtherConfiguration
+from dns_node.integrations.importing.model.keyed_values import (
+    Rows,
+    convert_settings,
+    place,
+    seconds,
+)
 
 _SHARDS: Final = "each worker has caches of its own."
 _LOGIN: Final = "the first start prints a link for logging in; make accounts with ctl ACCOUNT."

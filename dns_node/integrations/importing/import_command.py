@@ -58,11 +58,15 @@ def import_command(words: list[str]) -> int:
     running = RunningNode(node.data_dir, user, options.replace, options.force, options.dry_run)
     running.check_running()  # If it does not answer, say so before reading all zones.
     source = _open(options)
+    if source.resolver and (options.zone or there or server or options.view):
+        what = "a resolver is imported as a whole, without ZONE, --view, --transfer or --verify."
+        raise InputError([Problem(options.source, what)])
     wanted = {read_apex(name, name) for name in options.zone}
     found = _choose(source.configuration, wanted) if wanted else source.configuration
     if server is not None:
         source = with_transfers(source, found.zones, server)
-    result = ImportRun(running, here, source, _name_of(options))
+    name = source.resolver.name if source.resolver else _name_of(options)
+    result = ImportRun(running, here, source, name, launch.settings.access.recursion)
     with running.locked():
         for section in import_all(result, found, node.id):
             for line in section.lines:
@@ -97,6 +101,8 @@ def _new_parser() -> argparse.ArgumentParser:
         "Take over the zones of another nameserver into a running node. SOURCE is the\n"
         "configuration of BIND, NSD, Knot DNS, dns-go or scloud-dns, the API of PowerDNS\n"
         "(http://127.0.0.1:8081), or any server that allows transfers (@192.0.2.53).\n"
+        "It can also be a resolver: a Teleporter archive of Pi-hole, AdGuardHome.yaml,\n"
+        "dnsmasq.conf, unbound.conf or a hosts file.\n"
         "Exit status: 0 done, 1 some zones were not imported or are answered differently,\n"
         "2 with --strict: not everything was verified, 78 not done.",
     )

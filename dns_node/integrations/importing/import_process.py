@@ -38,6 +38,7 @@ class Start(msgspec.Struct, frozen=True):
     data_dir: str
     query_address: str
     upload_dir: str
+    file_clients: tuple[str, ...] = ()
 
     def shown(self, text: str) -> str:
         """Return *text* as valid Unicode, with the old server's paths instead of temporary ones."""
@@ -80,11 +81,11 @@ def _import(request: ImportRequest, start: Start) -> ImportReport:
     given, files = request.source, None
     if isinstance(given, UploadSource):
         source, files = open_upload(given, start.upload_dir)
-        name = f"upload:{given.server}"
+        name = source.resolver.name if source.resolver else f"upload:{given.server}"
     else:
         source, name = open_powerdns(given.url, given.key.strip()), given.url.rstrip("/")
     node = RunningNode(start.data_dir, None, request.replace, request.force, request.dry_run)
-    run = ImportRun(node, parse_address(start.query_address), source, name)
+    run = ImportRun(node, parse_address(start.query_address), source, name, start.file_clients)
     topics: dict[Topic, list[str]] = {"not_imported": []}
     with node.locked():
         try:

@@ -66,6 +66,8 @@ class ImportRun:
     here: Address
     source: Source
     name: str
+    file_clients: Sequence[str] = ()
+    """The value of `access.recursion` on this node, which matters if its file sets the key."""
     taken: set[str] = field(default_factory=set)
     changed: set[str] = field(default_factory=set)
     left_out: set[WireName] = field(default_factory=set)

@@ -57,13 +57,22 @@ class ImportedRules(msgspec.Struct):
     general: dict[str, list[str]] = {}
 
 
+class ImportedResolver(msgspec.Struct):
+    """The *settings* and *zones* that the last import of a resolver wanted."""
+
+    settings: dict[str, Any] = {}
+    zones: set[str] = set()
+
+
 class Remembered(msgspec.Struct):
     """The state of all earlier imports: the entries of the setting `views`, by source and view
-    name, the *zones* that have views, geo records or pools, and the *rules* by source."""
+    name, the *zones* that have views, geo records or pools, and the *rules* and *resolvers* by
+    source."""
 
     views: dict[str, dict[str, dict[str, Any]]] = {}
     zones: dict[str, RememberedZone] = {}
     rules: dict[str, ImportedRules] = {}
+    resolvers: dict[str, ImportedResolver] = {}
 
 
 def read_remembered(data_dir: str) -> Remembered:

@@ -3,6 +3,7 @@
 import json
 import shlex
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import Final
 
 from dns_node.diagnostics.errors import InputError
@@ -16,6 +17,7 @@ from dns_node.integrations.importing.model.configuration import ConfiguredZone, 
 from dns_node.integrations.importing.node_client import RunningNode
 from dns_node.integrations.importing.printed import in_groups
 from dns_node.integrations.importing.report import ImportSection
+from dns_node.integrations.importing.resolver_import import ResolverImport
 from dns_node.integrations.importing.rights import confine_rules, import_rights, notify_entries
 from dns_node.integrations.importing.secondaries import list_secondaries, with_others
 from dns_node.integrations.importing.settings import in_file, with_valid_settings
@@ -28,10 +30,16 @@ SECONDARIES: Final = "transfers.secondaries"
 def import_all(run: ImportRun, found: OtherConfiguration, node_id: str) -> Iterator[ImportSection]:
     """Import the zones and rights in *found* through *run*, and yield the report as it grows. A
     section may be empty, or continue the previous one. Raises InputError."""
+    resolver = run.source.resolver and ResolverImport(run, run.source.resolver)
+    if resolver:
+        found = resolver.prepare()
+        run.source = replace(run.source, configuration=found)
     found = with_valid_settings(found, node_id)
     yield from _describe(found, node_id)
     yield ImportSection("rights", _confine_other_rules(run, found.zones))
     run.run(found.zones)
+    if resolver:
+        yield ImportSection("settings", resolver.finish(found))
     zones = tuple(zone for zone in found.zones if zone.apex not in run.left_out)
     yield ImportSection("secondaries", list(_take_secondaries(run.node, zones)))
     yield ImportSection("warnings", [f"warning: {note}" for note in run.notes])

@@ -201,6 +201,12 @@ class RunningNode:
         """Store *value* as the cluster setting *name*."""
         self._change(f"SETTINGS {name} {json.dumps(value)}")
 
+    def change_setting(self, name: str, value: object, *, is_awaited: bool) -> Change:
+        """Like `put_setting`, but a dry run only checks *value*. With *is_awaited*, wait for all
+        cluster members to confirm the change."""
+        options = ["wait=all"] * is_awaited + ["dry-run"] * self.is_dry_run
+        return self._change(" ".join(["SETTINGS", name, json.dumps(value), *options]))
+
     def put_views(self, entries: Sequence[object]) -> Change:
         """Store *entries* as the setting `views`, and wait for all cluster members to confirm the
         change."""

@@ -5,7 +5,6 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.integrations.importing.keyed_values import Rows, convert_settings, place, put
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     Grant,
@@ -16,6 +15,7 @@ from dns_node.integrations.importing.model.configuration import (
     read_server,
     zone_problem,
 )
+from dns_node.integrations.importing.model.keyed_values import Rows, convert_settings, place, put
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import name_text
 

@@ -15,20 +15,23 @@ from dns_node.config.other_programs import (
     KNOT,
     OLD_KNOT,
     SCLOUD_DNS,
-    UNBOUND,
     name_by_keys,
     name_by_text,
 )
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.contents import ZoneContents, read_octets, read_text
 from dns_node.dns.zone.master_file import read_master_file
-from dns_node.integrations.importing.bind.interfaces import list_interfaces
 from dns_node.integrations.importing.bind.named_conf import read_named_conf
 from dns_node.integrations.importing.bind.zone_data import apply_journal, parse_raw_zone
 from dns_node.integrations.importing.dns_go import read_dns_go
 from dns_node.integrations.importing.knot.knot_conf import read_knot_conf
 from dns_node.integrations.importing.model.configuration import ConfiguredZone, OtherConfiguration
+from dns_node.integrations.importing.model.interfaces import list_interfaces
 from dns_node.integrations.importing.nsd.nsd_conf import read_nsd_conf
+from dns_node.integrations.importing.resolvers.other_resolver import OtherResolver
+from dns_node.integrations.importing.resolvers.pi_hole import read_teleporter
+from dns_node.integrations.importing.resolvers.reading import read_resolver
+from dns_node.integrations.importing.resolvers.teleporter import is_archive
 from dns_node.integrations.importing.scloud_dns import read_scloud_dns
 from dns_node.native_module import find_module
 
@@ -37,7 +40,6 @@ _COMMENTS: Final = re.compile(r"/\*.*?\*/|(?://|#)[^\n]*", re.DOTALL)
 _KEYED: Final = re.compile(r"[\w-]+:(\s|$)")
 _DOCUMENTS: Final = {DNS_GO: read_dns_go, SCLOUD_DNS: read_scloud_dns}
 _HINTS: Final = {
-    UNBOUND: "It has no zones to import; docs/coming-from.md lists its settings here.",
     OLD_KNOT: "Convert it first, with knot1to2 of Knot DNS 2.",
     DIRECTDNSONLY: "Add --directdnsonly before its name.",
 }
@@ -63,6 +65,9 @@ class Source:
     """The old server's files, which include its DNSSEC keys."""
     path: str = ""
     """The main configuration file among *files*, or '' if the source is not a configuration."""
+    resolver: OtherResolver | None = None
+    """The old server if it is a resolver. Its zones depend on the cluster, so *configuration* is
+    empty until the import has planned them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,10 +136,14 @@ def open_in_folder(
     folder: Folder, path: str, view: str | None, *, needs_files: bool = True
 ) -> Source:
     """Like `open_configuration`, for the file in *folder* that the old server knows as *path*."""
+    if os.path.isfile(folder.place(path)) and is_archive(octets := folder.read_octets(path) or b""):
+        return _open_resolver(read_teleporter(path, octets))
     (_, text), *_ = folder.read(path)
     if "\0" in text:
         what = "this is not UTF-8 text; it may be UTF-16 without a byte order mark."
         raise InputError([Problem(path, what, "Save it as UTF-8.")])
+    if resolver := read_resolver(path, text, folder.read):
+        return _open_resolver(resolver)
     found = _read_other(path, text, folder, view, needs_files)
 
     def read(zone: ConfiguredZone) -> ZoneContents:
@@ -144,6 +153,15 @@ def open_in_folder(
         return _with_journal(read_file(), zone, folder)
 
     return Source(found, read, files=folder, path=path)
+
+
+def _open_resolver(resolver: OtherResolver) -> Source:
+    def read(zone: ConfiguredZone) -> ZoneContents:
+        native = find_module()
+        records = None if native is None else native.ZoneRecords()
+        return read_master_file(zone.file, zone.text, origin=zone.apex, records=records)
+
+    return Source(OtherConfiguration(), read, f"import-{resolver.name}", resolver=resolver)
 
 
 def _read_other(

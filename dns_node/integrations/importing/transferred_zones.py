@@ -10,11 +10,11 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.nodes import PlainNodes
 from dns_node.dns.zone.nsec_chain import without_signing
-from dns_node.integrations.importing.bind.interfaces import list_interfaces
 from dns_node.integrations.importing.bind.named_syntax import read_statements
 from dns_node.integrations.importing.bind.view_selection import ViewSelection
 from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses
 from dns_node.integrations.importing.model.configuration import ConfiguredZone, view_name
+from dns_node.integrations.importing.model.interfaces import list_interfaces
 from dns_node.integrations.importing.powerdns.lua_records import without_lua
 from dns_node.integrations.importing.source import Source
 from dns_node.integrations.importing.verify.comparison import BIND_SIGNING_STATE

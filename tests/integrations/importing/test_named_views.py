@@ -9,11 +9,11 @@ from hypothesis import strategies as st
 
 from dns_node.config.load import parse_settings
 from dns_node.dns.answer.views import Place, Views
-from dns_node.integrations.importing.bind.interfaces import list_interfaces
 from dns_node.integrations.importing.bind.named_conf import read_named_conf
 from dns_node.integrations.importing.groups import compose_entries, find_groups
 from dns_node.integrations.importing.model.clients import Addresses, Clients, first_matches
 from dns_node.integrations.importing.model.configuration import Grant, OtherView
+from dns_node.integrations.importing.model.interfaces import list_interfaces
 from dns_node.integrations.importing.zone_plan import find_files, splits_of
 
 NODES = {"0": {"raft_loc": "127.0.0.1:1", "query_loc": "127.0.0.1:2"}}

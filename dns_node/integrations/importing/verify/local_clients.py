@@ -9,9 +9,9 @@ from typing import Final
 
 from dns_node.config.address import Address
 from dns_node.config.patterns import matches
-from dns_node.integrations.importing.bind.interfaces import list_interfaces
 from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses
 from dns_node.integrations.importing.model.configuration import ConfiguredZone, OtherConfiguration
+from dns_node.integrations.importing.model.interfaces import list_interfaces
 from dns_node.service.access.rules import plain_pattern
 from dns_node.system.sockets import socket_address
 from dns_node.transfers.client import Primary, TransferError, transfer

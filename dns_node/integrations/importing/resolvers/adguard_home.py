@@ -1,0 +1,314 @@
+"""Reads ``AdGuardHome.yaml``."""
+
+import re
+from collections.abc import Mapping
+from ipaddress import ip_address
+from typing import Any, Final
+
+from dns_node.diagnostics.errors import InputError
+from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses
+from dns_node.integrations.importing.model.configuration import ReadFiles
+from dns_node.integrations.importing.model.keyed_values import seconds
+from dns_node.integrations.importing.resolvers.adguard_home_keys import CLIENT_KEYS, KEYS
+from dns_node.integrations.importing.resolvers.other_resolver import (
+    MAC,
+    WILDCARD,
+    ClientGroup,
+    Device,
+    Filters,
+    OtherResolver,
+    is_address,
+    list_keys,
+    parse_network,
+    reverse_suffixes,
+)
+from dns_node.resolver.policy.wide_rules import is_too_wide
+from dns_node.wire.names import name_text, parse_name
+
+_REWRITE: Final = re.compile(r"(\|\|?)([\w.-]+)\^?\|?\$dnsrewrite=(?:NOERROR;(\w+);)?([^,;]+)")
+_DOMAIN_RULE: Final = re.compile(r"(@@)?\|\|([\w.-]+)\^")
+_PRIVATE: Final = ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fd00::/8")
+_BUILT_IN: Final = ("version.bind", "id.server", "hostname.bind")
+_CLIENT_ID: Final = re.compile(r"[a-z0-9-]{1,63}", re.IGNORECASE)
+
+
+def is_adguard_yaml(text: str) -> bool:
+    """Return whether *text* has a key that only AdGuard Home uses."""
+    keys = r"^(schema_version|user_rules|whitelist_filters|filtering):|^\s+upstream_dns:"
+    return re.search(keys, text, re.MULTILINE) is not None
+
+
+def read_adguard_home(
+    path: str, document: Mapping[str, Any], read_files: ReadFiles
+) -> OtherResolver:
+    """Convert the parsed configuration *document* from the file *path*."""
+    return _Reader(path, document, read_files).read()
+
+
+def _current_name(key: str) -> str:
+    """Return the name that *key* has in the newest schema."""
+    moved = (
+        key.replace("dns.", "filtering.", 1),
+        key.replace("dns.querylog_", "querylog."),
+        f"{key}.enabled" if key == "dns.edns_client_subnet" else "",
+        "clients.persistent" if key == "clients" else "",
+    )
+    return next((each for each in (key, *moved) if each.lower() in KEYS), key)
+
+
+class _Reader:
+    def __init__(self, path: str, document: Mapping[str, Any], read_files: ReadFiles):
+        self._path, self._read_files = path, read_files
+        self._found = OtherResolver("adguard-home")
+        opened = list_keys(document, {**KEYS, "dns.safe_search": KEYS["filtering.safe_search"]})
+        self._keys = {
+            _current_name(re.sub(r"^dns(\.blocked_services)\.ids$", r"filtering\1", key)): value
+            for key, value in opened
+            if value not in (None, "", []) and not key.startswith("dns.blocked_services.schedule")
+        }
+
+    def read(self) -> OtherResolver:
+        found, keys = self._found, self._keys
+        found.settings["recursion.validation"] = keys.get("dns.enable_dnssec") is True
+        for key, value in keys.items():
+            if found.check(KEYS, self._path, key, value):
+                with found.reading(self._path, key):
+                    self._convert(key, value)
+                    self._convert_filtering(key, value)
+        if keys.get("filtering.filtering_enabled") is False:
+            subscribed, found.filters = found.filters, Filters()
+            found.leave(self._path, "filtering is off, so the lists and rules apply to no client.")
+        else:
+            subscribed = found.filters
+        with found.reading(self._path, "clients"):
+            for client in keys.get("clients.persistent", ()):
+                with found.reading(self._path, "a client"):
+                    self._convert_client(client, subscribed)
+        return found
+
+    def _convert(self, key: str, value: Any) -> None:
+        found, settings, keys = self._found, self._found.settings, self._keys
+        match key:
+            case "dns.upstream_dns" if "dns.upstream_dns_file" not in keys:
+                found.upstreams += self._convert_upstreams(value, may_route=True)
+            case "dns.upstream_dns_file":
+                try:
+                    lines = self._read_files(value)[0][1].split("\n")
+                except InputError:
+                    found.leave(self._path, f"{value} can't be read, so its upstreams are missing.")
+                else:
+                    found.upstreams += self._convert_upstreams(lines, may_route=True)
+            case "dns.bootstrap_dns":
+                settings["recursion.bootstrap"] = self._convert_upstreams(value, may_route=False)
+            case "dns.upstream_mode" | "dns.all_servers" if value in ("parallel", True):
+                settings["recursion.mode"] = "parallel"
+            case "dns.upstream_mode" if value == "fastest_addr":
+                found.check(KEYS, self._path, "dns.fastest_addr", True)
+            case "dns.local_ptr_upstreams" if keys.get("dns.use_private_ptr_resolvers", True):
+                servers = self._convert_upstreams(value, may_route=True)
+                for network in keys.get("dns.private_networks", _PRIVATE) if servers else ():
+                    for suffix in reverse_suffixes(network):
+                        found.add_route(suffix, servers)
+                        found.unvalidated.append(name_text(suffix))
+            case "dns.use_private_ptr_resolvers" if value and "dns.local_ptr_upstreams" not in keys:
+                what = "the system's resolvers are not asked for the names of private addresses."
+                found.leave(self._path, what, "Add a route to your router for your network.")
+            case "dns.bind_host" | "dns.bind_hosts":
+                addresses = [value] if isinstance(value, str) else value
+                if not {"0.0.0.0", "::"}.intersection(addresses):
+                    found.listen_addresses += map(parse_network, addresses)
+            case "dns.allowed_clients":
+                found.allowed = []  # If the value is malformed, nobody may ask.
+                found.allowed = self._networks(key, value, "may not ask")
+            case "dns.disallowed_clients" if "dns.allowed_clients" not in keys:
+                found.denied = EVERYBODY
+                found.denied = Addresses.of(*self._networks(key, value, "is judged by its address"))
+            case "dhcp.dhcpv4" if keys.get("dhcp.enabled"):
+                network = f"{value['gateway_ip']}/{value['subnet_mask']}"
+                found.home_networks.append(parse_network(network))
+            case "dns.cache_ttl_min" | "dns.cache_ttl_max" if value:
+                settings[f"recursion.cache.ttl_{key[-3:]}_s"] = int(value)
+            case "dns.use_dns64" if value:
+                prefixes = keys.get("dns.dns64_prefixes", ["64:ff9b::/96"])
+                settings["recursion.policy.dns64"] = prefixes[:1]
+            case "querylog.enabled":
+                is_anonymous = keys.get("dns.anonymize_client_ip") is True
+                settings["logging.keep_queries"] = value is True and not is_anonymous
+                if value and is_anonymous:
+                    found.leave(self._path, "addresses can't be masked, so the query log is off.")
+            case "querylog.interval":
+                days = value if isinstance(value, int) else _days(value)
+                settings["logging.query_log_days"] = days
+            case "querylog.ignored" if keys.get("querylog.ignored_enabled", True):
+                settings["logging.ignored_names"] = [each.strip("|^") or "." for each in value]
+
+    def _convert_filtering(self, key: str, value: Any) -> None:
+        found = self._found
+        match key:
+            case "filters" | "whitelist_filters":
+                urls = found.filters.block_lists if key == "filters" else found.filters.allow_lists
+                for entry in value:
+                    if entry.get("enabled"):
+                        urls += found.check_list(self._path, entry["url"])
+                    else:
+                        found.leave(self._path, "disabled lists are left out.")
+            case "user_rules":
+                for line in filter(None, value):
+                    with found.reading(self._path, f"the rule {str(line)[:200]}"):
+                        self._convert_rule(line.strip())
+            case "dns.blocked_hosts":
+                for line in (each for each in value if each not in _BUILT_IN):
+                    if re.fullmatch(r"(\*\.)?[\w.-]+", line):
+                        found.common_rules.block(parse_name(line), has_below=False)
+                    else:
+                        found.common_rules.lines.append(line)
+            case "dns.bogus_nxdomain":
+                for network in value:
+                    found.common_rules.block_address(network)
+            case "filtering.rewrites" if self._keys.get("filtering.rewrites_enabled", True):
+                for entry in value:
+                    with found.reading(self._path, f"the rewrite of {entry['domain']}"):
+                        if entry.get("enabled", True):
+                            self._convert_rewrite(entry["domain"], entry["answer"])
+            case "filtering.filters_update_interval" if value:
+                found.settings["recursion.policy.block_lists_refresh_s"] = int(value) * 3600
+            case "filtering.safe_search" | "filtering.safesearch_enabled":
+                found.settings["recursion.policy.safe_search"] = self._has_safe_search(value)
+            case "filtering.blocked_services":
+                self._report_services("all clients", value)
+
+    def _networks(self, key: str, entries: list[str], consequence: str) -> list[str]:
+        ids = [each for each in entries if _CLIENT_ID.fullmatch(each)]
+        if ids:
+            self._found.leave(self._path, f"{key}: a client that is listed by id {consequence}.")
+        return [parse_network(each) for each in entries if each not in ids]
+
+    def _convert_upstreams(self, lines: list[str], *, may_route: bool) -> list[str]:
+        """Return the servers in *lines* that are for all names, and add routes for the others."""
+        found, general = self._found, []
+        for line in (line.strip() for line in lines):
+            if not line or line.startswith("#"):
+                continue
+            domains, _, rest = line[1:].rpartition("/]") if line[:2] == "[/" else ("", "", line)
+            servers = [
+                server
+                for word in rest.split()
+                if word != "#"
+                for server in found.check_server(self._path, _parse_server(word))
+            ]
+            if line[:2] != "[/":
+                general += servers
+                continue
+            for domain in domains.split("/")[1:] or [""]:
+                if not may_route or not domain:
+                    what = "upstreams for one client's domains, or for names without a dot,"
+                    found.leave(self._path, f"{what} are not asked.")
+                    continue
+                suffix = parse_name(domain.removeprefix("*."))
+                if domain.startswith("*."):
+                    found.leave(self._path, f"the route for {domain} includes {domain[2:]} itself.")
+                if servers or rest.strip() == "#":
+                    found.add_route(suffix, servers)
+                    found.unvalidated += [name_text(suffix)] if servers else []
+                else:
+                    found.local_domains.add(suffix)  # Its names must not go to the upstreams.
+        return general
+
+    def _convert_rule(self, line: str) -> None:
+        found, rules = self._found, self._found.filters.rules
+        address, *names = line.partition("#")[0].split() or [""]
+        rewrite, domain = _REWRITE.fullmatch(line), _DOMAIN_RULE.fullmatch(line)
+        if names and is_address(address) and not _is_sink(address):
+            found.add_host(map(parse_name, names), address)
+        elif rewrite and not rewrite[4].isupper() | _is_sink(rewrite[4]):
+            for owner in [rewrite[2], f"*.{rewrite[2]}"][: len(rewrite[1])]:
+                if rewrite[3]:
+                    found.add_record(parse_name(owner), rewrite[3], rewrite[4])
+                else:
+                    self._convert_rewrite(owner, rewrite[4])
+        elif domain and is_too_wide(name := parse_name(domain[2])):
+            # A list may not have such a rule, but the user may.
+            (rules.allow if domain[1] else rules.block)(name, has_below=True)
+        else:
+            rules.lines.append(line)
+
+    def _convert_rewrite(self, domain: str, answer: str) -> None:
+        found, name = self._found, parse_name(domain)
+        if b"*" in name.removeprefix(WILDCARD):
+            raise ValueError(domain)
+        if answer in ("A", "AAAA") or answer.lower() == domain.lower():
+            what = f"{domain} is not exempt from other rewrites."
+            found.leave(self._path, what, "Add a route for it to an upstream.")
+        elif answer in ("0.0.0.0", "::"):
+            found.common_rules.block(name, has_below=False)
+        elif is_address(answer):
+            found.add_address(name, answer)
+        else:
+            found.add_record(name, "CNAME", name_text(parse_name(answer)))
+
+    def _has_safe_search(self, value: Any) -> bool:
+        if not isinstance(value, Mapping):
+            return value is True
+        if value.get("enabled") and not all(value.values()):
+            self._found.leave(self._path, "safe search is on for all search engines, not for some.")
+        return value.get("enabled") is True
+
+    def _report_services(self, clients: str, value: Any) -> None:
+        if services := value.get("ids") if isinstance(value, Mapping) else value:
+            what = f"these services are not blocked for {clients}: {', '.join(services)}."
+            hint = "Block their domains, also on a schedule: see docs/family.md."
+            self._found.leave(self._path, what, hint)
+
+    def _convert_client(self, client: Mapping[str, Any], subscribed: Filters) -> None:
+        found, name = self._found, str(client["name"])
+        group, device = ClientGroup(name), Device(name)
+        for text in map(str, client.get("ids") or ()):
+            if "/" in text:
+                group.networks.append(parse_network(text))
+            elif is_address(text):
+                device.addresses.append(str(ip_address(text)))
+            elif MAC.fullmatch(text):
+                device.macs.append(text.lower().replace("-", ":"))
+            elif _CLIENT_ID.fullmatch(text):
+                device.ids.append(text.lower())
+            else:
+                found.leave(self._path, f"an identifier of {name} can't be read, and is left out.")
+        if added := found.add_device(device):
+            group.devices.append(added)
+            if added.macs:
+                found.report_macs(self._path, added)
+        found.groups.append(group)
+        has_own = not client.get("use_global_settings")
+        for key, value in client.items():
+            if has_own or key not in ("parental_enabled", "safebrowsing_enabled"):
+                found.check(CLIENT_KEYS, f"{self._path}: {name}", str(key), value)
+        if has_own:
+            filters = subscribed if client.get("filtering_enabled") else Filters()
+            group.filters = None if filters == found.filters else filters
+            is_safe = self._has_safe_search(
+                client.get("safe_search", client.get("safesearch_enabled"))
+            )
+            group.settings["safe_search"] = is_safe
+        if upstreams := self._convert_upstreams(client.get("upstreams") or [], may_route=False):
+            group.settings["upstreams"] = upstreams
+        if not client.get("use_global_blocked_services"):
+            self._report_services(name, client.get("blocked_services"))
+        if client.get("ignore_querylog"):
+            ignored = found.settings.setdefault("logging.ignored_clients", [])
+            ignored += [*group.networks, *(each.name for each in group.devices)]
+
+
+def _parse_server(text: str) -> str:
+    """Return a server as our settings write it. Those for HTTP/3 also speak HTTP/2."""
+    host = text.rpartition(":")[0].strip("[]")
+    is_plain = is_address(text) or is_address(host)
+    return re.sub("^h3:", "https:", text) if "://" in text or is_plain else f"udp://{text}"
+
+
+def _is_sink(text: str) -> bool:
+    return text in ("0.0.0.0", "::", "127.0.0.1", "::1")
+
+
+def _days(text: str) -> int:
+    """Return a duration such as ``2160h`` or ``90d`` in days, rounded up."""
+    return int(text[:-1]) if text.endswith("d") else -(-seconds(text) // 86_400)

@@ -1,0 +1,182 @@
+"""Converts the model of another resolver into zones, views and cluster settings. No I/O."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict, dataclass, replace
+from ipaddress import ip_network
+from typing import Any, Final
+
+from dns_node.integrations.importing.model.clients import Addresses, Clients
+from dns_node.integrations.importing.model.configuration import (
+    ConfiguredZone,
+    OtherConfiguration,
+    OtherView,
+    Version,
+    view_name,
+)
+from dns_node.integrations.importing.resolvers.local_zones import (
+    compose_local_zones,
+    compose_policy_zone,
+)
+from dns_node.integrations.importing.resolvers.other_resolver import (
+    ClientGroup,
+    Filters,
+    OtherResolver,
+    Rules,
+)
+from dns_node.wire.names import ancestors, name_text, parse_name
+from dns_node.wire.rrset import WireName
+
+LOOPBACK: Final = Addresses.of("127.0.0.0/8", "::1")
+PRIVATE: Final = Addresses.of(
+    "10.0.0.0/8", "100.64.0.0/10", "169.254.0.0/16", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7",
+    "fe80::/10",
+)  # fmt: skip
+_OPEN_PREFIXES: Final = {4: 8, 6: 16}
+"""A network with a shorter prefix than this is a large part of the Internet, unless it is private."""
+
+
+def compute_clients(found: OtherResolver, interfaces: Sequence[str]) -> Addresses:
+    """Return the addresses that may use the resolver. Where the old server admits everybody, or its
+    neighbours, these are the private networks among its home networks and the *interfaces* of this
+    machine."""
+    networks = [ip_network(each, strict=False) for each in (*interfaces, *found.home_networks)]
+    if found.listen_addresses:
+        bound = Addresses.of(*found.listen_addresses)
+        networks = [each for each in networks if Addresses.of(str(each)) & bound]
+    local = LOOPBACK | Addresses.of(*map(str, networks)) & PRIVATE
+    if found.allowed is None:
+        return local - found.denied
+    clients = Addresses()
+    for network in map(ip_network, found.allowed):
+        addresses = Addresses.of(str(network))
+        if network.prefixlen < _OPEN_PREFIXES[network.version] and not addresses <= PRIVATE:
+            what = f"only the local networks in {network} may ask, or anybody could use the node."
+            found.leave("Access", what, "Add others to access.recursion and access.query.")
+            addresses &= local
+        clients |= addresses
+    return clients - found.denied
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterPlan:
+    """The zones and views in *configuration*, and the cluster *settings* by their dotted names.
+    *policy_zones* are those of the zones that hold blocking rules."""
+
+    configuration: OtherConfiguration
+    settings: dict[str, Any]
+    policy_zones: frozenset[WireName]
+
+    def with_private_zones(self, clients: Addresses) -> OtherConfiguration:
+        """Return the configuration with local names only for *clients*, and rules for nobody."""
+        views, rest = [], clients
+        for view in self.configuration.views:
+            views.append(replace(view, clients=Clients(view.clients.addresses & clients)))
+            rest -= view.clients.addresses
+        if rest:
+            name = view_name("local", [view.name for view in views])
+            views.append(OtherView(name, "", Clients(rest)))
+
+        def hide(zone: ConfiguredZone) -> ConfiguredZone:
+            seeing = () if zone.apex in self.policy_zones else views
+            return replace(
+                zone, is_private=True, versions=(*(Version(v.name, zone) for v in seeing),)
+            )
+
+        zones = tuple(map(hide, self.configuration.zones))
+        return replace(self.configuration, zones=zones, views=tuple(views))
+
+
+def plan_cluster(found: OtherResolver, clients: Addresses) -> ClusterPlan:
+    """Return what the cluster needs to answer *clients* as *found* does."""
+    return _Planner(found, clients).plan()
+
+
+class _Planner:
+    def __init__(self, found: OtherResolver, clients: Addresses):
+        self._found, self._clients = found, clients
+        self._local_zones = compose_local_zones(found)
+        self._policy_zones: dict[WireName, str] = {}
+        self._common = self._add_policy_zone("common", found.common_rules)
+        self._default = self._block_lists("rules", found.filters)
+
+    def plan(self) -> ClusterPlan:
+        found = self._found
+        views = tuple(self._views())
+        settings = found.settings | {
+            "recursion.upstreams": list(dict.fromkeys(found.upstreams)),
+            "recursion.routes": list(self._routes()),
+            "recursion.negative_trust_anchors": list(dict.fromkeys(found.unvalidated)),
+            "recursion.policy.allow_lists": list(dict.fromkeys(found.filters.allow_lists)),
+            "recursion.policy.block_lists": self._default,
+            "devices": [{k: v for k, v in asdict(each).items() if v} for each in found.devices],
+        }
+        mode = settings.pop("recursion.mode", "forwarding")  # It must follow the upstreams.
+        if found.serves_clients:
+            settings["recursion.mode"] = mode if found.upstreams else "recursive"
+        zones = tuple(
+            ConfiguredZone(apex, found.name, f"{found.name}: {name_text(apex)}", text=text)
+            for apex, text in (self._local_zones | self._policy_zones).items()
+        )
+        configuration = OtherConfiguration(zones, views=views)
+        return ClusterPlan(configuration, settings, frozenset(self._policy_zones))
+
+    def _add_policy_zone(self, label: str, rules: Rules) -> list[str]:
+        name = f"{self._found.name}-{label}.rpz"
+        if text := compose_policy_zone(self._found, name, rules):
+            self._policy_zones[parse_name(name)] = text
+        return [name] if text else []
+
+    def _block_lists(self, label: str, filters: Filters) -> list[str]:
+        """Return the entries of `block_lists` for *filters*. The user's rules come first, so that
+        their exceptions hold for the subscribed lists."""
+        if label != "rules" and filters.rules == self._found.filters.rules:
+            label = "rules"
+        own = self._add_policy_zone(label, filters.rules)
+        return [*self._common, *own, *dict.fromkeys(filters.block_lists)]
+
+    def _routes(self) -> Iterator[dict[str, Any]]:
+        found = self._found
+        for suffix, route in found.routes.items():
+            above = list(ancestors(suffix))[1:]
+            is_covered = any(each in found.routes or each in self._local_zones for each in above)
+            if route["servers"] or (is_covered and found.upstreams):
+                servers = route["servers"] or list(dict.fromkeys(found.upstreams))
+                yield {"suffix": name_text(suffix), **route, "servers": servers}
+            elif is_covered:
+                what = f"{name_text(suffix)} is treated like the domain above it."
+                found.leave("Routes", what, "Add a route for it.")
+
+    def _views(self) -> Iterator[OtherView]:
+        """Yield the views for the groups. An address belongs to its most specific entry."""
+        groups, owned = self._found.groups, [Addresses()] * len(self._found.groups)
+        entries = [(each, n) for n, group in enumerate(groups) for each in group.networks]
+        taken = wider = Addresses()
+        for network, n in sorted(entries, key=lambda entry: -ip_network(entry[0]).prefixlen):
+            owned[n] |= Addresses.of(network) - taken
+            taken |= Addresses.of(network)
+        for group, addresses in zip(groups, owned, strict=True):
+            wider |= addresses if group.filters is not None or group.settings else Addresses()
+        names = ["rules", "common"]
+        for group, addresses in zip(groups, owned, strict=True):
+            of_devices = Addresses.of(*(each for d in group.devices for each in d.addresses))
+            # Devices that need nothing special still need a view to stay out of a network's view.
+            is_needed = group.filters is not None or group.settings or of_devices & wider
+            if outside := (addresses | of_devices) - self._clients:
+                what = f"{', '.join(outside.networks()[:8])} may not use the resolver."
+                self._found.leave("Clients", what, "See access.recursion and access.query.")
+            if is_needed and (addresses or group.devices):
+                names.append(view_name(view_name(group.name)[:30], names))
+                yield OtherView(names[-1], "", Clients(addresses), self._keys(names[-1], group))
+
+    def _keys(self, name: str, group: ClientGroup) -> dict[str, Any]:
+        keys = {"devices": [each.name for each in group.devices]} if group.devices else {}
+        if group.filters is not None:
+            keys["block_lists"] = self._block_lists(name, group.filters)
+            general, own = self._found.filters.allow_lists, group.filters.allow_lists
+            if extra := [url for url in dict.fromkeys(own) if url not in general]:
+                keys["allow_lists"] = extra
+            if keys["block_lists"] and not set(general) <= set(own):
+                self._found.leave(
+                    "Lists", f"the general allow lists also apply in the view {name}."
+                )
+        return keys | group.settings

@@ -1,0 +1,315 @@
+"""Reads the options of dnsmasq, from ``dnsmasq.conf`` or from a Pi-hole."""
+
+import csv
+import os
+import re
+from collections.abc import Iterable, Iterator
+from ipaddress import ip_address
+from typing import Final
+
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.integrations.importing.model.configuration import FILES_MAX, ReadFiles
+from dns_node.integrations.importing.resolvers.dnsmasq_options import OPTIONS
+from dns_node.integrations.importing.resolvers.hosts import Line, number_lines, read_hosts
+from dns_node.integrations.importing.resolvers.other_resolver import (
+    MAC,
+    NO_DHCP,
+    TTL_S,
+    WILDCARD,
+    Device,
+    OtherResolver,
+    compose_server,
+    is_address,
+    parse_network,
+    reverse_suffixes,
+)
+from dns_node.wire.names import ROOT, name_text, parse_name
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import AAAA, CNAME, A
+
+_COMMENT: Final = re.compile(r'("(?:\\.|[^"\\])*")|\s#.*')
+_LEASE_TIME: Final = re.compile(r"\d+[smhdw]?|infinite|ignore")
+
+Option = tuple[str, str, str]
+"""The place, name and value of an option."""
+
+
+def is_dnsmasq_conf(text: str) -> bool:
+    """Return whether the first statement in *text* looks like an option of dnsmasq."""
+    line = next(number_lines("", text), ("", ""))[1]
+    return bool(re.match(r"[a-z][\w-]*\s*=", line)) or line.split("#")[0].strip().lower() in OPTIONS
+
+
+def parse_server(text: str) -> str:
+    """Convert the server ``ADDRESS#PORT``; a URL stays as it is. Raises ValueError."""
+    host, _, port = text.partition("#")
+    return text if "://" in text else compose_server(host, "" if port == "53" else port)
+
+
+class DnsmasqReader:
+    """Converts options into *found*. *read_files* reads the files that they name."""
+
+    def __init__(self, found: OtherResolver, read_files: ReadFiles):
+        self._found, self._read_files = found, read_files
+        self._included: set[str] = set()
+        self._last: dict[str, str] = {}
+        self._ttl_s = TTL_S
+        self._domain = ""
+        self._wildcards: list[tuple[WireName, str]] = []
+
+    def read(self, lines: Iterable[Line], hosts: Iterable[Line] = ()) -> None:
+        """Convert all options in *lines*, and the entries of a hosts file in *hosts*."""
+        found = self._found
+        options = list(self._options(lines, 0))
+        self._last = {name: value for _, name, value in options}
+        domains = (value for _, name, value in options if name == "domain" and "," not in value)
+        self._domain = next(domains, "").strip("#")
+        if (ttl := self._last.get("local-ttl", "")).isdecimal():
+            self._ttl_s = int(ttl)
+        found.settings["recursion.validation"] = "dnssec" in self._last
+        # Host records come first, since they decide reverse lookups.
+        for where, name, value in sorted(options, key=lambda each: each[1] != "host-record"):
+            if found.check(OPTIONS, where, name, value):
+                with found.reading(where, name):
+                    self._convert(where, name, value)
+        if "no-hosts" not in self._last:
+            self._read_hosts("/etc/hosts", "/etc/hosts")
+        self._add_hosts(hosts)
+        if "no-resolv" not in self._last and "resolv-file" not in self._last:
+            self._read_resolv_conf("/etc/resolv.conf", "/etc/resolv.conf")
+        own = {name: set(records) for name, records in found.records.items()}
+        for owner, address in self._wildcards:
+            if not own.get(owner, set()) & {CNAME, AAAA if ":" in address else A}:
+                found.add_address(owner, address, self._ttl_s)
+        interfaces = {value for _, name, value in options if name == "interface"}
+        if interfaces - {"lo"}:
+            found.listen_addresses.clear()
+        elif interfaces or self._last.get("local-service") == "host":
+            found.listen_addresses.append("127.0.0.1")
+
+    def _options(self, lines: Iterable[Line], depth: int) -> Iterator[Option]:
+        for where, line in lines:
+            name, _, value = _COMMENT.sub(lambda match: match[1] or "", line).partition("=")
+            name, value = name.strip(), value.strip()
+            if not re.fullmatch(r"[\w-]+", name):
+                self._found.leave(where, "the line is not an option of dnsmasq, and has no effect.")
+            elif name in ("conf-file", "servers-file", "conf-dir"):
+                for path, text in self._files_of(where, name, value):
+                    if len(self._included) >= FILES_MAX or depth > 20:
+                        raise InputError([Problem(where, "too many files are included.")])
+                    if path not in self._included:
+                        self._included.add(path)
+                        yield from self._options(number_lines(path, text), depth + 1)
+            else:
+                yield where, name, value
+
+    def _files_of(self, where: str, option: str, value: str) -> list[tuple[str, str]]:
+        path, *endings = _fields(value) or [""]
+        if option != "conf-dir":
+            return self._files(where, path)
+        wanted = tuple(each[1:] for each in endings if each.startswith("*")) or ("",)
+        unwanted = tuple(each for each in endings if each and not each.startswith("*"))
+        return [
+            (name, text)
+            for name, text in self._files(where, os.path.join(path, "*"))
+            if name.endswith(wanted) and not name.endswith(("~", "#", *unwanted))
+        ]
+
+    def _files(self, where: str, pattern: str) -> list[tuple[str, str]]:
+        try:
+            return list(self._read_files(pattern))
+        except InputError:
+            self._found.leave(where, f"{pattern} can't be read, so its contents are missing.")
+            return []
+
+    def _convert(self, where: str, name: str, value: str) -> None:
+        found, settings = self._found, self._found.settings
+        match name:
+            case "server" | "local" | "address":
+                self._convert_domains(where, name, value)
+            case "rev-server":
+                network, *servers = _fields(value)
+                found.home_networks.append(parse_network(network))
+                for suffix in reverse_suffixes(network):
+                    self._forward(where, suffix, "".join(servers))
+            case "addn-hosts" | "hostsdir":
+                self._read_hosts(where, value.strip('"'))
+            case "resolv-file" if "no-resolv" not in self._last:
+                self._read_resolv_conf(where, value.strip('"'))
+            case "domain" if "," in value or value == "#":
+                self._convert_subnet_domain(where, _fields(value))
+            case "listen-address":
+                found.listen_addresses += map(parse_network, _fields(value))
+            case "interface" if value != "lo":
+                what = "interface is not imported: clients are admitted by their address."
+                found.leave(where, what, "Check access.recursion.")
+            case "dhcp-range" | "dhcp-host":
+                self._convert_dhcp(where, name, _fields(value))
+            case "all-servers":
+                settings["recursion.mode"] = "parallel"
+            case "stop-dns-rebind":
+                settings["recursion.policy.rebinding_protection"] = True
+            case "rebind-domain-ok":
+                names = [name_text(parse_name(each)) for each in value.split("/") if each]
+                settings.setdefault("recursion.policy.private_names", []).extend(names)
+            case "min-cache-ttl":
+                settings["recursion.cache.ttl_min_s"] = int(value)
+            case "max-cache-ttl":
+                settings["recursion.cache.ttl_max_s"] = int(value)
+            case "use-stale-cache" if int(value or 0):
+                settings["recursion.cache.stale_max_s"] = int(value)
+            case "bogus-nxdomain":
+                found.common_rules.block_address(value)
+            case "trust-anchor" if not value.startswith(".,"):
+                what = "trust-anchor is not imported: only the root zone's anchors are trusted."
+                found.leave(where, what, "See recursion.trust_anchors.")
+            case _:
+                self._convert_record(name, _fields(value))
+
+    def _convert_domains(self, where: str, option: str, value: str) -> None:
+        """Convert ``/DOMAIN/…/TARGET``."""
+        found = self._found
+        if not value.startswith("/") or "://" in value:
+            if option == "address":
+                raise ValueError(value)
+            found.upstreams += self._server(where, value) if value else []
+            return
+        _, *domains, target = value.split("/")
+        for text in domains:
+            is_below_only = text.startswith("*.")
+            if not text or "*" in text[is_below_only:]:
+                what = "a rule for names without a dot, or for a part of a label, has no effect."
+                found.leave(where, what, "Use whole names, such as printer.lan.")
+                continue
+            name = ROOT if text == "#" else parse_name(text.lstrip("*.") or ".")
+            owners = [WILDCARD + name] if is_below_only or name == ROOT else [name, WILDCARD + name]
+            if option == "address" and target in ("#", "0.0.0.0", "::") or (
+                not target and (is_below_only or name == ROOT)
+            ):  # fmt: skip
+                found.common_rules.block(owners[0], has_below=len(owners) > 1)
+            elif option == "address" and target:
+                ip_address(target)
+                self._wildcards += ((owner, target) for owner in owners)
+            else:
+                if is_below_only:
+                    found.leave(where, f"the route for {text} also applies to {text[2:]} itself.")
+                self._forward(where, name, target)
+
+    def _forward(self, where: str, suffix: WireName, target: str) -> None:
+        found = self._found
+        if not target:
+            found.local_domains.add(suffix)
+        elif target == "#":
+            found.add_route(suffix, ())
+        elif not (servers := self._server(where, target)):
+            found.local_domains.add(suffix)  # Its names must not go to the upstreams instead.
+        elif suffix == ROOT:
+            found.upstreams += servers
+        else:
+            found.add_route(suffix, servers)
+            found.unvalidated.append(name_text(suffix))
+
+    def _server(self, where: str, text: str) -> list[str]:
+        if "://" not in text and "@" in text:
+            text = text.partition("@")[0]
+            self._found.leave(where, "the source address or interface of a server is ignored.")
+        return self._found.check_server(where, parse_server(text))
+
+    def _convert_subnet_domain(self, where: str, fields: list[str]) -> None:
+        what = "names from hosts files get no domain by subnet, or from resolv.conf."
+        if "expand-hosts" in self._last:
+            self._found.leave(where, what, "Write their whole names.")
+        if fields[-1] == "local":
+            self._found.local_domains |= {parse_name(fields[0]), *reverse_suffixes(fields[1])}
+
+    def _convert_dhcp(self, where: str, option: str, fields: list[str]) -> None:
+        found = self._found
+        addresses = [each.strip("[]") for each in fields if is_address(each.strip("[]"))]
+        if option == "dhcp-range":
+            found.leave(where, f"DHCP is not imported: {NO_DHCP.consequence}", NO_DHCP.hint)
+            if addresses and ":" not in addresses[0]:
+                mask = next((each for each in addresses if each.startswith("255.")), "24")
+                found.home_networks.append(parse_network(f"{addresses[0]}/{mask}"))
+            return
+        macs = [each.lower().replace("-", ":") for each in fields if MAC.fullmatch(each)]
+        words = (each for each in fields if re.fullmatch(r"[\w.-]+", each))
+        others = (w for w in words if not (is_address(w) or MAC.fullmatch(w)))
+        host = next((word for word in others if not _LEASE_TIME.fullmatch(word)), "")
+        found.leases.append(Device(host, addresses, macs))
+        names = [f"{host}.{self._domain}", host] if self._domain and "." not in host else [host]
+        for address in addresses if host and "dhcp-range" in self._last else ():
+            if not address.startswith("::"):  # That is only the host part of an address.
+                found.add_host(map(parse_name, names), address, self._ttl_s)
+
+    def _convert_record(self, option: str, fields: list[str]) -> None:
+        ttl_s = self._ttl_s
+        if option in ("host-record", "cname") and fields[-1].isdecimal():
+            ttl_s = int(fields.pop())
+
+        def add(name: str, rrtype: str, *data: str) -> None:
+            self._found.add_record(parse_name(name), rrtype, " ".join(data), ttl_s)
+
+        match option, fields:
+            case "host-record", _:
+                names = [parse_name(each) for each in fields if each and not is_address(each)]
+                first, *others = filter(is_address, fields)
+                for address in (first, *others):
+                    self._found.add_host(names, address, ttl_s)
+            case "cname", [*aliases, target] if aliases:
+                for alias in aliases:
+                    add(alias, "CNAME", name_text(parse_name(target)))
+            case "mx-host", [name, *rest]:
+                target, preference = _padded(rest, self._last.get("mx-target", ""), "1")
+                add(name, "MX", preference, name_text(parse_name(target)))
+            case "srv-host", [name, *rest]:
+                target, port, priority, weight = _padded(rest, ".", "1", "0", "0")
+                name += f".{self._domain}" if self._domain and name.count(".") == 1 else ""
+                add(name, "SRV", priority, weight, port, target)
+            case "txt-record", [name, *texts]:
+                add(name, "TXT", *map(_quoted, texts or [""]))
+            case "ptr-record", [name, target]:
+                add(name, "PTR", target)
+            case "caa-record", [name, flags, tag, text]:
+                add(name, "CAA", flags, tag, _quoted(text))
+            case "naptr-record", [name, order, preference, *rest]:
+                *texts, target = _padded(rest, "", "", "", ".")
+                add(name, "NAPTR", order, preference, *map(_quoted, texts), target)
+            case "dns-rr", [name, number, *rest]:
+                data = bytes.fromhex("".join(rest).replace(":", ""))
+                add(name, f"TYPE{int(number)}", "\\#", str(len(data)), data.hex())
+            case _ if option.endswith(("-record", "-host", "cname", "-rr")):
+                raise ValueError(option)
+
+    def _read_hosts(self, where: str, path: str) -> None:
+        files = self._files(where, os.path.join(path, "*")) or self._files(where, path)
+        for name, text in files:
+            self._add_hosts(number_lines(name, text))
+
+    def _add_hosts(self, lines: Iterable[Line]) -> None:
+        domain = self._domain if "expand-hosts" in self._last else ""
+        read_hosts(self._found, lines, domain, self._ttl_s)
+
+    def _read_resolv_conf(self, where: str, path: str) -> None:
+        for _, text in self._files(where, path):
+            for server in re.findall(r"^nameserver\s+([\w.:%]+)", text, re.MULTILINE):
+                # A loopback address there is the old server itself, or a stub that asks it.
+                if not server.startswith("127.") and server != "::1":
+                    self._found.upstreams += self._found.check_server(path, server)
+
+
+def _fields(value: str) -> list[str]:
+    """Split *value* at the commas outside double quotes."""
+    try:
+        row = next(csv.reader([value], escapechar="\\", skipinitialspace=True))
+    except csv.Error:
+        return []
+    return [field.strip() for field in row]
+
+
+def _padded(fields: list[str], *defaults: str) -> list[str]:
+    given = [*fields, *[""] * len(defaults)]
+    return [field or default for field, default in zip(given, defaults, strict=False)]
+
+
+def _quoted(text: str) -> str:
+    return '"{}"'.format(text.replace("\\", "\\\\").replace('"', '\\"'))

@@ -1,0 +1,150 @@
+"""Converts the tables of Pi-hole's gravity database: lists, domains, groups and clients.
+
+A Pi-hole client can be in several groups, but a client has only one view. So each combination of
+groups that some client has becomes a view.
+"""
+
+from collections.abc import Iterator
+from ipaddress import ip_address
+from typing import Any, Final
+
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.integrations.importing.resolvers.other_resolver import (
+    MAC,
+    ClientGroup,
+    Device,
+    Filters,
+    OtherResolver,
+    Rules,
+    is_address,
+    parse_network,
+)
+from dns_node.integrations.importing.resolvers.teleporter import Tables
+from dns_node.resolver.policy.list_rules import BLOCK, EXEMPT
+from dns_node.resolver.policy.name_patterns import NamePatterns, PatternError
+from dns_node.resolver.policy.rpz_rules import Trigger
+from dns_node.wire.names import parse_name
+from dns_node.wire.rdata import rdata_text
+from dns_node.wire.rrtypes import AAAA, A
+
+TABLES: Final = (
+    "group", "adlist", "adlist_by_group", "domainlist", "domainlist_by_group", "client",
+    "client_by_group",
+)  # fmt: skip
+_DEFAULT: Final = frozenset({0})
+_ALLOW, _DENY, _ALLOW_REGEX, _DENY_REGEX = range(4)
+
+Row = dict[str, Any]
+
+
+def read_gravity(found: OtherResolver, tables: Tables) -> None:
+    """Add the filters, groups and devices in *tables* to *found*. Raises InputError."""
+    try:
+        _Gravity(found, tables).read()
+    except (ValueError, TypeError, KeyError):
+        raise InputError([Problem("", "Pi-hole's lists, groups or clients are damaged.")]) from None
+
+
+class _Gravity:
+    def __init__(self, found: OtherResolver, tables: Tables):
+        self._found, self._tables = found, tables
+        groups = tables.get("group", [{"id": 0, "name": "Default", "enabled": 1}])
+        self._names = {int(row["id"]): str(row["name"]) for row in groups if int(row["enabled"])}
+        self._rows = {name: list(self._list(name)) for name in ("adlist", "domainlist", "client")}
+
+    def _list(self, table: str) -> Iterator[tuple[Row, frozenset[int]]]:
+        """Yield each enabled row of *table* with its enabled groups."""
+        links: dict[int, set[int]] = {}
+        for link in self._tables.get(f"{table}_by_group", ()):
+            links.setdefault(int(link[f"{table}_id"]), set()).add(int(link["group_id"]))
+        has_links = f"{table}_by_group" in self._tables
+        for row in self._tables.get(table, ()):
+            if int(row.get("enabled", 1)):
+                groups = links.get(int(row["id"]), ()) if has_links else _DEFAULT
+                yield row, frozenset(self._names.keys() & groups)
+            else:
+                kind = "lists" if table == "adlist" else "domains"
+                self._found.leave(kind.title(), f"disabled {kind} are left out.")
+
+    def read(self) -> None:
+        found, default = self._found, _DEFAULT.intersection(self._names)
+        found.filters = self._filters(default)
+        groups: dict[frozenset[int], ClientGroup] = {}
+        # As in Pi-hole, an address goes before a MAC address or host name that leads to it.
+        for row, ids in sorted(self._rows["client"], key=lambda x: not is_address(x[0]["ip"])):
+            if ids not in groups:
+                name = "-".join(self._names[each] for each in sorted(ids - default))
+                filters = None if ids == default else self._filters(ids)
+                groups[ids] = ClientGroup(name or ("default" if ids else "unfiltered"), filters)
+            with found.reading("Clients", "a client"):
+                self._add_client(groups[ids], row["ip"].strip(), str(row.get("comment") or ""))
+        found.groups = list(groups.values())
+        for unused in sorted(self._names.keys() - default.union(*groups)):
+            what = f"{self._names[unused]} has no clients, so it gets no view."
+            found.leave("Groups", what, "Its lists and domains are left out.")
+
+    def _add_client(self, group: ClientGroup, text: str, comment: str) -> None:
+        found = self._found
+        if "/" in text:
+            group.networks.append(parse_network(text))
+            return
+        if is_address(text):
+            address = str(ip_address(text))
+            names = (each.name for each in found.leases if address in each.addresses and each.name)
+            device = Device(comment or next(names, ""), [address])
+        elif MAC.fullmatch(text):
+            mac = text.lower().replace("-", ":")
+            names = (each.name for each in found.leases if mac in each.macs and each.name)
+            device = Device(comment or next(names, ""), found.find_addresses(mac), [mac])
+        elif not text.startswith(":") and (addresses := self._addresses_of(text)):
+            device = Device(comment or text, addresses)
+            what = f"{text} is recognized by {', '.join(addresses)}, not by its name."
+            found.leave("Clients", what, "Have your DHCP server reserve the address for it.")
+        else:
+            what = f"{text} can't be recognized, and is treated like any client."
+            found.leave("Clients", what, "Add its address or network to a view.")
+            return
+        if added := found.add_device(device):
+            group.devices.append(added)
+            if added.macs:
+                found.report_macs("Clients", added)
+
+    def _addresses_of(self, host: str) -> list[str]:
+        records = self._found.records.get(parse_name(host), {})
+        own = [rdata_text(each, rdata) for each in (A, AAAA) for rdata in records.get(each, ())]
+        return own or self._found.find_addresses(host)
+
+    def _filters(self, ids: frozenset[int]) -> Filters:
+        found, filters = self._found, Filters()
+        for row, groups in self._rows["adlist"]:
+            if groups & ids:
+                urls = filters.allow_lists if int(row.get("type") or 0) else filters.block_lists
+                urls += found.check_list("Lists", str(row["address"]).strip())
+        for row, groups in self._rows["domainlist"]:
+            if groups & ids:
+                with found.reading("Domains", str(row["domain"])[:255]):
+                    self._add_domain(filters.rules, int(row["type"]), row["domain"].strip())
+        if filters.allow_lists and BLOCK in filters.rules.actions.values():
+            found.leave("Lists", "a subscribed allow list now also overrides your denied domains.")
+        return filters
+
+    def _add_domain(self, rules: Rules, kind: int, text: str) -> None:
+        if kind == _ALLOW:
+            rules.allow(parse_name(text), has_below=False)
+        elif kind == _DENY:
+            rules.block(parse_name(text), has_below=False)
+        elif kind not in (_ALLOW_REGEX, _DENY_REGEX):
+            raise ValueError(kind)
+        elif ";" in text and kind == _DENY_REGEX:
+            rules.lines.append(text)  # The reader of lists knows options such as ;querytype=.
+        elif ";" in text:
+            self._found.leave("Domains", f"{text} allows nothing: its options are not supported.")
+        else:
+            try:
+                NamePatterns((text,))
+            except PatternError as error:
+                self._found.leave("Domains", f"{text} has no effect: {error}.")
+                return
+            key = bytes((Trigger.PATTERN,)) + text.encode()
+            if kind == _ALLOW_REGEX or key not in rules.actions:
+                rules.actions[key] = EXEMPT if kind == _ALLOW_REGEX else BLOCK

@@ -1,0 +1,311 @@
+"""A program-independent model of another resolver, which the readers fill in."""
+
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from ipaddress import ip_address, ip_network
+from typing import Any, Final
+
+from dns_node.config.list_passwords import has_password
+from dns_node.config.spellings import reverse_zones
+from dns_node.config.typed_values import UNREADABLE, ParseContext, web_address
+from dns_node.config.upstream import upstream
+from dns_node.diagnostics.errors import Problem
+from dns_node.integrations.importing.model.clients import Addresses
+from dns_node.integrations.importing.model.statements import (
+    Imported,
+    Irrelevant,
+    Reported,
+    StatementTable,
+    check_statement,
+)
+from dns_node.resolver.policy.list_rules import BLOCK, EXEMPT, keys_for
+from dns_node.resolver.policy.rpz_rules import Action, RuleKey, Trigger, address_key
+from dns_node.wire.names import ROOT, name_text, parse_name
+from dns_node.wire.rdata import parse_rdata, parse_type
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import AAAA, PTR, A
+
+TTL_S: Final = 60
+"""The TTL of local records for which the old server names none."""
+WILDCARD: Final = b"\1*"
+MAC: Final = re.compile(r"[0-9a-f]{2}(?:[:-][0-9a-f]{2}){5}", re.IGNORECASE)
+NO_DHCP: Final = Reported(
+    "dns-node is not a DHCP server, so devices get no addresses from it, and their names are "
+    "not resolved.",
+    "Keep the old DHCP server, or turn on that of your router, and add a route to it.",
+    ("false",),
+)
+OWN_ADDRESSES: Final = Reported(
+    "the node listens on its own addresses and ports.", "See nodes.ID.query_loc.", ("53",)
+)
+OWN_LIMITS: Final = Reported("the limits of dns-node apply.", "See recursion.limits.")
+ENCRYPTED_DNS: Final = Reported(
+    "clients can't use encrypted DNS yet.", 'See "Encrypted DNS" in docs/resolving.md.', ("false",)
+)
+
+Records = dict[int, dict[bytes, int]]
+"""The records of one name: for each type, the TTL of each rdata."""
+
+
+@dataclass(slots=True)
+class Rules:
+    """Blocking rules that the user wrote: *actions* by trigger, and *lines* in the syntax of block
+    lists."""
+
+    actions: dict[RuleKey, Action] = field(default_factory=dict)
+    lines: list[str] = field(default_factory=list)
+
+    def block(self, name: WireName, *, has_below: bool) -> None:
+        """Block *name*, unless it is allowed."""
+        for key in keys_for(name, has_name=name != ROOT, has_below=has_below):
+            self.actions.setdefault(key, BLOCK)
+
+    def block_address(self, text: str) -> None:
+        """Block the names with an address in the network *text*. Raises ValueError."""
+        network = ip_network(text, strict=False)
+        key = address_key(Trigger.IP, network.prefixlen, network.network_address.packed)
+        self.actions[key] = BLOCK
+
+    def allow(self, name: WireName, *, has_below: bool) -> None:
+        """Exempt *name* from these rules, and from the lists after them."""
+        keys = keys_for(name, has_name=name != ROOT, has_below=has_below)
+        self.actions |= dict.fromkeys(keys, EXEMPT)
+
+
+@dataclass(slots=True)
+class Filters:
+    """Everything that decides which names are blocked for a group of clients."""
+
+    block_lists: list[str] = field(default_factory=list)
+    allow_lists: list[str] = field(default_factory=list)
+    rules: Rules = field(default_factory=Rules)
+
+
+@dataclass(slots=True)
+class Device:
+    """A client that has a *name*; it becomes an entry of the setting `devices`."""
+
+    name: str
+    addresses: list[str] = field(default_factory=list)
+    macs: list[str] = field(default_factory=list)
+    ids: list[str] = field(default_factory=list)
+
+
+@dataclass(slots=True)
+class ClientGroup:
+    """Clients that are treated alike. They have the resolver's filters if *filters* is None.
+    *settings* are further keys of their view."""
+
+    name: str
+    filters: Filters | None = None
+    networks: list[str] = field(default_factory=list)
+    devices: list[Device] = field(default_factory=list)
+    settings: dict[str, Any] = field(default_factory=dict)
+
+
+@dataclass(slots=True)
+class OtherResolver:
+    """What the old resolver does. *name* identifies it across imports, and is a valid label."""
+
+    name: str
+    settings: dict[str, Any] = field(default_factory=dict)
+    """Cluster settings by their dotted names, except for those that follow from other fields."""
+    upstreams: list[str] = field(default_factory=list)
+    routes: dict[WireName, dict[str, Any]] = field(default_factory=dict)
+    """The keys of each route, by suffix. A route without servers leads to the upstreams."""
+    unvalidated: list[str] = field(default_factory=list)
+    """The domains whose answers are not validated."""
+    records: dict[WireName, Records] = field(default_factory=dict)
+    local_domains: set[WireName] = field(default_factory=set)
+    """Domains in which no names exist but those in *records*."""
+    common_rules: Rules = field(default_factory=Rules)
+    """Rules for all clients, whatever their group."""
+    filters: Filters = field(default_factory=Filters)
+    groups: list[ClientGroup] = field(default_factory=list)
+    devices: list[Device] = field(default_factory=list)
+    leases: list[Device] = field(default_factory=list)
+    """Known pairs of addresses and MAC addresses, the most reliable first; names may be empty."""
+    serves_clients: bool = True
+    """Whether the source configures a server, which a hosts file does not."""
+    allowed: list[str] | None = None
+    """The networks that may ask; None if the configuration has no access list."""
+    denied: Addresses = Addresses()
+    home_networks: list[str] = field(default_factory=list)
+    """Networks that the configuration shows to be local, such as that of its DHCP range."""
+    listen_addresses: list[str] = field(default_factory=list)
+    """The only addresses at which the old server answers; empty if there is no such limit."""
+    _left: dict[tuple[str, str], list[str]] = field(default_factory=dict)
+
+    def leave(self, where: str, what: str, hint: str = "") -> None:
+        """Report *what* is not taken over from the place *where*."""
+        self._left.setdefault((what, hint), []).append(where)
+
+    def problems(self) -> Iterator[Problem]:
+        """Yield each report once, with its first place and the number of further ones."""
+        for (what, hint), places in self._left.items():
+            first, *others = dict.fromkeys(places)
+            yield Problem(f"{first} and {len(others)} more" if others else first, what, hint)
+
+    def check(self, table: StatementTable, where: str, name: str, value: object) -> bool:
+        """Report the statement *name* if *table* says so; return whether the reader converts it."""
+        if problem := check_statement(table, where, name[:80], str(value)):
+            self.leave(problem.where, problem.what, problem.hint)
+        return isinstance(table.get(name.lower()), Imported)
+
+    @contextmanager
+    def reading(self, where: str, name: str) -> Iterator[None]:
+        """Report the statement *name* if its value turns out to be malformed. The value is not
+        shown, since it may be a secret."""
+        try:
+            yield
+        except (ValueError, TypeError, LookupError, AttributeError, OverflowError):
+            self.leave(where, f"{name} is not imported: its value can't be read.")
+
+    def add_record(self, name: WireName, rrtype: int | str, text: str, ttl_s: int = TTL_S) -> None:
+        """Add a local record with the data *text*. Raises ValueError."""
+        number = parse_type(rrtype) if isinstance(rrtype, str) else rrtype
+        rdata = parse_rdata(number, text, ROOT)
+        if name == ROOT or not 0 <= ttl_s < 1 << 31:
+            raise ValueError(text)
+        self.records.setdefault(name, {}).setdefault(number, {}).setdefault(rdata, ttl_s)
+
+    def add_address(self, name: WireName, address: str, ttl_s: int = TTL_S) -> None:
+        """Add an A or AAAA record. Raises ValueError."""
+        self.add_record(name, AAAA if ":" in address else A, address.partition("%")[0], ttl_s)
+
+    def add_host(self, names: Iterable[WireName], address: str, ttl_s: int = TTL_S) -> None:
+        """Give *address* to *names*. The first name that ever gets an address is the answer to its
+        reverse lookup. Raises ValueError."""
+        parsed = ip_address(address.partition("%")[0])
+        reverse = parse_name(parsed.reverse_pointer)
+        for name in names:
+            self.add_address(name, address, ttl_s)
+            if reverse not in self.records and not (parsed.is_loopback or parsed.is_unspecified):
+                self.add_record(reverse, PTR, name_text(name), ttl_s)
+
+    def add_route(self, suffix: WireName, servers: Iterable[str], **keys: Any) -> None:
+        """Send the questions at and below *suffix* to *servers* too."""
+        route = self.routes.setdefault(suffix, {"servers": []})
+        route |= {**keys, "servers": list(dict.fromkeys((*route["servers"], *servers)))}
+
+    def check_server(self, where: str, server: str) -> list[str]:
+        """Return [*server*] if it is valid as an upstream here; otherwise report it."""
+        if upstream().read(server, "", ParseContext("/")) is UNREADABLE:
+            what = f"the server {shown_url(server)} can't be used, so it is not asked."
+            self.leave(where, what, "docs/resolving.md lists the kinds of upstreams.")
+            return []
+        if re.match(r"(\w+://)?(127\.|\[?::1\b|localhost\b)", server):
+            what = f"the server {shown_url(server)} is kept, and now means each node's own machine."
+            self.leave(where, what, "Run it on every node, or set recursion.mode to recursive.")
+        return [server]
+
+    def check_list(self, where: str, url: str) -> list[str]:
+        """Return [*url*] if the nodes can download a list from it; otherwise report it."""
+        if has_password(url):
+            why, hint = "its URL has a password", "Add it to the setting yourself."
+        elif web_address().read(url, "", ParseContext("/")) is UNREADABLE:
+            why, hint = "it has no http or https URL", "Upload its file: see docs/blocking.md."
+        else:
+            return [url]
+        self.leave(where, f"the list {shown_url(url)} is not used: {why}.", hint)
+        return []
+
+    def find_addresses(self, mac_or_name: str) -> list[str]:
+        """Return the addresses that the leases have for a MAC address or host name: the best one
+        for IPv4, and all for IPv6."""
+        addresses = [
+            str(ip_address(address))
+            for lease in self.leases
+            if mac_or_name.lower() in (*lease.macs, lease.name.lower())
+            for address in lease.addresses
+        ]
+        ipv4 = [each for each in addresses if ":" not in each]
+        return [*ipv4[:1], *(each for each in addresses if ":" in each)]
+
+    def report_macs(self, where: str, device: Device) -> None:
+        """Report what becomes of a *device* that the old server recognizes by its MAC address."""
+        if device.addresses:
+            what = f"{device.name} is recognized by {', '.join(device.addresses)}, not by its MAC."
+            self.leave(where, what, "Have your DHCP server reserve the address for it.")
+        else:
+            what = f"{device.name} is not recognized by its MAC, and is treated like any client."
+            self.leave(where, what, "Add its address to the setting devices.")
+
+    def add_device(self, device: Device) -> Device | None:
+        """Add *device* under a unique name, without the identifiers that other devices have.
+        Return it, or None if it has no identifier left."""
+        taken = {each for d in self.devices for each in (*d.addresses, *d.macs, *d.ids)}
+        addresses, macs, ids = (
+            [each for each in dict.fromkeys(keys) if each not in taken]
+            for keys in (device.addresses, device.macs, device.ids)
+        )
+        if not (addresses or macs or ids):
+            return None
+        name = " ".join("".join(c if c.isprintable() else " " for c in device.name).split())[:56]
+        if not name or is_address(name) or MAC.fullmatch(name):
+            name = f"Device {[*addresses, *macs, *ids][0]}"[:56]
+        names = {each.name.casefold() for each in self.devices} | taken
+        numbered = (f"{name} {n}" if n > 1 else name for n in range(1, len(names) + 2))
+        name = next(each for each in numbered if each.casefold() not in names)
+        self.devices.append(Device(name, addresses, macs, ids))
+        return self.devices[-1]
+
+
+def compose_table(
+    imported: str, irrelevant: str, reported: Iterable[tuple[str, Reported]]
+) -> StatementTable:
+    """Return the table for statements whose names are given as words in strings."""
+    classes = (imported, Imported()), (irrelevant, Irrelevant()), *reported
+    return {name.lower(): kind for names, kind in classes for name in names.split()}
+
+
+def shown_url(text: str) -> str:
+    """Return the URL *text* without its login and query, and without a path that may be a token."""
+    text = re.sub(r"(?<=://).*@", "", text)
+    return re.sub(r"(?<=sdns://).*|(?<=\?).*|(?<=/)[\w-]*\d[\w-]*$", "…", text)[:200]
+
+
+def is_address(text: str) -> bool:
+    """Return whether *text* is an IP address."""
+    try:
+        ip_address(text)
+    except ValueError:
+        return False
+    return True
+
+
+def parse_network(text: str) -> str:
+    """Return the address or network *text* as a canonical network. Raises ValueError."""
+    return str(ip_network(text.partition("%")[0], strict=False))
+
+
+def reverse_suffixes(network: str) -> list[WireName]:
+    """Return the reverse zones of *network*. Raises ValueError."""
+    return [parse_name(zone) for zone in reverse_zones(ip_network(network, strict=False))]
+
+
+def compose_server(host: str, port: str = "", tls_name: str = "") -> str:
+    """Return a server as our settings write it. Raises ValueError if *port* is not a number."""
+    text = f"[{host}]" if ":" in host and port else host
+    text += f":{int(port)}" if port else ""
+    if not is_address(host):
+        return f"tls://{text}" if tls_name else f"udp://{text}"
+    return f"{text}#{tls_name}" if tls_name else text
+
+
+def list_keys(
+    document: Mapping[Any, Any],
+    table: StatementTable,
+    opened: Collection[str] = (),
+    above: str = "",
+) -> Iterator[tuple[str, Any]]:
+    """Yield the dotted path and value of each key in *document*. A section that *table* lists
+    counts as one key, unless it is among *opened*."""
+    for key, value in document.items():
+        path = f"{above}{key}"
+        if isinstance(value, Mapping) and (path.lower() not in table or path in opened):
+            yield from list_keys(value, table, opened, f"{path}.")
+        else:
+            yield path, value

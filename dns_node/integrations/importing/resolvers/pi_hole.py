@@ -1,0 +1,229 @@
+"""Reads a Pi-hole of version 5 or 6: a Teleporter archive, or ``pihole.toml``.
+
+Pi-hole writes its DNS settings as options of dnsmasq, and so does this reader.
+"""
+
+import json
+import os
+import re
+import tomllib
+from collections.abc import Iterator, Mapping
+from fnmatch import fnmatchcase
+from typing import Any, Final
+
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.integrations.importing.resolvers.dnsmasq import DnsmasqReader
+from dns_node.integrations.importing.resolvers.gravity import TABLES, read_gravity
+from dns_node.integrations.importing.resolvers.hosts import Line, number_lines
+from dns_node.integrations.importing.resolvers.other_resolver import (
+    MAC,
+    Device,
+    OtherResolver,
+    is_address,
+    list_keys,
+)
+from dns_node.integrations.importing.resolvers.pi_hole_keys import KEYS, OLD_IRRELEVANT, OLD_NAMES
+from dns_node.integrations.importing.resolvers.teleporter import Tables, read_tables, unpack
+
+NAME: Final = "pi-hole"
+_TOML: Final = "pihole.toml"
+_DOMAIN_FILES: Final = "whitelist.exact", "blacklist.exact", "whitelist.regex", "blacklist.regex"
+"""The files of version 5 with the rows of the table domainlist, in the order of their types."""
+_GENERATED: Final = "01-pihole.conf", "02-pihole-dhcp.conf", "06-rfc6761.conf"
+"""The files that version 5 generates, from settings that are read directly."""
+_SWITCHES: Final = {"true": True, "yes": True, "false": False, "no": False}
+
+
+def is_pihole_toml(text: str) -> bool:
+    """Return whether *text* has a section of ``pihole.toml``."""
+    return re.search(r"^\s*\[(dns|dhcp|misc|webserver)[.\]]", text, re.MULTILINE) is not None
+
+
+def read_pihole_toml(path: str, text: str) -> OtherResolver:
+    """Convert ``pihole.toml`` alone. Raises InputError."""
+    found = OtherResolver(f"{NAME}-toml")
+    what = "Pi-hole keeps its lists, domains, groups and clients elsewhere, so they are missing."
+    found.leave(path, what, "Import the archive from Settings, Teleporter instead.")
+    _convert(found, path, _parse_toml(path, text), {})
+    return found
+
+
+def read_teleporter(path: str, octets: bytes) -> OtherResolver:
+    """Convert the Teleporter archive *octets*. Raises InputError."""
+    found, members = OtherResolver(NAME), unpack(path, octets)
+    files = {os.path.basename(name): content for name, content in members.items()}
+    texts = {
+        name: _decode(content)
+        for name, content in members.items()
+        if name.endswith("/etc/hosts") or "/dnsmasq.d/" in name
+    }
+    if _TOML in files and "gravity.db" in files:
+        tables = read_tables("gravity.db", files["gravity.db"], TABLES)
+        _convert(found, _TOML, _parse_toml(_TOML, _decode(files[_TOML])), texts)
+    elif "setupVars.conf" in files and "adlist.json" in files:
+        tables = _read_json_tables(files)
+        for name in ("04-pihole-static-dhcp.conf", "05-pihole-custom-cname.conf"):
+            texts.setdefault(f"/dnsmasq.d/{name}", _decode(files.get(name, b"")))
+        _convert(found, "setupVars.conf", _read_old_settings(found, files), texts)
+    else:
+        what = "this is not a Teleporter archive of Pi-hole 5 or 6."
+        raise InputError([Problem(path, what, "Unpack it, and name the configuration in it.")])
+    found.leases += _list_leases(files)
+    read_gravity(found, tables)
+    return found
+
+
+def _decode(octets: bytes) -> str:
+    return octets.decode("utf-8-sig", errors="replace").replace("\r\n", "\n")
+
+
+def _parse_toml(path: str, text: str) -> dict[str, Any]:
+    try:
+        return dict(list_keys(tomllib.loads(text), KEYS, ("dns.domain",)))
+    except (tomllib.TOMLDecodeError, RecursionError) as error:
+        raise InputError([Problem(path, f"this is not TOML: {error}.")]) from None
+
+
+def _read_json_tables(files: Mapping[str, bytes]) -> Tables:
+    def rows(name: str) -> list[dict[str, Any]]:
+        try:
+            return [dict(row) for row in json.loads(files.get(f"{name}.json", b"[]"))]
+        except (ValueError, TypeError, RecursionError):
+            raise InputError([Problem(f"{name}.json", "the file is damaged.")]) from None
+
+    tables = {name: rows(name) for name in TABLES if f"{name}.json" in files}
+    domains = (row | {"type": n} for n, name in enumerate(_DOMAIN_FILES) for row in rows(name))
+    return tables | {"domainlist": list(domains)}
+
+
+def _read_old_settings(found: OtherResolver, files: Mapping[str, bytes]) -> dict[str, Any]:
+    """Return the settings of version 5 under the keys of version 6."""
+    keys: dict[str, Any] = {"misc.etc_dnsmasq_d": True, "dns.upstreams": []}
+    reverse: dict[str, str] = {}
+    for file in ("setupVars.conf", "pihole-FTL.conf"):
+        for where, line in number_lines(file, _decode(files.get(file, b""))):
+            name, has_value, value = (part.strip("\"' ") for part in line.partition("="))
+            if name.startswith("PIHOLE_DNS_"):
+                keys["dns.upstreams"] += [value] if value else []
+            elif name.startswith(("REV_SERVER", "CONDITIONAL_FORWARDING")):
+                reverse[name.removeprefix("REV_SERVER").removeprefix("CONDITIONAL_")] = value
+            elif name in OLD_NAMES:
+                value = value.removesuffix("/60")
+                keys[OLD_NAMES[name]] = _SWITCHES.get(value.lower(), value)
+            elif has_value and not name.startswith((";", *OLD_IRRELEVANT)):
+                found.check({}, where, name, "")
+    if reverse.get("FORWARDING") == "true" and "" not in reverse:
+        router = reverse.get("FORWARDING_IP", "")
+        domain = reverse.get("FORWARDING_DOMAIN", "")
+        reverse = {"": "true", "_CIDR": f"{router}/24", "_TARGET": router, "_DOMAIN": domain}
+    fields = (reverse.get(name, "") for name in ("", "_CIDR", "_TARGET", "_DOMAIN"))
+    keys["dns.revServers"] = [",".join(fields)]
+    keys["dns.hosts"] = _decode(files.get("custom.list", b"")).split("\n")
+    has_dhcp = keys.get("dhcp.active") is True
+    return keys | {"dns.domain.local": has_dhcp, "dns.expandHosts": has_dhcp}
+
+
+def _convert(
+    found: OtherResolver, path: str, keys: Mapping[str, Any], texts: Mapping[str, str]
+) -> None:
+    """Convert the settings *keys* from the file *path*. *texts* are the other files, by path."""
+
+    def read_files(pattern: str) -> list[tuple[str, str]]:
+        matches = [(name, text) for name, text in texts.items() if fnmatchcase(name, pattern)]
+        if not matches and "*" not in pattern and pattern != "/etc/hosts":
+            raise InputError([Problem(pattern, "it is not in the archive.")])
+        return matches
+
+    lines, hosts = [(path, "no-resolv")], list[Line]()
+    for key, value in keys.items():
+        if found.check(KEYS, path, key, value):
+            with found.reading(path, key):
+                if key == "dns.hosts":
+                    hosts += ((f"{path}: {key}", each) for each in _strings(value))
+                lines += ((f"{path}: {key}", each) for each in _options(key, value, keys))
+    for name, text in sorted(texts.items()):
+        if not name.endswith(".conf") or name.endswith(_GENERATED):
+            continue
+        if keys.get("misc.etc_dnsmasq_d"):
+            lines += number_lines(name, text)
+        else:
+            found.leave(name, "it is skipped, as in Pi-hole: misc.etc_dnsmasq_d is false.")
+    DnsmasqReader(found, read_files).read(lines, hosts)
+    with found.reading(path, "the query log"):
+        _convert_logging(found, path, keys)
+    canaries = {
+        keys.get(f"dns.specialDomains.{name}", True)
+        is not False for name in ("mozillaCanary", "iCloudPrivateRelay")
+    }  # fmt: skip
+    found.settings["recursion.policy.canary_domains"] = canaries == {True}
+    if len(canaries) > 1:
+        what = "Firefox's canary domain and iCloud Private Relay share one switch, which is off."
+        found.leave(path, what, "See recursion.policy.canary_domains.")
+    if keys.get("dns.blocking.active") is False:
+        found.leave(path, "blocking is turned off in Pi-hole, but it is on here.")
+
+
+def _options(key: str, value: Any, keys: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the options of dnsmasq for the setting *key*."""
+    prefixes = {"dns.upstreams": "server=", "dns.cnameRecords": "cname=", "misc.dnsmasq_lines": ""}
+    if key in prefixes:
+        yield from (prefixes[key] + each for each in _strings(value) if not each.startswith("#"))
+    elif key == "dhcp.hosts":
+        yield from (f"dhcp-host={each}" for each in _strings(value))
+    elif key == "dns.revServers":
+        for is_active, network, server, domain in map(_reverse_server, _strings(value)):
+            if is_active in ("true", "1"):
+                yield f"rev-server={network},{server}"
+                yield from [f"server=/{domain}/{server}"] if domain else []
+    elif key in ("dns.domain", "dns.domain.name") and value:
+        yield f"domain={value}"
+        if keys.get("dns.domain.local", keys.get("dns.domainNeeded")):
+            yield f"local=/{value}/"
+    elif key == "dhcp.active" and value:
+        yield f"dhcp-range={keys.get('dhcp.start', '')},{keys.get('dhcp.netmask', '')}"
+    elif key == "dns.hostRecord" and value:
+        yield f"host-record={value}"
+    elif key == "dns.cache.optimizer" and value > 0:
+        yield f"use-stale-cache={value}"
+    elif key in ("dns.dnssec", "dns.expandHosts") and value:
+        yield "dnssec" if key == "dns.dnssec" else "expand-hosts"
+
+
+def _reverse_server(text: str) -> list[str]:
+    return [field.strip() for field in f"{text},,,".split(",")[:4]]
+
+
+def _strings(value: Any) -> list[str]:
+    if not isinstance(value, list):
+        raise TypeError(value)
+    return [each.strip() for each in value if each.strip()]
+
+
+def _convert_logging(found: OtherResolver, path: str, keys: Mapping[str, Any]) -> None:
+    days = int(keys.get("database.maxDBdays", 91))
+    is_private = int(keys.get("misc.privacylevel", 0)) > 0
+    is_kept = keys.get("dns.queryLogging", True) is True and days != 0 and not is_private
+    found.settings["logging.keep_queries"] = is_kept
+    if is_private:
+        found.leave(path, "there are no privacy levels, so the query log stays off.")
+    if is_kept and days > 0:
+        found.settings["logging.query_log_days"] = days
+    if keys.get("dns.ignoreLocalhost"):
+        found.settings["logging.ignored_clients"] = ["127.0.0.1", "::1"]
+
+
+def _list_leases(files: Mapping[str, bytes]) -> Iterator[Device]:
+    """Yield the devices in the DHCP leases, then those that Pi-hole has seen, the latest first."""
+    for _, line in number_lines("", _decode(files.get("dhcp.leases", b""))):
+        _, mac, address, name, *_ = [*line.split(), "", "", ""]
+        if MAC.fullmatch(mac) and is_address(address):
+            yield Device(name.strip("*"), [address], [mac.lower()])
+    if octets := files.get("pihole-FTL.db"):
+        tables = read_tables("pihole-FTL.db", octets, ("network", "network_addresses"))
+        macs = {row.get("id"): str(row.get("hwaddr")) for row in tables.get("network", ())}
+        rows = tables.get("network_addresses", [])
+        for row in sorted(rows, key=lambda row: str(row.get("lastSeen") or 0), reverse=True):
+            mac, address = macs.get(row.get("network_id"), ""), str(row.get("ip"))
+            if is_address(address):
+                known = [mac.lower()] if MAC.fullmatch(mac) else []
+                yield Device(str(row.get("name") or ""), [address], known)

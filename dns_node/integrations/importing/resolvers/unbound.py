@@ -1,0 +1,231 @@
+"""Reads ``unbound.conf``."""
+
+import os
+import re
+from collections.abc import Iterator
+from ipaddress import ip_address, ip_network
+from typing import Final, NamedTuple
+
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.integrations.importing.model.clients import Addresses
+from dns_node.integrations.importing.model.configuration import FILES_MAX, ReadFiles
+from dns_node.integrations.importing.resolvers.hosts import number_lines
+from dns_node.integrations.importing.resolvers.other_resolver import (
+    WILDCARD,
+    OtherResolver,
+    compose_server,
+    parse_network,
+)
+from dns_node.integrations.importing.resolvers.unbound_options import (
+    CLAUSES,
+    NUMBERS,
+    ROUTE,
+    SERVER,
+    SWITCHES,
+)
+from dns_node.wire.names import ROOT, ancestors, name_text, parse_name
+from dns_node.wire.rrset import WireName
+
+TTL_S: Final = 3600
+_WORD: Final = re.compile(r"""#.*|"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'|([^\s"']+)""")
+_KEY: Final = re.compile(r"([a-z][a-z0-9-]*):(.*)")
+_RECORD: Final = re.compile(r"(\S+)\s+(?:IN\s+)?(?:(\d+)\s+)?(?:IN\s+)?(\w+)\s+(.+)", re.IGNORECASE)
+_ALLOWING: Final = ("allow", "allow_setrd", "allow_snoop")
+_CLOSED: Final = ("static", "refuse", "deny", "inform_deny", "redirect", "inform_redirect")
+_BLOCKED: Final = (
+    "always_refuse", "always_nxdomain", "always_nodata", "always_deny", "always_null",
+)  # fmt: skip
+_RESOLVED: Final = ("transparent", "typetransparent", "always_transparent", "inform", "nodefault")
+_OWN_KEYS: Final = re.compile(
+    r"^\s*(forward-zone|stub-zone|access-control|local-(zone|data)|auto-trust-anchor-file"
+    r"|include-toplevel|harden-[a-z-]+|private-address|num-threads|prefetch)\s*:",
+    re.MULTILINE,
+)
+
+
+class _Option(NamedTuple):
+    where: str
+    name: str
+    words: list[str]
+
+
+def is_unbound_conf(path: str, text: str) -> bool:
+    """Return whether the file is Unbound's rather than NSD's, which has the same syntax."""
+    is_keyed = _KEY.match(next(number_lines("", text), ("", ""))[1]) is not None
+    return is_keyed and (os.path.basename(path) == "unbound.conf" or bool(_OWN_KEYS.search(text)))
+
+
+class UnboundReader:
+    """Converts a configuration into *found*. *read_files* reads the files that it includes."""
+
+    def __init__(self, found: OtherResolver, read_files: ReadFiles):
+        self._found, self._read_files = found, read_files
+        self._files = 0
+        self._last: dict[str, str] = {}
+        self._access = {"127.0.0.0/8": True, "::1/128": True}
+        self._zones: dict[WireName, str] = {}
+
+    def read(self, path: str, text: str) -> None:
+        """Convert the file *path*, which has *text*. Raises InputError if an included file can't be
+        read, since it may deny access."""
+        found = self._found
+        clauses: list[tuple[_Option, list[_Option]]] = [(_Option(path, "server", []), [])]
+        for option in self._options(path, text, 0):
+            if option.name in CLAUSES and not option.words:
+                clauses.append((option, []))
+            else:
+                clauses[-1][1].append(option)
+        server = [each for clause, all_ in clauses if clause.name == "server" for each in all_]
+        self._last = {each.name: " ".join(each.words) for each in server}
+        for where, name, words in server:
+            if found.check(SERVER, where, name, " ".join(words)):
+                with found.reading(where, name):
+                    self._convert(where, name, words)
+        for clause, options in clauses:
+            if found.check(CLAUSES, clause.where, clause.name, "") and clause.name != "server":
+                with found.reading(clause.where, clause.name):
+                    self._convert_route(clause, options)
+        self._convert_zones()
+        for network in sorted(self._access, key=lambda each: ip_network(each).prefixlen):
+            addresses = Addresses.of(network)
+            if self._access[network]:
+                found.denied -= addresses
+            else:
+                found.denied |= addresses
+        found.allowed = [network for network, is_allowed in self._access.items() if is_allowed]
+
+    def _options(self, path: str, text: str, depth: int) -> Iterator[_Option]:
+        for option in _parse(path, text):
+            if option.name not in ("include", "include-toplevel"):
+                yield option
+                continue
+            pattern = os.path.join(os.path.dirname(path), " ".join(option.words))
+            for name, included in self._read_files(pattern):
+                self._files += 1
+                if self._files > FILES_MAX or depth > 20:
+                    raise InputError([Problem(option.where, "too many files are included.")])
+                yield from self._options(name, included, depth + 1)
+
+    def _convert(self, where: str, name: str, words: list[str]) -> None:
+        found, settings, value = self._found, self._found.settings, words[0]
+        match name:
+            case _ if name in SWITCHES:
+                settings[SWITCHES[name]] = {"yes": True, "no": False}[value]
+            case _ if name in NUMBERS:
+                settings[NUMBERS[name]] = int(value)
+            case "access-control":
+                self._access[parse_network(value)] = words[1:2] != [] and words[1] in _ALLOWING
+                if words[1] not in (*_ALLOWING, "deny", "refuse"):
+                    found.leave(where, "the clients of this access-control get no answers at all.")
+            case "local-zone":
+                self._add_zone(where, parse_name(value), words[1])
+            case "local-data":
+                owner, ttl, rrtype, data = _RECORD.findall(value.strip())[0]
+                if rrtype.upper() not in ("SOA", "NS"):
+                    found.add_record(parse_name(owner), rrtype, data, int(ttl or TTL_S))
+                else:
+                    found.leave(where, "local zones get SOA and NS records of their own.")
+            case "local-data-ptr":
+                address, *ttls, target = (each for each in value.split() if each != "IN")
+                owner = parse_name(ip_address(address).reverse_pointer)
+                found.add_record(owner, "PTR", target, int(ttls[0]) if ttls else TTL_S)
+            case "domain-insecure":
+                found.unvalidated.append(name_text(parse_name(value)))
+            case "private-address":
+                settings["recursion.policy.rebinding_protection"] = True
+                networks = settings.setdefault("recursion.policy.private_networks", [])
+                networks.append(parse_network(value))
+            case "private-domain":
+                names = settings.setdefault("recursion.policy.private_names", [])
+                names.append(name_text(parse_name(value)))
+            case "module-config":
+                if "validator" not in value.split():
+                    settings["recursion.validation"] = False
+                if "dns64" in value.split():
+                    prefix = self._last.get("dns64-prefix", "64:ff9b::/96")
+                    settings["recursion.policy.dns64"] = [prefix]
+            case "val-permissive-mode" if value == "yes":
+                settings["recursion.validation"] = False
+            case "serve-expired" if value == "no":
+                settings["recursion.cache.stale_max_s"] = 0
+            case "serve-expired-ttl" if int(value) and self._last.get("serve-expired") == "yes":
+                settings["recursion.cache.stale_max_s"] = int(value)
+
+    def _add_zone(self, where: str, name: WireName, kind: str) -> None:
+        if kind not in (*_CLOSED, *_BLOCKED, *_RESOLVED):
+            self._found.leave(where, f"a local-zone of the type {kind[:40]} has no effect.")
+        elif name != parse_name("localhost"):
+            self._zones[name] = kind
+
+    def _convert_zones(self) -> None:
+        found = self._found
+        for owner in list(found.records):
+            apex = next((each for each in ancestors(owner) if each in self._zones), ROOT)
+            kind = self._zones.get(apex, "")
+            addresses = {rdata for rdatas in found.records[owner].values() for rdata in rdatas}
+            if kind.startswith("always_"):
+                del found.records[owner]
+            elif addresses <= {bytes(4), bytes(16)}:
+                del found.records[owner]
+                found.common_rules.block(owner, has_below=False)
+            elif kind.endswith("redirect") and owner == apex:
+                found.records[WILDCARD + owner] = found.records[owner]
+        for name, kind in self._zones.items():
+            if kind not in _RESOLVED:
+                found.local_domains.add(name)
+            elif kind == "nodefault":
+                names = found.settings.setdefault("recursion.policy.resolved_special_names", [])
+                names.append(name_text(name))
+            elif any(self._zones.get(each) in _CLOSED + _BLOCKED for each in ancestors(name)):
+                found.add_route(name, ())
+
+    def _convert_route(self, clause: _Option, options: list[_Option]) -> None:
+        found, kind = self._found, clause.name.removesuffix("-zone")
+        given = [
+            (name.removeprefix(f"{kind}-").replace("ssl", "tls"), " ".join(words))
+            for where, name, words in options
+            if found.check(ROUTE, where, name, " ".join(words))
+        ]
+        last = dict(given)
+        switches = last.get("tls-upstream"), *map(self._last.get, ("tls-upstream", "ssl-upstream"))
+        suffix, servers = parse_name(last["name"]), []
+        for text in (value for name, value in given if name in ("addr", "host")):
+            place, _, tls_name = text.partition("#")
+            host, _, port = place.partition("@")
+            if "yes" not in switches:
+                server = compose_server(host.rstrip("."), port)
+            elif port in ("", "853") or tls_name:
+                tls_name = tls_name or ("" if ("addr", text) in given else host)
+                server = compose_server(host.rstrip("."), port or "853", tls_name)
+            else:
+                server = f"tls://{compose_server(host, port).removeprefix('udp://')}"
+            servers += found.check_server(clause.where, server)
+        if suffix == ROOT and kind == "forward":
+            found.upstreams += servers
+            found.settings["recursion.fallback"] = last.get("first") == "yes"
+            return
+        if last.get("first") == "yes":
+            found.leave(clause.where, "if the servers of a route fail, no others are asked.")
+        if servers:
+            found.add_route(suffix, servers, **({"kind": kind} if kind == "stub" else {}))
+        else:
+            found.leave(clause.where, f"{name_text(suffix)} gets no route: it has no servers.")
+
+
+def _parse(path: str, text: str) -> Iterator[_Option]:
+    """Yield the options in *text*; a line may have several. Raises InputError."""
+    option: _Option | None = None
+    for where, line in number_lines(path, text):
+        for match in _WORD.finditer(line):
+            if match.lastindex is None:
+                continue
+            key = _KEY.fullmatch(match[3] or "")
+            # An IPv6 address, such as fd00::/8, looks like an option with a value.
+            if key and not re.fullmatch(r"[0-9a-f]{1,4}", key[1]):
+                yield from [option] if option else []
+                option = _Option(where, key[1], [key[2]] if key[2] else [])
+            elif option is None:
+                raise InputError([Problem(where, "expected an option, such as server:.")])
+            else:
+                option.words.append(match[match.lastindex])
+    yield from [option] if option else []
