@@ -32,7 +32,7 @@ PRIVATE: Final = Addresses.of(
     "fe80::/10",
 )  # fmt: skip
 _OPEN_PREFIXES: Final = {4: 8, 6: 16}
-"""A network with a shorter prefix than this is a large part of the Internet, unless it is private."""
+"""A network with a shorter prefix is a large part of the Internet, unless it is private."""
 
 
 def compute_clients(found: OtherResolver, interfaces: Sequence[str]) -> Addresses:
@@ -113,6 +113,8 @@ class _Planner:
         mode = settings.pop("recursion.mode", "forwarding")  # It must follow the upstreams.
         if found.serves_clients:
             settings["recursion.mode"] = mode if found.upstreams else "recursive"
+        else:  # A hosts file says nothing about upstreams, so --replace must not remove them.
+            del settings["recursion.upstreams"]
         zones = tuple(
             ConfiguredZone(apex, found.name, f"{found.name}: {name_text(apex)}", text=text)
             for apex, text in (self._local_zones | self._policy_zones).items()

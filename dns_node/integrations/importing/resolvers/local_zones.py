@@ -73,7 +73,7 @@ def compose_local_zones(found: OtherResolver) -> dict[WireName, str]:
 
 
 def _without_conflicts(found: OtherResolver) -> dict[WireName, Records]:
-    """Return the records of *found*, with at most one CNAME at a name, and none beside other data."""
+    """Return the records of *found*, with at most one CNAME a name, and none beside other data."""
     records = {}
     for name, node in found.records.items():
         if CNAME in node and (len(node) > 1 or len(node[CNAME]) > 1):

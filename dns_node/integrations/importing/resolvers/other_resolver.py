@@ -257,7 +257,8 @@ def compose_table(
     imported: str, irrelevant: str, reported: Iterable[tuple[str, Reported]]
 ) -> StatementTable:
     """Return the table for statements whose names are given as words in strings."""
-    classes = (imported, Imported()), (irrelevant, Irrelevant()), *reported
+    classes: list[tuple[str, Imported | Irrelevant | Reported]]
+    classes = [(imported, Imported()), (irrelevant, Irrelevant()), *reported]
     return {name.lower(): kind for names, kind in classes for name in names.split()}
 
 
