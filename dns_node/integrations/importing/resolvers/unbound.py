@@ -52,6 +52,8 @@ class _Option(NamedTuple):
 def is_unbound_conf(path: str, text: str) -> bool:
     """Return whether the file is Unbound's rather than NSD's, which has the same syntax."""
     is_keyed = _KEY.match(next(number_lines("", text), ("", ""))[1]) is not None
+    if re.search(r"^(resolver|cache|logging):", text, re.MULTILINE):
+        return False  # Sections of dns-go, which shares keys with Unbound.
     return is_keyed and (os.path.basename(path) == "unbound.conf" or bool(_OWN_KEYS.search(text)))
 
 
