@@ -6,7 +6,7 @@ In any other cluster, the zones are private.
 """
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
@@ -20,7 +20,7 @@ from dns_node.integrations.importing.import_state import (
     save_remembered,
 )
 from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses
-from dns_node.integrations.importing.model.configuration import OtherConfiguration
+from dns_node.integrations.importing.model.configuration import ConfiguredZone, OtherConfiguration
 from dns_node.integrations.importing.model.interfaces import list_interfaces
 from dns_node.integrations.importing.resolvers.cluster_plan import (
     LOOPBACK,
@@ -29,7 +29,8 @@ from dns_node.integrations.importing.resolvers.cluster_plan import (
 )
 from dns_node.integrations.importing.resolvers.other_resolver import OtherResolver, shown_url
 from dns_node.system.privileges import acting_as
-from dns_node.wire.names import name_text
+from dns_node.wire.names import name_text, parse_name
+from dns_node.wire.rrset import WireName
 
 QUERY: Final = "access.query"
 RECURSION: Final = "access.recursion"
@@ -58,7 +59,8 @@ class ResolverImport:
         present = _addresses(self._run.file_clients if recursion.overridden else recursion.value)
         dropped = _addresses(self._last.settings.get(RECURSION, ())) | found.denied
         clients = own if present.is_public else own | (present - dropped)
-        plan = plan_cluster(found, clients)
+        sources = self._sources_of_other_zones()
+        plan = plan_cluster(found, clients, sources.keys())
         if len(plan.configuration.zones) > ZONES_MAX:
             what = f"the local names would need more than {ZONES_MAX} zones."
             raise InputError([Problem("", what, "Load them as a zone file, or as a block list.")])
@@ -73,7 +75,29 @@ class ResolverImport:
                 "view that this import did not make needs them in its own list of zones."
             )
         self._apply("devices", self._settings.pop("devices"))
-        return replace(configuration, left=tuple(found.problems()))
+        zones = tuple(self._without_taken(configuration.zones, sources))
+        return replace(configuration, zones=zones, left=tuple(found.problems()))
+
+    def _sources_of_other_zones(self) -> dict[WireName, str]:
+        """Return the zones that came from other resolvers, each with the name of its source."""
+        present = self._node.zone_names()
+        return {
+            parse_name(zone): source
+            for source, imported in self._remembered.resolvers.items()
+            for zone in (imported.zones & present) - self._last.zones
+        }
+
+    def _without_taken(
+        self, zones: Iterable[ConfiguredZone], sources: Mapping[WireName, str]
+    ) -> Iterator[ConfiguredZone]:
+        """Yield the *zones* that may be loaded, and report those that other *sources* have."""
+        for zone in zones:
+            if zone.apex in sources and not self._node.is_replacing:
+                what = f"the import of {sources[zone.apex]} has this name too, and its records stay."
+                hint = "Add --replace to overwrite them."
+                self._run.problems.append(Problem(name_text(zone.apex), what, hint))
+            else:
+                yield zone
 
     def finish(self, configuration: OtherConfiguration) -> list[str]:
         """Apply the other settings, after the zones in *configuration* were imported. Return the
@@ -86,10 +110,12 @@ class ResolverImport:
             f"the old server no longer has {name} Remove it with: dns-node ctl DROP {name}"
             for name in sorted(gone)
         )
-        self._last.zones = gone | (zones & self._run.taken)
+        self._last.zones = gone | (zones & (self._run.taken | self._last.zones))
         if not self._node.is_dry_run:
             with acting_as(self._node.user):
                 remembered = read_remembered(self._node.data_dir)
+                for other in remembered.resolvers.values():
+                    other.zones -= self._run.taken
                 remembered.resolvers[self._run.name] = self._last
                 save_remembered(self._node.data_dir, remembered)
         title = "Would set:" if self._node.is_dry_run else "Set for the whole cluster:"
@@ -150,7 +176,7 @@ class ResolverImport:
             return list((first | kept | new if is_replacing else first | new | kept).values())
         if is_replacing or (present == default and wanted != last):
             return wanted
-        if wanted not in (last, present):
+        if wanted != present and (wanted != last or name not in self._last.settings):
             what = f"{name} was changed here, so it does not become {_shown(wanted)}."
             self._run.notes.append(f"{what} Add --replace to overwrite it.")
         return present

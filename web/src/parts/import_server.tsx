@@ -25,7 +25,8 @@ type FieldsProps = { form: Form; change: (fields: Partial<Form>) => void };
 /** The node's limits. They are checked here too, so that a huge folder is never read. */
 const FILES_MAX = 5000;
 const UPLOAD_MIB_MAX = 10;
-const MAIN_FILE = /(^|\/)(named|nsd|knot)\.conf$/;
+const MAIN_FILE = /(^|\/)((named|nsd|knot|dnsmasq|unbound)\.conf|AdGuardHome\.yaml)$/;
+const ARCHIVE = /teleporter.*\.(zip|tar|gz)$/;
 const EMPTY: Form = {
   kind: "upload",
   files: new Map(),
@@ -143,7 +144,9 @@ function UploadFields({ form, change }: FieldsProps) {
     const files = new Map(form.files);
     for (const file of field.files ?? []) files.set(file.webkitRelativePath || file.name, file);
     field.value = "";
-    const main = [...files.keys()].find((path) => MAIN_FILE.test(path));
+    const paths = [...files.keys()];
+    const main =
+      paths.find((path) => MAIN_FILE.test(path)) ?? paths.find((path) => ARCHIVE.test(path));
     change({ files, configuration: form.configuration || (main ?? "") });
   };
   return (

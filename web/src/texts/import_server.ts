@@ -2,7 +2,10 @@
 
 export const texts = {
   title: "Import a whole server",
-  kinds: { upload: "Files of BIND, NSD or Knot DNS", powerdns: "API of PowerDNS" },
+  kinds: {
+    upload: "Files of BIND, NSD, Knot DNS, Pi-hole, AdGuard Home, dnsmasq or Unbound",
+    powerdns: "API of PowerDNS",
+  },
   addFiles: "Add files",
   addFolder: "Add a folder",
   clear: "Remove all",

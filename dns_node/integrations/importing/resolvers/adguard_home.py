@@ -1,7 +1,8 @@
 """Reads ``AdGuardHome.yaml``."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from ipaddress import ip_address
 from typing import Any, Final
 
@@ -22,11 +23,15 @@ from dns_node.integrations.importing.resolvers.other_resolver import (
     parse_network,
     reverse_suffixes,
 )
+from dns_node.resolver.policy.ad_filters import read_filter
+from dns_node.resolver.policy.filters import FilterLine
+from dns_node.resolver.policy.list_rules import LeftOut
 from dns_node.resolver.policy.wide_rules import is_too_wide
 from dns_node.wire.names import name_text, parse_name
 
 _REWRITE: Final = re.compile(r"(\|\|?)([\w.-]+)\^?\|?\$dnsrewrite=(?:NOERROR;(\w+);)?([^,;]+)")
 _DOMAIN_RULE: Final = re.compile(r"(@@)?\|\|([\w.-]+)\^")
+_IGNORED: Final = re.compile(r"(?:\|\|?|\*\.)?([\w-]+(?:\.[\w-]+)*)\.?\^?")
 _PRIVATE: Final = ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fd00::/8")
 _BUILT_IN: Final = ("version.bind", "id.server", "hostname.bind")
 _CLIENT_ID: Final = re.compile(r"[a-z0-9-]{1,63}", re.IGNORECASE)
@@ -84,7 +89,26 @@ class _Reader:
             for client in keys.get("clients.persistent", ()):
                 with found.reading(self._path, "a client"):
                     self._convert_client(client, subscribed)
+        for line in subscribed.rules.lines:
+            with suppress(LeftOut):  # Such a rule is reported when the policy zone is composed.
+                if "$" in line and not line.startswith(("!", "#")):
+                    self._check_modifiers(line, read_filter(line))
         return found
+
+    def _check_modifiers(self, line: str, parsed: FilterLine) -> None:
+        """Report the modifiers of the user's rule *line* that mean less here."""
+        found, clients = self._found, parsed.filter.clients
+        if parsed.is_badfilter:
+            what = f"{line} cancels only your own rules, not those of subscribed lists."
+            found.leave("Rules", what, "Allow the name instead.")
+        if parsed.filter.views:
+            what = f"clients have no tags, so {line} takes a tag for the name of a view."
+            found.leave("Rules", what, "Put the clients into a view with that name.")
+        devices = {each.name.casefold() for each in found.devices}
+        for name in (*clients.included, *clients.excluded):
+            if name.casefold() not in devices and not is_address(name.partition("/")[0]):
+                what = f"{line} names the client {name}, which is not a device here."
+                found.leave("Rules", what, "Add it to the setting devices.")
 
     def _convert(self, key: str, value: Any) -> None:
         found, settings, keys = self._found, self._found.settings, self._keys
@@ -137,10 +161,17 @@ class _Reader:
                 if value and is_anonymous:
                     found.leave(self._path, "addresses can't be masked, so the query log is off.")
             case "querylog.interval":
-                days = value if isinstance(value, int) else _days(value)
-                settings["logging.query_log_days"] = days
+                found.keep_log_for(self._path, value if isinstance(value, int) else _days(value))
             case "querylog.ignored" if keys.get("querylog.ignored_enabled", True):
-                settings["logging.ignored_names"] = [each.strip("|^") or "." for each in value]
+                settings["logging.ignored_names"] = list(self._ignored_names(value))
+
+    def _ignored_names(self, rules: list[str]) -> Iterator[str]:
+        for rule in rules:
+            # The root is left out, since an entry here includes all names below it.
+            if name := _IGNORED.fullmatch(rule):
+                yield name[1]
+            else:
+                self._found.leave(self._path, f"queries that match {rule[:200]} are logged.")
 
     def _convert_filtering(self, key: str, value: Any) -> None:
         found = self._found
@@ -256,7 +287,7 @@ class _Reader:
     def _report_services(self, clients: str, value: Any) -> None:
         if services := value.get("ids") if isinstance(value, Mapping) else value:
             what = f"these services are not blocked for {clients}: {', '.join(services)}."
-            hint = "Block their domains, also on a schedule: see docs/family.md."
+            hint = "Block their domains, also on a schedule: see docs/blocking.md."
             self._found.leave(self._path, what, hint)
 
     def _convert_client(self, client: Mapping[str, Any], subscribed: Filters) -> None:

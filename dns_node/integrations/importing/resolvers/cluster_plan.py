@@ -1,6 +1,6 @@
 """Converts the model of another resolver into zones, views and cluster settings. No I/O."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Sequence, Set
 from dataclasses import asdict, dataclass, replace
 from ipaddress import ip_network
 from typing import Any, Final
@@ -31,6 +31,7 @@ PRIVATE: Final = Addresses.of(
     "10.0.0.0/8", "100.64.0.0/10", "169.254.0.0/16", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7",
     "fe80::/10",
 )  # fmt: skip
+_OTHER_CLIENTS: Final = "Add others to access.recursion and access.query."
 _OPEN_PREFIXES: Final = {4: 8, 6: 16}
 """A network with a shorter prefix is a large part of the Internet, unless it is private."""
 
@@ -45,13 +46,16 @@ def compute_clients(found: OtherResolver, interfaces: Sequence[str]) -> Addresse
         networks = [each for each in networks if Addresses.of(str(each)) & bound]
     local = LOOPBACK | Addresses.of(*map(str, networks)) & PRIVATE
     if found.allowed is None:
+        if found.serves_clients:
+            what = "only this machine and the private networks that it is in may ask."
+            found.leave("Access", what, _OTHER_CLIENTS)
         return local - found.denied
     clients = Addresses()
     for network in map(ip_network, found.allowed):
         addresses = Addresses.of(str(network))
         if network.prefixlen < _OPEN_PREFIXES[network.version] and not addresses <= PRIVATE:
             what = f"only the local networks in {network} may ask, or anybody could use the node."
-            found.leave("Access", what, "Add others to access.recursion and access.query.")
+            found.leave("Access", what, _OTHER_CLIENTS)
             addresses &= local
         clients |= addresses
     return clients - found.denied
@@ -69,8 +73,17 @@ class ClusterPlan:
     def with_private_zones(self, clients: Addresses) -> OtherConfiguration:
         """Return the configuration with local names only for *clients*, and rules for nobody."""
         views, rest = [], clients
+        outside = {
+            device["name"]
+            for device in self.settings["devices"]
+            if not Addresses.of(*device.get("addresses", ())) <= clients
+        }
         for view in self.configuration.views:
-            views.append(replace(view, clients=Clients(view.clients.addresses & clients)))
+            keys, own = dict(view.settings), Clients(view.clients.addresses & clients)
+            if "devices" in keys:
+                keys["devices"] = [name for name in keys["devices"] if name not in outside]
+            if own.addresses or "devices" in keys:
+                views.append(replace(view, clients=own, settings=keys))
             rest -= view.clients.addresses
         if rest:
             name = view_name("local", [view.name for view in views])
@@ -86,15 +99,16 @@ class ClusterPlan:
         return replace(self.configuration, zones=zones, views=tuple(views))
 
 
-def plan_cluster(found: OtherResolver, clients: Addresses) -> ClusterPlan:
-    """Return what the cluster needs to answer *clients* as *found* does."""
-    return _Planner(found, clients).plan()
+def plan_cluster(found: OtherResolver, clients: Addresses, taken: Set[WireName]) -> ClusterPlan:
+    """Return what the cluster needs to answer *clients* as *found* does. The zones in *taken* came
+    from other imports."""
+    return _Planner(found, clients, taken).plan()
 
 
 class _Planner:
-    def __init__(self, found: OtherResolver, clients: Addresses):
+    def __init__(self, found: OtherResolver, clients: Addresses, taken: Set[WireName]):
         self._found, self._clients = found, clients
-        self._local_zones = compose_local_zones(found)
+        self._local_zones = compose_local_zones(found, taken)
         self._policy_zones: dict[WireName, str] = {}
         self._common = self._add_policy_zone("common", found.common_rules)
         self._default = self._block_lists("rules", found.filters)
@@ -113,6 +127,9 @@ class _Planner:
         mode = settings.pop("recursion.mode", "forwarding")  # It must follow the upstreams.
         if found.serves_clients:
             settings["recursion.mode"] = mode if found.upstreams else "recursive"
+            if not found.upstreams and not found.is_recursive:
+                what = "none is imported. Without any, the node asks the root servers, unencrypted."
+                found.leave("Upstreams", what, "See recursion.upstreams.")
         else:  # A hosts file says nothing about upstreams, so --replace must not remove them.
             del settings["recursion.upstreams"]
         zones = tuple(

@@ -5,6 +5,7 @@ import os
 import re
 from collections.abc import Iterable, Iterator
 from ipaddress import ip_address
+from itertools import islice
 from typing import Final
 
 from dns_node.diagnostics.errors import InputError, Problem
@@ -35,9 +36,10 @@ Option = tuple[str, str, str]
 
 
 def is_dnsmasq_conf(text: str) -> bool:
-    """Return whether the first statement in *text* looks like an option of dnsmasq."""
-    line = next(number_lines("", text), ("", ""))[1]
-    return bool(re.match(r"[a-z][\w-]*\s*=", line)) or line.split("#")[0].strip().lower() in OPTIONS
+    """Return whether most of the first statements in *text* are options of dnsmasq. Other programs,
+    such as PowerDNS, have the same syntax."""
+    names = [re.split("[=#]", line)[0].strip() for _, line in islice(number_lines("", text), 50)]
+    return 2 * sum(name.lower() in OPTIONS for name in names) > len(names)
 
 
 def parse_server(text: str) -> str:
@@ -292,8 +294,9 @@ class DnsmasqReader:
     def _read_resolv_conf(self, where: str, path: str) -> None:
         for _, text in self._files(where, path):
             for server in re.findall(r"^nameserver\s+([\w.:%]+)", text, re.MULTILINE):
-                # A loopback address there is the old server itself, or a stub that asks it.
-                if not server.startswith("127.") and server != "::1":
+                if server.startswith("127.") or server == "::1":
+                    self._found.leave(path, f"{server} is not asked: it may lead back to the node.")
+                else:
                     self._found.upstreams += self._found.check_server(path, server)
 
 

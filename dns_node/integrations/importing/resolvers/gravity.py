@@ -22,6 +22,7 @@ from dns_node.integrations.importing.resolvers.other_resolver import (
 from dns_node.integrations.importing.resolvers.teleporter import Tables
 from dns_node.resolver.policy.list_rules import BLOCK, EXEMPT
 from dns_node.resolver.policy.name_patterns import NamePatterns, PatternError
+from dns_node.resolver.policy.pi_hole_lines import is_pi_hole_line
 from dns_node.resolver.policy.rpz_rules import Trigger
 from dns_node.wire.names import parse_name
 from dns_node.wire.rdata import rdata_text
@@ -135,10 +136,11 @@ class _Gravity:
             rules.block(parse_name(text), has_below=False)
         elif kind not in (_ALLOW_REGEX, _DENY_REGEX):
             raise ValueError(kind)
-        elif ";" in text and kind == _DENY_REGEX:
-            rules.lines.append(text)  # The reader of lists knows options such as ;querytype=.
+        elif ";" in text and is_pi_hole_line(text):
+            # The reader of lists knows options such as ;querytype=.
+            rules.lines.append(f"@@{text}" if kind == _ALLOW_REGEX else text)
         elif ";" in text:
-            self._found.leave("Domains", f"{text} allows nothing: its options are not supported.")
+            self._found.leave("Domains", f"{text} has no effect: its options are unknown.")
         else:
             try:
                 NamePatterns((text,))

@@ -5,7 +5,7 @@ Where that would hide a whole public domain, or put a CNAME at an apex, the name
 local data in a policy zone, which matches nothing but this name.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Set
 from functools import cache
 from typing import Final
 
@@ -41,16 +41,17 @@ _PRIVATE_REVERSE: Final = frozenset(
 _WHERE: Final = "Local names"
 
 
-def compose_local_zones(found: OtherResolver) -> dict[WireName, str]:
+def compose_local_zones(found: OtherResolver, taken: Set[WireName]) -> dict[WireName, str]:
     """Return the zone file for each zone with local names of *found*. Names and domains that can't
-    be in a zone are added to its common rules."""
+    be in a zone are added to its common rules. The zones in *taken* came from other imports, and
+    are avoided where possible."""
     records = _without_conflicts(found)
     domains = _local_domains(found, records)
-    zones: dict[WireName, dict[WireName, Records]] = {apex: {} for apex in domains}
+    zones: dict[WireName, dict[WireName, Records]] = {apex: {} for apex in domains - taken}
     for name in sorted(records, key=len):
         apex = _find_apex(found, zones, name)
         if apex is None:
-            apex = _choose_apex(found, records, name)
+            apex = _choose_apex(found, records, name, taken)
         data = _follow(records, name) if name == apex else records[name]
         if apex is None or (name == apex and CNAME in data):
             _add_rule(found, name, _follow(records, name))
@@ -113,12 +114,13 @@ def _find_apex(
 
 
 def _choose_apex(
-    found: OtherResolver, records: Mapping[WireName, Records], name: WireName
+    found: OtherResolver, records: Mapping[WireName, Records], name: WireName, taken: Set[WireName]
 ) -> WireName | None:
     """Return the apex of a new zone for *name*, or None if any zone would hide too much."""
     above = set(ancestors(name))
     if above & _PRIVATE_REVERSE and len(labels(name)) == 6 and above.isdisjoint(found.routes):
-        return parent(name)  # Nobody else is asked for the names of these addresses.
+        # Nobody else is asked for the names of these addresses.
+        return name if parent(name) in taken else parent(name)
     apex = name.removeprefix(WILDCARD)
     if apex == ROOT or apex in found.routes:
         return None
@@ -200,7 +202,7 @@ class _ReportedRules(SkippedRules):
 def compose_policy_zone(found: OtherResolver, name: str, rules: Rules) -> str:
     """Return the file of the policy zone *name* with *rules*, or '' if none has an effect."""
     apex, text = parse_name(name), "\n".join(rules.lines)
-    listed = "".join(compose_list(apex, text, _ReportedRules(found))) if text else ""
+    listed = "".join(compose_list(apex, [text], _ReportedRules(found))) if text else ""
     owners = {line.partition(" ")[0] for line in listed.splitlines()}
     own = compose_rules(apex, rules.actions.items())
     lines = "".join(each for each in own if each.partition(" ")[0] not in owners) + listed

@@ -29,6 +29,7 @@ from dns_node.wire.rrtypes import AAAA, PTR, A
 
 TTL_S: Final = 60
 """The TTL of local records for which the old server names none."""
+LOG_DAYS_MAX: Final = 365
 WILDCARD: Final = b"\1*"
 MAC: Final = re.compile(r"[0-9a-f]{2}(?:[:-][0-9a-f]{2}){5}", re.IGNORECASE)
 NO_DHCP: Final = Reported(
@@ -129,6 +130,8 @@ class OtherResolver:
     """Known pairs of addresses and MAC addresses, the most reliable first; names may be empty."""
     serves_clients: bool = True
     """Whether the source configures a server, which a hosts file does not."""
+    is_recursive: bool = False
+    """Whether the old server asks the root servers itself if it has no upstreams."""
     allowed: list[str] | None = None
     """The networks that may ask; None if the configuration has no access list."""
     denied: Addresses = Addresses()
@@ -212,6 +215,13 @@ class OtherResolver:
         self.leave(where, f"the list {shown_url(url)} is not used: {why}.", hint)
         return []
 
+    def keep_log_for(self, where: str, days: int) -> None:
+        """Have the query log keep queries for *days*, or as long as it can if that is negative."""
+        if not 0 <= days <= LOG_DAYS_MAX:
+            self.leave(where, f"the query log keeps queries for only {LOG_DAYS_MAX} days.")
+            days = LOG_DAYS_MAX
+        self.settings["logging.query_log_days"] = max(days, 1)
+
     def find_addresses(self, mac_or_name: str) -> list[str]:
         """Return the addresses that the leases have for a MAC address or host name: the best one
         for IPv4, and all for IPv6."""
@@ -264,6 +274,8 @@ def compose_table(
 
 def shown_url(text: str) -> str:
     """Return the URL *text* without its login and query, and without a path that may be a token."""
+    if "://" not in text:
+        return text[:200]
     text = re.sub(r"(?<=://).*@", "", text)
     return re.sub(r"(?<=sdns://).*|(?<=\?).*|(?<=/)[\w-]*\d[\w-]*$", "…", text)[:200]
 

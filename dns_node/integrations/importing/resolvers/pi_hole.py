@@ -206,8 +206,8 @@ def _convert_logging(found: OtherResolver, path: str, keys: Mapping[str, Any]) -
     found.settings["logging.keep_queries"] = is_kept
     if is_private:
         found.leave(path, "there are no privacy levels, so the query log stays off.")
-    if is_kept and days > 0:
-        found.settings["logging.query_log_days"] = days
+    if is_kept:
+        found.keep_log_for(path, days)
     if keys.get("dns.ignoreLocalhost"):
         found.settings["logging.ignored_clients"] = ["127.0.0.1", "::1"]
 

@@ -71,6 +71,7 @@ class UnboundReader:
         """Convert the file *path*, which has *text*. Raises InputError if an included file can't be
         read, since it may deny access."""
         found = self._found
+        found.is_recursive = True
         clauses: list[tuple[_Option, list[_Option]]] = [(_Option(path, "server", []), [])]
         for option in self._options(path, text, 0):
             if option.name in CLAUSES and not option.words:
@@ -204,6 +205,7 @@ class UnboundReader:
             servers += found.check_server(clause.where, server)
         if suffix == ROOT and kind == "forward":
             found.upstreams += servers
+            found.is_recursive = False
             found.settings["recursion.fallback"] = last.get("first") == "yes"
             return
         if last.get("first") == "yes":
