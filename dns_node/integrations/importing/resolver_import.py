@@ -93,7 +93,9 @@ class ResolverImport:
         """Yield the *zones* that may be loaded, and report those that other *sources* have."""
         for zone in zones:
             if zone.apex in sources and not self._node.is_replacing:
-                what = f"the import of {sources[zone.apex]} has this name too, and its records stay."
+                what = (
+                    f"the import of {sources[zone.apex]} has this name too, and its records stay."
+                )
                 hint = "Add --replace to overwrite them."
                 self._run.problems.append(Problem(name_text(zone.apex), what, hint))
             else:

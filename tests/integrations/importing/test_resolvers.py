@@ -1,0 +1,171 @@
+"""Reading the configurations of Pi-hole, AdGuard Home, dnsmasq and Unbound, and hosts files."""
+
+from pathlib import Path
+
+import pytest
+
+from dns_node.config.shared_settings import find_setting
+from dns_node.diagnostics.errors import InputError
+from dns_node.integrations.importing.model.clients import Addresses
+from dns_node.integrations.importing.resolvers.cluster_plan import (
+    ClusterPlan,
+    compute_clients,
+    plan_cluster,
+)
+from dns_node.integrations.importing.resolvers.other_resolver import OtherResolver, shown_url
+from dns_node.integrations.importing.resolvers.reading import read_resolver
+from dns_node.integrations.importing.resolvers.teleporter import OCTETS_MAX
+from dns_node.integrations.importing.source import open_configuration
+from dns_node.wire.names import name_text
+from tests.integrations.importing.resolver_files import (
+    ADGUARD_HOME,
+    LAPTOP,
+    gravity,
+    teleporter_5,
+    teleporter_6,
+    zipped,
+)
+
+INTERFACES = "192.168.1.2/24", "203.0.113.2/24"
+DNSMASQ = "no-resolv\nno-hosts\nserver=192.0.2.9\naddress=/apps.lan/192.168.1.10\n"
+UNBOUND = 'server:\n  local-data: "nas.lan. A 192.168.1.10"\n'
+
+
+class Imported:
+    """The result of reading the file *name* with *content*, alone in the directory *root*."""
+
+    def __init__(self, root: Path, name: str, content: str | bytes):
+        (root / name).write_bytes(content.encode() if isinstance(content, str) else content)
+        found = open_configuration(str(root / name), str(root), None).resolver
+        assert found is not None
+        self.found: OtherResolver = found
+        self.clients = compute_clients(found, INTERFACES)
+        self.plan: ClusterPlan = plan_cluster(found, self.clients, set())
+        self.settings = self.plan.settings
+        self.views = {view.name: view.settings for view in self.plan.configuration.views}
+        self.zones = {
+            name_text(zone.apex): sorted(zone.text.splitlines())
+            for zone in self.plan.configuration.zones
+        }
+        self.report = "\n".join(map(str, found.problems()))
+        assert all(map(find_setting, self.settings))
+        assert "a-secret" not in self.report
+
+
+def test_pi_hole_5_and_6_give_the_same_result(tmp_path: Path) -> None:
+    old = Imported(tmp_path, "teleporter.tar.gz", teleporter_5(gravity()))
+    new = Imported(tmp_path, "teleporter.zip", teleporter_6(gravity()))
+    assert (old.settings, old.views, old.zones) == (new.settings, new.views, new.zones)
+    assert new.settings["recursion.upstreams"] == ["127.0.0.1:5335"]
+    assert new.settings["logging.query_log_days"] == 30
+    suffixes = {route["suffix"] for route in new.settings["recursion.routes"]}
+    assert suffixes == {"7.168.192.in-addr.arpa.", "office.internal."}
+    assert new.views["unfiltered"] == {"devices": ["laptop"], "block_lists": []}
+    assert [LAPTOP] in [device["addresses"] for device in new.settings["devices"]]
+    assert "querytype" not in new.report
+
+
+def test_adguard_home_brings_upstreams_lists_rules_and_clients(tmp_path: Path) -> None:
+    done = Imported(tmp_path, "AdGuardHome.yaml", ADGUARD_HOME)
+    expected = {
+        "recursion.upstreams": ["https://dns.example/dns-query", "tls://dns.example"],
+        "recursion.bootstrap": ["192.0.2.9", "2001:db8::9"],
+        "recursion.routes": [{"suffix": "office.internal.", "servers": ["192.168.7.1"]}],
+        "recursion.policy.block_lists": ["adguard-home-rules.rpz", "https://lists.example/ads"],
+        "recursion.policy.allow_lists": ["https://lists.example/allowed"],
+        "devices": [{"name": "Tablet", "addresses": ["192.168.1.23"], "ids": ["tablet"]}],
+        "logging.query_log_days": 90,
+        "logging.ignored_names": ["private.example"],
+    }
+    assert {name: done.settings[name] for name in expected} == expected
+    assert done.views == {"tablet": {"devices": ["Tablet"], "safe_search": True}}
+    assert set(done.zones) == {"apps.lan.", "adguard-home-rules.rpz."}
+    assert "Rules" not in done.report and "unknown" not in done.report
+
+
+@pytest.mark.parametrize(
+    "rule", ["||a.example^$badfilter", "||a.example^$ctag=user_child", "||a.example^$client=Guest",
+             "a.example##.banner"],
+)  # fmt: skip
+def test_a_rule_that_means_less_here_is_reported(tmp_path: Path, rule: str) -> None:
+    text = ADGUARD_HOME.replace("||tracker.example^", rule)
+    assert rule in Imported(tmp_path, "AdGuardHome.yaml", text).report
+
+
+@pytest.mark.parametrize(("name", "text", "word"), [
+    ("dnsmasq.conf", f"{DNSMASQ}new-option=a-secret", "new-option"),
+    ("dnsmasq.conf", f"{DNSMASQ}mx-host=a..b,a-secret", "mx-host"),
+    ("dnsmasq.conf", f"{DNSMASQ}conf-file=/lost.conf", "/lost.conf"),
+    ("dnsmasq.conf", f"{DNSMASQ}dhcp-range=192.168.1.50,192.168.1.99", "DHCP"),
+    ("dnsmasq.conf", "no-resolv", "recursion.upstreams"),
+    ("unbound.conf", f"{UNBOUND}  new-option: a-secret", "new-option"),
+    ("unbound.conf", f"{UNBOUND}view:\n  name: inner", "view"),
+    ("AdGuardHome.yaml", f"{ADGUARD_HOME}new_key: a-secret", "new_key"),
+    ("AdGuardHome.yaml", ADGUARD_HOME.replace("tls://dns.example", "sdns://a-secret"), "sdns"),
+    ("AdGuardHome.yaml", ADGUARD_HOME.replace("ids: []", "ids: [tiktok]"), "tiktok"),
+    ("AdGuardHome.yaml", ADGUARD_HOME.replace("2160h", "9999h"), "365"),
+    ("pihole.toml", '[dns]\nnewKey = "a-secret"', "dns.newKey"),
+    ("hosts", "192.168.1.10 nas\n192.168.1.300 printer", "hosts:2"),
+], ids=lambda value: value[-20:])  # fmt: skip
+def test_what_is_left_out_is_reported(tmp_path: Path, name: str, text: str, word: str) -> None:
+    assert word in Imported(tmp_path, name, text).report
+
+
+@pytest.mark.parametrize(("name", "text", "admitted", "refused"), [
+    ("dnsmasq.conf", DNSMASQ, "192.168.1.7", "203.0.113.7"),
+    ("dnsmasq.conf", f"{DNSMASQ}listen-address=127.0.0.1", "127.0.0.1", "192.168.1.7"),
+    ("unbound.conf", UNBOUND, "127.0.0.1", "192.168.1.7"),
+    ("unbound.conf", f"{UNBOUND}access-control: 0.0.0.0/0 allow", "192.168.1.7", "203.0.113.7"),
+    ("unbound.conf", f"{UNBOUND}access-control: 10.1.0.0/16 refuse\n"
+     "access-control: 10.0.0.0/8 allow", "10.2.0.1", "10.1.0.1"),
+    ("AdGuardHome.yaml", ADGUARD_HOME, "192.168.1.7", "192.168.1.66"),
+], ids=lambda value: value[-20:])  # fmt: skip
+def test_no_import_makes_an_open_resolver_or_admits_a_refused_client(
+    tmp_path: Path, name: str, text: str, admitted: str, refused: str
+) -> None:
+    clients = Imported(tmp_path, name, text).clients
+    assert Addresses.of(admitted) <= clients and not Addresses.of(refused) & clients
+
+
+def test_a_refused_device_gets_no_private_zones(tmp_path: Path) -> None:
+    done = Imported(tmp_path, "AdGuardHome.yaml", ADGUARD_HOME.replace(".1.66", ".1.23"))
+    views = done.plan.with_private_zones(done.clients).views
+    assert not any(view.settings.get("devices") for view in views)
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+@pytest.mark.parametrize(("name", "text"), [
+    ("dnsmasq.conf", DNSMASQ), ("unbound.conf", UNBOUND), ("AdGuardHome.yaml", ADGUARD_HOME),
+    ("pihole.toml", '[dns]\nhosts = ["192.168.1.10 nas.lan"]\n'), ("hosts", "192.168.1.10\tnas\n"),
+], ids=lambda value: value[:12])  # fmt: skip
+def test_a_file_saved_on_windows_gives_the_same_result(
+    tmp_path: Path, name: str, text: str, encoding: str
+) -> None:
+    saved = Imported(tmp_path, name, text.replace("\n", "\r\n").encode(encoding))
+    clean = Imported(tmp_path, name, text)
+    assert clean.zones and (saved.plan, saved.report) == (clean.plan, clean.report)
+
+
+def test_a_damaged_foreign_or_huge_archive_is_refused(tmp_path: Path) -> None:
+    for octets in (
+        teleporter_6(gravity())[:-40],
+        teleporter_5(gravity())[:-40],
+        zipped({"notes.txt": ""}),
+        zipped({"pihole.toml": "", "gravity.db": "This is not a database. " * 50}),
+        zipped({"pihole.toml": bytes(OCTETS_MAX + 1), "gravity.db": ""}),
+    ):
+        with pytest.raises(InputError):
+            Imported(tmp_path, "teleporter.zip", octets)
+
+
+@pytest.mark.parametrize(("name", "text"), [
+    ("pdns.conf", "launch=gsqlite3\nlocal-address=192.0.2.1\napi=yes\n"),
+    ("nsd.conf", "server:\n  ip-address: 192.0.2.1\n"),
+])  # fmt: skip
+def test_a_nameserver_is_not_taken_for_a_resolver(name: str, text: str) -> None:
+    assert read_resolver(name, text, lambda pattern: []) is None
+
+
+def test_the_report_hides_tokens_in_urls_but_not_prefix_lengths() -> None:
+    assert "abc123" not in shown_url("https://dns.example/abc123")
+    assert shown_url("192.168.1.0/24") == "192.168.1.0/24"
