@@ -84,10 +84,10 @@ forward-zone:
   name: "office.example"
   forward-addr: 127.0.0.1@{router}
 """
-NAMES = """lan nas.lan NAS.LAN printer.lan missing.lan apps.lan a.b.apps.lan _ipp._tcp.lan photos.lan
+NAMES = """lan nas.lan NAS.LAN printer.lan missing.lan apps.lan a.b.apps.lan _ipp._tcp.lan
     ads.example x.ads.example shop.example www.shop.example git.shop.example pc.office.example
     pc.open.office.example 10.1.168.192.in-addr.arpa 11.1.168.192.in-addr.arpa
-    99.1.168.192.in-addr.arpa 5.7.168.192.in-addr.arpa"""
+    photos.lan 99.1.168.192.in-addr.arpa 5.7.168.192.in-addr.arpa"""
 
 
 def ask(port: int, name: str, rrtype: str = "A", source: str = "127.0.0.1") -> tuple[str, Any]:
@@ -205,6 +205,11 @@ def test_a_household_moves_from_pi_hole_and_adds_a_hosts_file(home: Home, lists:
     expected["www.school.example", TABLET] = RESOLVED
     expected["v4.shop.example", TV] = "NOERROR", []
     home.wait_for(expected)
+    assert f"{lists}/ads" in str(home.cluster.done(0, "POLICY").lines)
+    assert f"{lists}/ads" in str(home.cluster.done(0, "WHY", "ads.example").lines)
+    for name in ("access.recursion", "access.query"):
+        home.cluster.done(0, "SETTINGS", name, "add", "192.168.20.0/24")
+        assert '"any"' not in str(home.cluster.done(0, "SETTINGS", name).lines[0])
 
     # A second import brings what has changed there, and keeps what was changed here.
     home.cluster.done(0, "SETTINGS", "recursion.policy.block_lists", "remove", f"{lists}/ads")

@@ -94,9 +94,9 @@ class ResolverImport:
         for zone in zones:
             if zone.apex in sources and not self._node.is_replacing:
                 what = (
-                    f"the import of {sources[zone.apex]} has this name too, and its records stay."
+                    f"the import of {sources[zone.apex]} has this zone too, so it is kept."
                 )
-                hint = "Add --replace to overwrite them."
+                hint = "Add --replace to overwrite it."
                 self._run.problems.append(Problem(name_text(zone.apex), what, hint))
             else:
                 yield zone

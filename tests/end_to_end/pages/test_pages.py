@@ -62,6 +62,11 @@ PLANS = {
             "apt install bird2": "test_failover.py has it",
         },
     ),
+    "from-pi-hole.md": Plan(
+        left_out=dict.fromkeys(
+            ("dns-node import", "ctl POLICY", "ctl SETTINGS"), "test_moving_resolvers.py has it"
+        ),
+    ),
     "openid.md": Plan(left_out={"id=$(kcadm.sh": "test_keycloak.py has it"}),
     "http.md": Plan(
         left_out={
