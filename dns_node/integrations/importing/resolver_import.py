@@ -93,9 +93,7 @@ class ResolverImport:
         """Yield the *zones* that may be loaded, and report those that other *sources* have."""
         for zone in zones:
             if zone.apex in sources and not self._node.is_replacing:
-                what = (
-                    f"the import of {sources[zone.apex]} has this zone too, so it is kept."
-                )
+                what = f"the import of {sources[zone.apex]} has this zone too, so it is kept."
                 hint = "Add --replace to overwrite it."
                 self._run.problems.append(Problem(name_text(zone.apex), what, hint))
             else:

@@ -114,6 +114,7 @@ def test_what_is_left_out_is_reported(tmp_path: Path, name: str, text: str, word
 @pytest.mark.parametrize(("name", "text", "admitted", "refused"), [
     ("dnsmasq.conf", DNSMASQ, "192.168.1.7", "203.0.113.7"),
     ("dnsmasq.conf", f"{DNSMASQ}listen-address=127.0.0.1", "127.0.0.1", "192.168.1.7"),
+    ("pihole.toml", '[dns]\nrevServers = ["true,10.0.0.0/8,10.0.0.1"]', "192.168.1.7", "10.0.0.7"),
     ("unbound.conf", UNBOUND, "127.0.0.1", "192.168.1.7"),
     ("unbound.conf", f"{UNBOUND}access-control: 0.0.0.0/0 allow", "192.168.1.7", "203.0.113.7"),
     ("unbound.conf", f"{UNBOUND}access-control: 10.1.0.0/16 refuse\n"

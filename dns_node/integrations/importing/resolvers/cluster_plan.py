@@ -47,7 +47,7 @@ def compute_clients(found: OtherResolver, interfaces: Sequence[str]) -> Addresse
     local = LOOPBACK | Addresses.of(*map(str, networks)) & PRIVATE
     if found.allowed is None:
         if found.serves_clients:
-            what = "only this machine and the private networks that it is in may ask."
+            what = "only this machine and local networks with private addresses may ask."
             found.leave("Access", what, _OTHER_CLIENTS)
         return local - found.denied
     clients = Addresses()

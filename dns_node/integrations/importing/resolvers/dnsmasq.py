@@ -131,7 +131,8 @@ class DnsmasqReader:
                 self._convert_domains(where, name, value)
             case "rev-server":
                 network, *servers = _fields(value)
-                found.home_networks.append(parse_network(network))
+                if "local-service" not in self._last:  # The network may be behind a router.
+                    found.home_networks.append(parse_network(network))
                 for suffix in reverse_suffixes(network):
                     self._forward(where, suffix, "".join(servers))
             case "addn-hosts" | "hostsdir":

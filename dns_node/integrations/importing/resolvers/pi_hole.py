@@ -135,6 +135,8 @@ def _convert(
         return matches
 
     lines, hosts = [(path, "no-resolv")], list[Line]()
+    if str(keys.get("dns.listeningMode", "local")).lower() == "local":
+        lines.append((path, "local-service"))
     for key, value in keys.items():
         if found.check(KEYS, path, key, value):
             with found.reading(path, key):
