@@ -173,7 +173,9 @@ class ResolverImport:
             new = {_identity(each): each for each in wanted if each not in known}
             # Policy zones with the user's exceptions must come before the subscribed lists.
             first = {key: each for key, each in new.items() if key.endswith(".rpz")}
-            return list((first | kept | new if is_replacing else first | new | kept).values())
+            merged = first | kept | new if is_replacing else first | new | kept
+            is_same = merged == {_identity(each): each for each in present}
+            return present if is_same else list(merged.values())
         if is_replacing or (present == default and wanted != last):
             return wanted
         if wanted != present and (wanted != last or name not in self._last.settings):
