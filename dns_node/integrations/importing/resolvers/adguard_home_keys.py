@@ -6,6 +6,7 @@ from dns_node.integrations.importing.model.statements import Reported
 from dns_node.integrations.importing.resolvers.other_resolver import (
     ENCRYPTED_DNS,
     NO_DHCP,
+    NO_LOG,
     OWN_ADDRESSES,
     compose_table,
 )
@@ -21,11 +22,10 @@ _IMPORTED: Final = """
     dns.upstream_mode dns.all_servers dns.allowed_clients dns.disallowed_clients dns.blocked_hosts
     dns.cache_ttl_min dns.cache_ttl_max dns.bogus_nxdomain dns.enable_dnssec dns.local_ptr_upstreams
     dns.use_private_ptr_resolvers dns.private_networks dns.use_dns64 dns.dns64_prefixes
-    dns.anonymize_client_ip filters whitelist_filters user_rules clients.persistent
+    filters whitelist_filters user_rules clients.persistent
     filtering.rewrites filtering.rewrites_enabled filtering.filtering_enabled
     filtering.filters_update_interval filtering.safe_search filtering.safesearch_enabled
-    filtering.blocked_services querylog.enabled querylog.interval querylog.ignored
-    querylog.ignored_enabled dhcp.dhcpv4"""
+    filtering.blocked_services dhcp.dhcpv4"""
 _IRRELEVANT: Final = """
     http bind_host bind_port beta_bind_port users auth_attempts block_auth_min http_proxy language
     theme debug_pprof web_session_ttl log log_file log_max_backups log_max_size log_max_age
@@ -44,12 +44,14 @@ _IRRELEVANT: Final = """
     filtering.blocking_ipv6 filtering.protection_disabled_until filtering.parental_block_host
     filtering.safebrowsing_block_host filtering.safe_fs_patterns filtering.max_http_size
     filtering.safebrowsing_cache_size filtering.safesearch_cache_size filtering.parental_cache_size
-    filtering.cache_time filtering.blocked_response_ttl clients.runtime_sources"""
+    filtering.cache_time filtering.blocked_response_ttl clients.runtime_sources
+    dns.anonymize_client_ip querylog.interval querylog.ignored querylog.ignored_enabled"""
 
 KEYS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
     ("dns.port", OWN_ADDRESSES),
     ("tls.enabled", ENCRYPTED_DNS),
     ("dhcp.enabled", NO_DHCP),
+    ("querylog.enabled", NO_LOG),
     ("filtering.parental_enabled filtering.safebrowsing_enabled", _NO_SERVICE),
     ("filtering.protection_enabled", Reported("blocking is on here.", "", ("true",))),
     ("filtering.blocking_mode", Reported(
@@ -72,7 +74,7 @@ KEYS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
 
 CLIENT_KEYS: Final = compose_table(
     """name ids use_global_settings filtering_enabled safe_search safesearch_enabled upstreams
-    use_global_blocked_services blocked_services ignore_querylog""",
-    "uid tags upstreams_cache_enabled upstreams_cache_size ignore_statistics",
+    use_global_blocked_services blocked_services""",
+    "uid tags upstreams_cache_enabled upstreams_cache_size ignore_statistics ignore_querylog",
     (("parental_enabled safebrowsing_enabled", _NO_SERVICE),),
 )

@@ -29,7 +29,6 @@ from dns_node.wire.rrtypes import AAAA, PTR, A
 
 TTL_S: Final = 60
 """The TTL of local records for which the old server names none."""
-LOG_DAYS_MAX: Final = 365
 WILDCARD: Final = b"\1*"
 MAC: Final = re.compile(r"[0-9a-f]{2}(?:[:-][0-9a-f]{2}){5}", re.IGNORECASE)
 NO_DHCP: Final = Reported(
@@ -41,6 +40,7 @@ NO_DHCP: Final = Reported(
 OWN_ADDRESSES: Final = Reported(
     "the node listens on its own addresses and ports.", "See nodes.ID.query_loc.", ("53",)
 )
+NO_LOG: Final = Reported("queries are not logged.", "See logging.query_log.", ("false",))
 OWN_LIMITS: Final = Reported("the limits of dns-node apply.", "See recursion.limits.")
 ENCRYPTED_DNS: Final = Reported(
     "clients can't use encrypted DNS yet.", 'See "Encrypted DNS" in docs/resolving.md.', ("false",)
@@ -214,13 +214,6 @@ class OtherResolver:
             return [url]
         self.leave(where, f"the list {shown_url(url)} is not used: {why}.", hint)
         return []
-
-    def keep_log_for(self, where: str, days: int) -> None:
-        """Have the query log keep queries for *days*, or as long as it can if that is negative."""
-        if not 0 <= days <= LOG_DAYS_MAX:
-            self.leave(where, f"the query log keeps queries for only {LOG_DAYS_MAX} days.")
-            days = LOG_DAYS_MAX
-        self.settings["logging.query_log_days"] = max(days, 1)
 
     def find_addresses(self, mac_or_name: str) -> list[str]:
         """Return the addresses that the leases have for a MAC address or host name: the best one
