@@ -1,9 +1,11 @@
 """Reading the configurations of Pi-hole, AdGuard Home, dnsmasq and Unbound, and hosts files."""
 
+import json
 from pathlib import Path
 
 import pytest
 
+from dns_node.config.cluster_settings import parse_setting
 from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.errors import InputError
 from dns_node.integrations.importing.model.clients import Addresses
@@ -102,6 +104,12 @@ def test_a_rule_that_means_less_here_is_reported(tmp_path: Path, rule: str) -> N
     ("AdGuardHome.yaml", ADGUARD_HOME.replace("ids: []", "ids: [tiktok]"), "tiktok"),
     ("AdGuardHome.yaml", ADGUARD_HOME, "querylog.enabled"),
     ("pihole.toml", '[dns]\nnewKey = "a-secret"', "dns.newKey"),
+    ("pihole.toml", "[misc]\nprivacylevel = 2", "logging.top_lists"),
+    ("AdGuardHome.yaml", "schema_version: 29\ndns: {anonymize_client_ip: true}", "top_lists"),
+    ("AdGuardHome.yaml", "schema_version: 29\nstatistics: {enabled: false}", "top_lists"),
+    ("AdGuardHome.yaml", "schema_version: 29\nstatistics: {ignored: [a.example]}", "top_lists"),
+    ("AdGuardHome.yaml", "schema_version: 29\nclients: {persistent: [{name: TV, ids: [tv], "
+     "ignore_statistics: true}]}", "top_lists"),
     ("hosts", "192.168.1.10 nas\n192.168.1.300 printer", "hosts:2"),
 ], ids=lambda value: value[-20:])  # fmt: skip
 def test_what_is_left_out_is_reported(tmp_path: Path, name: str, text: str, word: str) -> None:
@@ -167,3 +175,15 @@ def test_a_nameserver_is_not_taken_for_a_resolver(name: str, text: str) -> None:
 def test_the_report_hides_tokens_in_urls_but_not_prefix_lengths() -> None:
     assert "abc123" not in shown_url("https://dns.example/abc123")
     assert shown_url("192.168.1.0/24") == "192.168.1.0/24"
+
+
+@pytest.mark.parametrize(("written", "kept"), [
+    ("tv-", {}),
+    ("0000.5E00.5301", {"macs": ["00:00:5e:00:53:01"]}),
+    ("00-00-5E-00-53-01", {"macs": ["00:00:5e:00:53:01"]}),
+])  # fmt: skip
+def test_imported_devices_are_valid_as_the_setting(tmp_path: Path, written, kept) -> None:
+    text = f"schema_version: 29\nclients: {{persistent: [{{name: TV, ids: [tv, '{written}']}}]}}"
+    devices = Imported(tmp_path, "AdGuardHome.yaml", text).settings["devices"]
+    assert devices == [{"name": "TV", "ids": ["tv"], **kept}]
+    assert parse_setting(find_setting("devices"), json.dumps(devices))

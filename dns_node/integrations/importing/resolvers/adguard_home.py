@@ -6,12 +6,12 @@ from contextlib import suppress
 from ipaddress import ip_address
 from typing import Any, Final
 
+from dns_node.config.devices_section import parse_id, parse_mac
 from dns_node.diagnostics.errors import InputError
 from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses
 from dns_node.integrations.importing.model.configuration import ReadFiles
 from dns_node.integrations.importing.resolvers.adguard_home_keys import CLIENT_KEYS, KEYS
 from dns_node.integrations.importing.resolvers.other_resolver import (
-    MAC,
     WILDCARD,
     ClientGroup,
     Device,
@@ -32,7 +32,6 @@ _REWRITE: Final = re.compile(r"(\|\|?)([\w.-]+)\^?\|?\$dnsrewrite=(?:NOERROR;(\w
 _DOMAIN_RULE: Final = re.compile(r"(@@)?\|\|([\w.-]+)\^")
 _PRIVATE: Final = ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fd00::/8")
 _BUILT_IN: Final = ("version.bind", "id.server", "hostname.bind")
-_CLIENT_ID: Final = re.compile(r"[a-z0-9-]{1,63}", re.IGNORECASE)
 
 
 def is_adguard_yaml(text: str) -> bool:
@@ -144,7 +143,7 @@ class _Reader:
                 found.allowed = self._networks(key, value, "may not ask")
             case "dns.disallowed_clients" if "dns.allowed_clients" not in keys:
                 found.denied = EVERYBODY
-                found.denied = Addresses.of(*self._networks(key, value, "is judged by its address"))
+                found.denied = Addresses.of(*self._networks(key, value, "is not refused"))
             case "dhcp.dhcpv4" if keys.get("dhcp.enabled"):
                 network = f"{value['gateway_ip']}/{value['subnet_mask']}"
                 found.home_networks.append(parse_network(network))
@@ -190,7 +189,7 @@ class _Reader:
                 self._report_services("all clients", value)
 
     def _networks(self, key: str, entries: list[str], consequence: str) -> list[str]:
-        ids = [each for each in entries if _CLIENT_ID.fullmatch(each)]
+        ids = [each for each in entries if parse_id(each) or parse_mac(each)]
         if ids:
             self._found.leave(self._path, f"{key}: a client that is listed by id {consequence}.")
         return [parse_network(each) for each in entries if each not in ids]
@@ -279,10 +278,10 @@ class _Reader:
                 group.networks.append(parse_network(text))
             elif is_address(text):
                 device.addresses.append(str(ip_address(text)))
-            elif MAC.fullmatch(text):
-                device.macs.append(text.lower().replace("-", ":"))
-            elif _CLIENT_ID.fullmatch(text):
-                device.ids.append(text.lower())
+            elif mac := parse_mac(text):
+                device.macs.append(mac)
+            elif device_id := parse_id(text):
+                device.ids.append(device_id)
             else:
                 found.leave(self._path, f"an identifier of {name} can't be read, and is left out.")
         if added := found.add_device(device):

@@ -1,5 +1,6 @@
 """The class of each key in ``AdGuardHome.yaml``, up to schema version 34."""
 
+from dataclasses import replace
 from typing import Final
 
 from dns_node.integrations.importing.model.statements import Reported
@@ -7,6 +8,7 @@ from dns_node.integrations.importing.resolvers.other_resolver import (
     ENCRYPTED_DNS,
     NO_DHCP,
     NO_LOG,
+    NO_PRIVACY,
     OWN_ADDRESSES,
     compose_table,
 )
@@ -29,7 +31,8 @@ _IMPORTED: Final = """
 _IRRELEVANT: Final = """
     http bind_host bind_port beta_bind_port users auth_attempts block_auth_min http_proxy language
     theme debug_pprof web_session_ttl log log_file log_max_backups log_max_size log_max_age
-    log_compress log_localtime verbose os rlimit_nofile schema_version statistics
+    log_compress log_localtime verbose os rlimit_nofile schema_version
+    statistics.dir_path statistics.interval statistics.ignored_enabled
     dns.statistics_interval dns.ratelimit_subnet_len_ipv4 dns.ratelimit_subnet_len_ipv6
     dns.ratelimit_whitelist dns.refuse_any dns.fastest_timeout dns.cache_enabled dns.cache_size
     dns.cache_optimistic dns.cache_optimistic_answer_ttl dns.cache_optimistic_max_age
@@ -45,13 +48,15 @@ _IRRELEVANT: Final = """
     filtering.safebrowsing_block_host filtering.safe_fs_patterns filtering.max_http_size
     filtering.safebrowsing_cache_size filtering.safesearch_cache_size filtering.parental_cache_size
     filtering.cache_time filtering.blocked_response_ttl clients.runtime_sources
-    dns.anonymize_client_ip querylog.interval querylog.ignored querylog.ignored_enabled"""
+    querylog.interval querylog.ignored querylog.ignored_enabled"""
 
 KEYS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
     ("dns.port", OWN_ADDRESSES),
     ("tls.enabled", ENCRYPTED_DNS),
     ("dhcp.enabled", NO_DHCP),
     ("querylog.enabled", NO_LOG),
+    ("dns.anonymize_client_ip statistics.ignored", NO_PRIVACY),
+    ("statistics.enabled", replace(NO_PRIVACY, equivalent=("true",))),
     ("filtering.parental_enabled filtering.safebrowsing_enabled", _NO_SERVICE),
     ("filtering.protection_enabled", Reported("blocking is on here.", "", ("true",))),
     ("filtering.blocking_mode", Reported(
@@ -75,6 +80,6 @@ KEYS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
 CLIENT_KEYS: Final = compose_table(
     """name ids use_global_settings filtering_enabled safe_search safesearch_enabled upstreams
     use_global_blocked_services blocked_services""",
-    "uid tags upstreams_cache_enabled upstreams_cache_size ignore_statistics ignore_querylog",
-    (("parental_enabled safebrowsing_enabled", _NO_SERVICE),),
+    "uid tags upstreams_cache_enabled upstreams_cache_size ignore_querylog",
+    (("parental_enabled safebrowsing_enabled", _NO_SERVICE), ("ignore_statistics", NO_PRIVACY)),
 )

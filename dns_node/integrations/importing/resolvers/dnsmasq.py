@@ -8,12 +8,12 @@ from ipaddress import ip_address
 from itertools import islice
 from typing import Final
 
+from dns_node.config.devices_section import parse_mac
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.integrations.importing.model.configuration import FILES_MAX, ReadFiles
 from dns_node.integrations.importing.resolvers.dnsmasq_options import OPTIONS
 from dns_node.integrations.importing.resolvers.hosts import Line, number_lines, read_hosts
 from dns_node.integrations.importing.resolvers.other_resolver import (
-    MAC,
     NO_DHCP,
     TTL_S,
     WILDCARD,
@@ -234,9 +234,9 @@ class DnsmasqReader:
                 mask = next((each for each in addresses if each.startswith("255.")), "24")
                 found.home_networks.append(parse_network(f"{addresses[0]}/{mask}"))
             return
-        macs = [each.lower().replace("-", ":") for each in fields if MAC.fullmatch(each)]
+        macs = list(filter(None, map(parse_mac, fields)))
         words = (each for each in fields if re.fullmatch(r"[\w.-]+", each))
-        others = (w for w in words if not (is_address(w) or MAC.fullmatch(w)))
+        others = (w for w in words if not (is_address(w) or parse_mac(w)))
         host = next((word for word in others if not _LEASE_TIME.fullmatch(word)), "")
         found.leases.append(Device(host, addresses, macs))
         names = [f"{host}.{self._domain}", host] if self._domain and "." not in host else [host]

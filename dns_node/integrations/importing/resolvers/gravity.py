@@ -8,9 +8,9 @@ from collections.abc import Iterator
 from ipaddress import ip_address
 from typing import Any, Final
 
+from dns_node.config.devices_section import parse_mac
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.integrations.importing.resolvers.other_resolver import (
-    MAC,
     ClientGroup,
     Device,
     Filters,
@@ -93,8 +93,7 @@ class _Gravity:
             address = str(ip_address(text))
             names = (each.name for each in found.leases if address in each.addresses and each.name)
             device = Device(comment or next(names, ""), [address])
-        elif MAC.fullmatch(text):
-            mac = text.lower().replace("-", ":")
+        elif mac := parse_mac(text):
             names = (each.name for each in found.leases if mac in each.macs and each.name)
             device = Device(comment or next(names, ""), found.find_addresses(mac), [mac])
         elif not text.startswith(":") and (addresses := self._addresses_of(text)):

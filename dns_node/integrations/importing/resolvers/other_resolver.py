@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from ipaddress import ip_address, ip_network
 from typing import Any, Final
 
+from dns_node.config.devices_section import parse_mac
 from dns_node.config.list_passwords import has_password
 from dns_node.config.spellings import reverse_zones
 from dns_node.config.typed_values import UNREADABLE, ParseContext, web_address
@@ -30,7 +31,6 @@ from dns_node.wire.rrtypes import AAAA, PTR, A
 TTL_S: Final = 60
 """The TTL of local records for which the old server names none."""
 WILDCARD: Final = b"\1*"
-MAC: Final = re.compile(r"[0-9a-f]{2}(?:[:-][0-9a-f]{2}){5}", re.IGNORECASE)
 NO_DHCP: Final = Reported(
     "dns-node is not a DHCP server, so devices get no addresses from it, and their names are "
     "not resolved.",
@@ -41,6 +41,11 @@ OWN_ADDRESSES: Final = Reported(
     "the node listens on its own addresses and ports.", "See nodes.ID.query_loc.", ("53",)
 )
 NO_LOG: Final = Reported("queries are not logged.", "See logging.query_log.", ("false",))
+NO_PRIVACY: Final = Reported(
+    "the statistics show the most frequent clients and names.",
+    "To keep none, set logging.top_lists to false.",
+    ("false", "0"),
+)
 OWN_LIMITS: Final = Reported("the limits of dns-node apply.", "See recursion.limits.")
 ENCRYPTED_DNS: Final = Reported(
     "clients can't use encrypted DNS yet.", 'See "Encrypted DNS" in docs/resolving.md.', ("false",)
@@ -108,7 +113,7 @@ class ClientGroup:
 
 @dataclass(slots=True)
 class OtherResolver:
-    """What the old resolver does. *name* identifies it across imports, and is a valid label."""
+    """The old resolver's configuration. *name* is a valid label, and the same in each import."""
 
     name: str
     settings: dict[str, Any] = field(default_factory=dict)
@@ -247,7 +252,7 @@ class OtherResolver:
         if not (addresses or macs or ids):
             return None
         name = " ".join("".join(c if c.isprintable() else " " for c in device.name).split())[:56]
-        if not name or is_address(name) or MAC.fullmatch(name):
+        if not name or is_address(name) or parse_mac(name):
             name = f"Device {[*addresses, *macs, *ids][0]}"[:56]
         names = {each.name.casefold() for each in self.devices} | taken
         numbered = (f"{name} {n}" if n > 1 else name for n in range(1, len(names) + 2))

@@ -11,12 +11,12 @@ from collections.abc import Iterator, Mapping
 from fnmatch import fnmatchcase
 from typing import Any, Final
 
+from dns_node.config.devices_section import parse_mac
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.integrations.importing.resolvers.dnsmasq import DnsmasqReader
 from dns_node.integrations.importing.resolvers.gravity import TABLES, read_gravity
 from dns_node.integrations.importing.resolvers.hosts import Line, number_lines
 from dns_node.integrations.importing.resolvers.other_resolver import (
-    MAC,
     Device,
     OtherResolver,
     is_address,
@@ -203,14 +203,15 @@ def _list_leases(files: Mapping[str, bytes]) -> Iterator[Device]:
     """Yield the devices in the DHCP leases, then those that Pi-hole has seen, the latest first."""
     for _, line in number_lines("", _decode(files.get("dhcp.leases", b""))):
         _, mac, address, name, *_ = [*line.split(), "", "", ""]
-        if MAC.fullmatch(mac) and is_address(address):
-            yield Device(name.strip("*"), [address], [mac.lower()])
+        if (mac := parse_mac(mac)) and is_address(address):
+            yield Device(name.strip("*"), [address], [mac])
     if octets := files.get("pihole-FTL.db"):
         tables = read_tables("pihole-FTL.db", octets, ("network", "network_addresses"))
-        macs = {row.get("id"): str(row.get("hwaddr")) for row in tables.get("network", ())}
+        macs = {
+            row.get("id"): parse_mac(str(row.get("hwaddr"))) for row in tables.get("network", ())
+        }
         rows = tables.get("network_addresses", [])
         for row in sorted(rows, key=lambda row: str(row.get("lastSeen") or 0), reverse=True):
             mac, address = macs.get(row.get("network_id"), ""), str(row.get("ip"))
             if is_address(address):
-                known = [mac.lower()] if MAC.fullmatch(mac) else []
-                yield Device(str(row.get("name") or ""), [address], known)
+                yield Device(str(row.get("name") or ""), [address], [mac] if mac else [])

@@ -7,6 +7,7 @@ from dns_node.integrations.importing.model.statements import Reported
 from dns_node.integrations.importing.resolvers.other_resolver import (
     ENCRYPTED_DNS,
     NO_LOG,
+    NO_PRIVACY,
     OWN_ADDRESSES,
     compose_table,
 )
@@ -26,11 +27,12 @@ _IRRELEVANT: Final = """
     database.DBinterval database.useWAL database.forceDisk database.network webserver files debug
     misc.nice misc.delay_startup misc.addr2line misc.extraLogging misc.readOnly misc.normalizeCPU
     misc.hide_dnsmasq_warn misc.hide_connection_error misc.check
-    dns.ignoreLocalhost database.maxDBdays misc.privacylevel"""
+    dns.ignoreLocalhost database.maxDBdays"""
 
 KEYS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
     ("dns.port", OWN_ADDRESSES),
     ("dns.queryLogging", NO_LOG),
+    ("misc.privacylevel", NO_PRIVACY),
     ("dns.doh dns.dot dns.dohReverseProxy", ENCRYPTED_DNS),
     ("dns.upstreamCA", Reported("upstreams need a certificate that the system trusts.", "", ("",))),
     ("dns.listeningMode", Reported(
