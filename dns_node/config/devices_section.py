@@ -82,7 +82,7 @@ class DeviceSection:
 
     name: str = setting(
         _shape(_parse_name, f"a name of up to {NAME_CHARACTERS_MAX} characters, not an address"),
-        "The name that the query log and the top lists show, and by which views list the device.",
+        "The name by which views and the rules of block lists refer to the device.",
         is_live=True,
     )
     addresses: tuple[str, ...] = setting(

@@ -200,7 +200,7 @@ class General:
     )
     devices: tuple[DeviceSection, ...] = setting(
         device_list(),
-        "Names for clients. The query log, the top lists and views use them.",
+        "Names for clients, by which views and the rules of block lists refer to them.",
         [],
         is_live=True,
         since=7,

@@ -1,6 +1,6 @@
 """The client side of DNS over HTTPS (RFC 8484) on one connection, without I/O.
 
-`transports.http.client` can't serve here: it blocks, connects anew for each request, and lacks
+`transports.http.client` can't serve here: it blocks, opens a connection per request, and lacks
 HTTP/2, which some resolvers require.
 """
 

@@ -1,4 +1,4 @@
-"""What is blocked for all clients and for each view, as the API reports it."""
+"""The API's report of the blocking settings, for all clients and for each view."""
 
 from math import inf
 
@@ -28,7 +28,7 @@ class ScheduledPeriod(Struct):
 
 
 class BlockingGroup(Struct):
-    """What is set for one *view*, or for all clients if that is null. Pauses and names that have
+    """The settings of one *view*, or of all clients if that is null. Pauses and names that have
     ended are left out.
 
     *block_lists* are the group's own; a view also uses those of the cluster if it *follows_lists*.
@@ -47,7 +47,7 @@ class BlockingGroup(Struct):
 
 
 class BlockingOverview(Struct):
-    """The state of blocking at the node's time *now*: what is set for *everybody*, and for each of
+    """The state of blocking at the node's time *now*: the settings of *everybody*, and of each of
     the *views*. It next changes by itself at *changes_at*. Schedules follow *time_zone* (null:
     UTC)."""
 

@@ -97,7 +97,7 @@ def _read(trial: Trial) -> RecursionSection:
 
 
 def _candidates(section: RecursionSection, now: RecursionSection) -> list[Candidate]:
-    """Return the distinct servers of *section*. Raises ActionError if there are too many."""
+    """Return the distinct servers of *section*. Raises ActionError above the limit for a test."""
     settings = resolver_settings(section)
     is_root_validated = now.validation and now.trust_anchors is None
     is_root_validated &= "." not in now.negative_trust_anchors

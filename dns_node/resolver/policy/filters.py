@@ -33,7 +33,7 @@ class Rank(IntEnum):
 
 
 class Query(NamedTuple):
-    """What filters are matched against. With *is_alias*, *name* is the target of a CNAME."""
+    """A query, as filters see it. With *is_alias*, *name* is the target of a CNAME."""
 
     name: WireName
     qtype: int
@@ -58,7 +58,7 @@ class Choice(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
 
 class Filter(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """What the *line* of a list does with the names that it matches, and under which conditions.
+    """The action and the conditions of one *line* of a list.
 
     - *types*: record types, as numbers. With *sees_aliases*, the target of an alias counts as a
       query for CNAME, as in AdGuard.
