@@ -23,6 +23,7 @@ SCREENS = {
     "zone-settings": f"{ZONE}/settings", "views": "views", "pools": "pools",
     "activity": "activity", "queries": "activity/queries", "query": "activity/queries",
     "resolver": "resolver", "cluster": "cluster", "access": "access", "new-account": "access",
+    "blocking": "blocking",
     "new-node": "cluster", "import": "zones", "pending": ZONE, "settings": "settings", "login": "",
 }  # fmt: skip
 LOOKS: dict[str, dict[str, Any]] = {

@@ -37,8 +37,11 @@ SCREENS: Final = {
     "recursion.mode": "resolver",
     "recursion.upstreams": "resolver",
     "recursion.routes": "resolver",
-    "recursion.policy.block_lists": "resolver",
-    "recursion.policy.allowed_names": "resolver",
+    "recursion.policy.block_lists": "blocking",
+    "recursion.policy.allow_lists": "blocking",
+    "recursion.policy.allowed_names": "blocking",
+    "recursion.policy.blocked_names": "blocking",
+    "recursion.policy.paused_until": "blocking",
 }
 """The screen of the web interface on which each of these settings is edited."""
 

@@ -14,6 +14,7 @@ import { returnFromProvider } from "./provider";
 import { link, route } from "./route";
 import { Access } from "./screens/access";
 import { Activity } from "./screens/activity";
+import { Blocking } from "./screens/blocking";
 import { Cluster } from "./screens/cluster";
 import { Home } from "./screens/home";
 import { Pools } from "./screens/pools";
@@ -26,7 +27,7 @@ import { t } from "./texts";
 import { applyTheme, theme, type Theme } from "./theme";
 import { knownViews } from "./views";
 
-const SCREENS = { home: Home, zones: Zones, views: Views, pools: Pools, activity: Activity, resolver: Resolver, cluster: Cluster, access: Access, settings: Settings };
+const SCREENS = { home: Home, zones: Zones, views: Views, pools: Pools, activity: Activity, blocking: Blocking, resolver: Resolver, cluster: Cluster, access: Access, settings: Settings };
 type Name = keyof typeof SCREENS;
 
 function Screen() {

@@ -5,7 +5,6 @@ import { t } from "./texts";
 import { warn } from "./drafts";
 
 export const LISTS = "recursion.policy.block_lists";
-export const ALLOWED = "recursion.policy.allowed_names";
 
 /** Change a setting, unless somebody else has changed it since it was *before*.  If the node warns of
  * the change, the user is asked; a no is an error without problems. */
@@ -60,17 +59,3 @@ export const addEntry = (name: string, entry: string): Promise<void> =>
 
 export const removeEntry = (name: string, entry: string): Promise<void> =>
   changeList(name, (entries) => entries.filter((each) => each !== entry));
-
-/** Return the exceptions in *entries* with one for this name, for some *hours*; 0: for good.  It is
- * never allowed for less long than before. */
-export function withException(entries: string[], name: string, hours: number): string[] {
-  const plain = name.replace(/\.$/, "");
-  const until = new Date(Date.now() + hours * 3600_000).toISOString().slice(0, 16);
-  const entry = hours ? `${plain} until ${until}Z` : plain;
-  const isLonger = (other: string) => other.startsWith(plain) && (other === plain || (hours > 0 && other.split(" ")[2]! > `${until}Z`));
-  const own = entries.filter((each) => each.split(" ")[0] === plain);
-  return own.some(isLonger) ? entries : [...entries.filter((each) => !own.includes(each)), entry];
-}
-
-/** Block this name no more, for anybody. */
-export const allow = (name: string, hours: number): Promise<void> => changeList(ALLOWED, (entries) => withException(entries, name, hours));

@@ -17,7 +17,7 @@ function duration(us: number): string {
 
 export const t = {
   screens: {
-    home: "Home", zones: "Zones", activity: "Activity", resolver: "Resolver", cluster: "Cluster",
+    home: "Home", zones: "Zones", activity: "Activity", blocking: "Blocking", resolver: "Resolver", cluster: "Cluster",
     access: "Access", settings: "Settings", views: "Views", pools: "Pools",
   },
   count, octets, duration,
@@ -176,17 +176,6 @@ export const t = {
     fixed: (names: string) => `This node’s configuration file sets ${names}. The fields show the cluster’s values, which the file overrides on this node.`,
     overtaken: "Somebody else has changed these settings since you opened them. Reload the page.",
   },
-  blocking: {
-    state: "State", active: "active", stale: "not updated", failed: "failed", loaded: (time: string) => `loaded ${time}`,
-    clients: "Applies to", users: (isDefault = true, views: string[] = []) => [...(isDefault ? ["clients in no view"] : []), ...views].join(", "),
-    ofNode: "States and matches are those of this node.", scope: "To give a group of clients its own lists, open",
-    lists: "Block lists", list: "List", rules: "Rules", hits: "Matches", waiting: "not loaded yet", howLong: "How long", add: "Add list", url: "Web address or policy zone", upload: "Upload a list", allowed: "Never blocked", allow: "Allow", name: "Name",
-    removeSure: (list: string) => `Remove the list ${list}?`,
-    removeMeans: (rules: number) => `Its ${count(rules, "rule")} will no longer block anything.`,
-    leftOut: (rules: number, example: string) => `${count(rules, "line")} left out, such as ${example}`,
-    replaceSure: (list: string) => `Replace the list ${list}?`, replace: "Replace the list",
-    ended: (time: string) => `(ended ${time})`, forever: "always", hour: "for an hour", day: "for a day", none: "Nothing is blocked yet.", noAllowed: "No exceptions.",
-  },
   views: {
     help: "A view is a group of clients with its own records, zones or block lists. A client has the first view that fits.",
     empty: "There are no views yet. All clients get the same answers until you add one.",
@@ -217,8 +206,6 @@ export const t = {
     blockedBy: (list: string) => `Blocked by ${list}.`,
     allow: (view: string) => `Allow for 1 hour in ${view}`, allowAll: "Allow for 1 hour in all views", block: (view: string) => `Block in ${view}`,
     allowed: (name: string, view: string) => `${name} is not blocked in ${view} for an hour.`,
-    blockSure: (name: string, view: string) => `Block ${name} in the view ${view}?`,
-    blockMeans: (list: string) => `The view gets block lists of its own: the present ones and ${list}. Lists that you add under “Resolver” later won’t apply to it.`,
     gone: (name: string) => `The view ${name} no longer exists.`,
     overtaken: "Somebody else has changed this view since you opened it. Close it, and open it again.",
   },

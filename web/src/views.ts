@@ -1,8 +1,7 @@
 // Views: groups of clients, as the setting `views` lists them.
-import { ApiError, get, readsAll, type KnownView, type Problem } from "./api";
+import { get, readsAll, type KnownView, type Problem } from "./api";
 import { followed } from "./live";
-import { changeList, readLists, withException } from "./settings";
-import { t } from "./texts";
+import { changeList, readLists } from "./settings";
 
 export const VIEWS = "views";
 
@@ -31,12 +30,6 @@ export type View = {
   upstreams?: string[] | null;
 };
 
-/** Return *views* with what *edit* makes of the one called *name*. */
-function withView(views: View[], name: string, edit: (view: View) => View): View[] {
-  if (!views.some((view) => view.name === name)) throw new ApiError(409, [{ detail: t.views.gone(name) }]);
-  return views.map((view) => (view.name === name ? edit(view) : view));
-}
-
 /** Return *views* with *view* before the one called *next*, or else at the end. */
 export function placed(views: View[], view: View, next?: string): View[] {
   const at = views.findIndex(({ name }) => name === next);
@@ -44,10 +37,6 @@ export function placed(views: View[], view: View, next?: string): View[] {
 }
 
 export const changeViews = (edit: (views: View[]) => View[]): Promise<void> => changeList(VIEWS, edit);
-
-/** Block this name no more for the clients of one view, for some *hours*. */
-export const allowInView = (view: string, name: string, hours: number): Promise<void> =>
-  changeViews((views) => withView(views, view, (found) => ({ ...found, allowed_names: withException(found.allowed_names ?? [], name, hours) })));
 
 /** Return a problem of the setting without its path.  If it is about the view with the number *own*, the
  * pointer is the key of the field. */

@@ -42,7 +42,7 @@ function linkTo({ kind, name = "" }: Place): [label: string, address: string] | 
     case "backups":
       return [words.backups, link("cluster")];
     case "block_lists":
-      return may("resolver") ? [words.blockLists, link("resolver", "lists")] : undefined;
+      return [words.blockLists, link("blocking")];
     case "cluster":
       return [words.cluster, link("cluster")];
     case "dnssec":

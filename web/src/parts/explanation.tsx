@@ -1,11 +1,10 @@
 // Why a name is answered as it is for a client, and the ways to let it through or to block it.
 import { useState } from "preact/hooks";
 import { get, may, type Explained } from "../api";
-import { block, listFor } from "../blocking";
-import { allow } from "../settings";
+import { setName } from "../blocking";
 import { t } from "../texts";
 import { texts } from "../texts/home";
-import { allowInView, knownViews } from "../views";
+import { knownViews } from "../views";
 import { Contents, Problems, useAction, useLoad } from "./loading";
 
 /** A worker needs a moment to load a changed list. */
@@ -13,6 +12,8 @@ const EFFECT_MS = 10_000;
 const CHECK_AGAIN_MS = 400;
 /** Block lists apply only to names that are resolved. */
 const BY_RESOLVER = /^cost: /;
+/** This line has words for what is not a list, such as a bedtime. */
+const BLOCKED_BY = "blocked by ";
 
 /** *client* is an address, or the name of a view.  *view* is the one that its query had. */
 type Asked = { name: string; type?: string; client?: string; view?: string | null | undefined };
@@ -44,7 +45,7 @@ function Steps(asked: Asked) {
   /** A button that reports *success* only when the node explains the name accordingly for this client. */
   const button = (label: string, action: () => Promise<unknown>, blocks: boolean, success: string, failure: string) => {
     const act = async () => {
-      if ((await action()) === false) return;
+      await action();
       setTold(texts.remedies.working);
       const found = await explainEffect(asked, blocks).finally(() => setTold(""));
       setLater(found);
@@ -53,16 +54,16 @@ function Steps(asked: Asked) {
     return <button disabled={isBusy} onClick={() => run(act)}>{label}</button>;
   };
   const allowing = (label: string, hours: number, success: string, view?: string) =>
-    button(label, () => (view ? allowInView(view, name, hours) : allow(name, hours)), false, success, texts.remedies.stillBlocked(name));
+    button(label, () => setName("allow", [name], hours * 3600, view), false, success, texts.remedies.stillBlocked(name));
   const blocking = (label: string, view?: string) =>
-    button(label, () => block(name, view), true, texts.remedies.blocked(name, listFor(view), view), texts.remedies.stillAnswered(name, listFor(view)));
+    button(label, () => setName("block", [name], 0, view), true, texts.remedies.blocked(name, view), texts.remedies.stillAnswered(name));
   if (first.problems.length) return <Problems of={first.problems} />;
   return (
     <Contents of={later ? { ...first, value: later } : first}>
       {({ lines, view, blocked_by: list, failure, cure }) => (
         <>
           {told && <p role="status">{told}</p>}
-          {list && <p class="warning">{t.views.blockedBy(list)}</p>}
+          {list && <p class="warning">{lines.find((line) => line.startsWith(BLOCKED_BY))?.replace(/^b(.*)/, "B$1.") ?? t.views.blockedBy(list)}</p>}
           {failure && <p class="failure"><b class="warning">{failure}</b> {cure}</p>}
           {may("settings") && list && (
             <div class="tools">

@@ -3,7 +3,6 @@ import { Cache } from "../parts/cache";
 import { Contents, useLoad } from "../parts/loading";
 import { TrustAnchors } from "../parts/trust_anchors";
 import { Upstreams } from "../parts/upstreams";
-import { Blocking } from "./blocking";
 import { t } from "../texts";
 
 export function Resolver() {
@@ -14,7 +13,6 @@ export function Resolver() {
         <h1>{t.resolver.title}</h1>
       </header>
       {readsAll() && <Upstreams />}
-      {readsAll() && <Blocking />}
       <Cache />
       <h2>{t.resolver.servers}</h2>
       <Contents of={servers}>

@@ -55,17 +55,12 @@ export const texts = {
   },
   remedies: {
     working: "Waiting until the change takes effect …",
-    blocked: (name: string, list: string, view?: string) =>
-      `${name} is now blocked${view ? inView(view) : " for everybody"}. To undo this, delete it from the zone ${list}.`,
-    stillAnswered: (name: string, list: string) =>
-      `${name} is on the list ${list}, but this node still answers it for this client. The steps below show why.`,
+    blocked: (name: string, view?: string) =>
+      `${name} is now blocked${view ? inView(view) : " for everybody"}. To undo this, remove it under Blocking.`,
+    stillAnswered: (name: string) =>
+      `${name} is among the blocked names, but this node still answers it for this client. The steps below show why.`,
     stillBlocked: (name: string) =>
       `The exception for ${name} is saved, but this node still blocks it for this client. The steps below show why.`,
-    exceptionsSure: (name: string) => `Remove the exceptions that allow ${name}?`,
-    exception: (name: string, view?: string) =>
-      `${name} and all names below it are never blocked${view ? inView(view) : ", for any client"}.`,
-    exceptionsMean: "Exceptions take precedence over all block lists, so they have to go.",
-    removeAndBlock: "Remove them and block",
     flushed: (entries: string) =>
       `Removed from the caches of all nodes and views (${entries} on this node).`,
     flushedHere: (entries: string, why: string) => `Removed only on this node (${entries}): ${why}`,
