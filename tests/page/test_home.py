@@ -126,13 +126,10 @@ def test_block_for_everybody_includes_views_with_their_own_lists(
     wait_blocked(person, "ads.example.net", {OWN_LISTS: False, NO_LISTS: True, NO_VIEW: True})
 
 
-def test_an_exception_that_would_defeat_the_block_is_removed_after_a_question(
-    person: Person, views: None
-) -> None:
+def test_a_name_below_an_exception_can_be_blocked(person: Person, views: None) -> None:
     person.cluster.done(0, "SETTINGS", "recursion.policy.allowed_names", "add", "shop.example.net")
     explain(person, "cdn.shop.example.net", OWN_LISTS)
     person.click("Block in own")
-    assert "shop.example.net" in person.answer()
     wait_blocked(person, "cdn.shop.example.net", {OWN_LISTS: True, NO_VIEW: False})
 
 

@@ -301,7 +301,7 @@ def test_allow_and_forget_the_name_of_a_query(person, finish):
     assert not person.page.locator(".opened p.warning").count()
     person.click("Remove from the cache")
     person.page.get_by_text("Removed from the caches").wait_for()
-    person.open("resolver")
+    person.open("blocking")
     assert "Z" not in person.page.locator(".entries li", has_text="bad.example until").inner_text()
 
 

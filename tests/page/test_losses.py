@@ -194,7 +194,7 @@ def test_a_list_with_the_name_of_another_replaces_it_only_if_that_is_meant(
     def blocked() -> bool:
         return bool(api("GET", "/v1/rrsets/one.example.hosts.rpz/CNAME"))
 
-    person.open("resolver")
+    person.open("blocking")
     upload("one.example", "two.example")
     person.page.get_by_role("cell", name="hosts.rpz", exact=True).wait_for()
     upload("three.example")

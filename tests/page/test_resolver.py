@@ -1,5 +1,6 @@
 """The resolver on the web page: its upstreams, its block lists, and the queries of its clients."""
 
+import datetime
 import socketserver
 import subprocess
 import threading
@@ -17,6 +18,8 @@ from tests.end_to_end.waiting import eventually
 from tests.page.browser import Ask, Person
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
+
+TABLET = "127.0.0.77"
 
 
 class Upstream(socketserver.BaseRequestHandler):
@@ -65,10 +68,10 @@ def cluster(
         cluster.stop()
 
 
-def wait_answer(person: Person, name: str, *addresses: str) -> None:
+def wait_answer(person: Person, name: str, *addresses: str, client: str = "127.0.0.1") -> None:
     def is_answered() -> bool:
         query = dns.message.make_query(name, "A")
-        reply = dns.query.udp(query, "127.0.0.1", 2, person.cluster.ports[0])
+        reply = dns.query.udp(query, "127.0.0.1", 2, person.cluster.ports[0], source=client)
         return dns_client.values(reply) == list(addresses)
 
     eventually(is_answered, 30, f"{addresses} for {name}", ignore=dns_client.NOT_YET)
@@ -103,9 +106,62 @@ def test_a_past_query_is_found_blocked_and_allowed_again(person: Person, api: As
     open_newest("since=2020-01-01T00:00Z&name=shop&client=127.0.0.1")
     person.click("Block for everybody")
     wait_answer(person, "shop.example.net")
-    person.open("resolver")
-    person.page.locator("tr", has_text="by-hand.rpz").get_by_text("active").wait_for()
+    person.open("blocking")
+    person.page.get_by_role("button", name="Remove shop.example.net").wait_for()
     open_newest("since=2020-01-01T00:00Z&result=blocked")
-    assert "by-hand.rpz" in person.page.locator(".opened b").first.inner_text()
+    assert "blocked-names" in person.page.locator(".opened b").first.inner_text()
     person.click("Always allow")
     wait_answer(person, "shop.example.net", "127.0.0.1")
+
+
+def test_a_household_is_set_up_on_the_blocking_screen(person: Person, api: Ask) -> None:
+    page = person.page
+    person.cluster.done(0, "ADD", "ads.example.net.ads.rpz", "CNAME", ".")
+    person.cluster.done(0, "SETTINGS", "views", f'[{{"name": "kids", "networks": ["{TABLET}"]}}]')
+    # The real catalog would make the node download a list from the Internet.
+    known = api("GET", "/v1/blocking/catalog")["lists"][0] | {"url": "ads.rpz", "title": "Few ads"}
+    page.route("**/v1/blocking/catalog", lambda route: route.fulfill(json={"lists": [known]}))
+    person.open("blocking")
+    person.click("Choose from well-known lists")
+    page.get_by_label("Few ads").check()
+    person.click("Done")
+    wait_answer(person, "ads.example.net")
+    page.locator("tr", has_text="Few ads").get_by_text("active").wait_for()
+
+    person.click("Pause for 5 minutes")
+    wait_answer(person, "ads.example.net", "127.0.0.1")
+    person.click("Resume")
+    wait_answer(person, "ads.example.net")
+
+    def enter(name: str, button: str) -> None:
+        page.get_by_label("Name", exact=True).fill(name)
+        person.click(button)
+        page.get_by_role("button", name=f"Remove {name}").wait_for()
+
+    enter("games.example.net", "Block")
+    enter("ads.example.net", "Allow")
+    wait_answer(person, "www.games.example.net")
+    wait_answer(person, "ads.example.net", "127.0.0.1")
+
+    person.click("kids")
+    page.get_by_role("heading", name="Schedule").wait_for()
+    page.get_by_label("Safe search").select_option("on")
+
+    def is_safe() -> bool:
+        query = dns.message.make_query("www.bing.com", "A")
+        reply = dns.query.udp(query, "127.0.0.1", 2, person.cluster.ports[0], source=TABLET)
+        return "strict.bing.com" in reply.to_text()
+
+    eventually(is_safe, 30, "safe search", ignore=dns_client.NOT_YET)
+    enter("school.example.net", "Allow")
+    person.click("Add a bedtime or period")
+    for label, hours in {"From": -1, "To": 1}.items():
+        time = datetime.datetime.now(datetime.UTC) + datetime.timedelta(hours=hours)
+        page.get_by_label(label, exact=True).fill(f"{time:%H:%M}")
+    page.get_by_label("Time zone").fill("UTC")
+    person.click("Add to the schedule")
+    page.get_by_role("status").get_by_text("bedtime").wait_for()
+    wait_answer(person, "video.example.net", client=TABLET)
+    wait_answer(person, "school.example.net", "127.0.0.1", client=TABLET)
+    wait_answer(person, "video.example.net", "127.0.0.1")
+    assert not person.find_barriers()

@@ -214,14 +214,13 @@ def test_a_list_blocks_the_tablet_but_not_the_parents_and_both_see_why(
     assert "parents" in open_query(person, PARENT, "games.example").inner_text()
     assert "parents" in opened.inner_text() and not opened.locator("p.warning").count()
     person.click("Block in parents")
-    person.answer()
     wait_blocked(PARENT, is_blocked=True)
     wait_blocked(TABLET, is_blocked=False)
     person.page.keyboard.press("/")
     person.page.locator("dialog .big").fill("games.example")
     person.page.get_by_label("As this client").fill(PARENT)
     person.click("Explain how games.example is answered")
-    person.page.locator("dialog .warning", has_text="view-parents.rpz").wait_for()
+    person.page.locator("dialog .warning", has_text="blocked").wait_for()
 
 
 def test_a_view_keeps_its_records_when_its_name_and_networks_change(

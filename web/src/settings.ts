@@ -52,10 +52,3 @@ export const changeList = <T = string>(name: string, edit: (entries: T[]) => T[]
     const after = edit(before);
     if (JSON.stringify(after) !== JSON.stringify(before)) await change(name, before, after);
   });
-
-/** Add an entry to a list; one that is there stays as it is. */
-export const addEntry = (name: string, entry: string): Promise<void> =>
-  changeList(name, (entries) => (entries.includes(entry) ? entries : [...entries, entry]));
-
-export const removeEntry = (name: string, entry: string): Promise<void> =>
-  changeList(name, (entries) => entries.filter((each) => each !== entry));
