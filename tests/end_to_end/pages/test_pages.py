@@ -153,6 +153,16 @@ PLANS = {
             "install -m640": "add_the_user",
         },
     ),
+    "family.md": Plan(
+        needs=INTERNET,
+        before={
+            "ctl SETTINGS views add": "resolve_for_the_office",
+            "$ ctl WHY": """
+                clock() { TZ=Europe/Oslo date -d "$1" +%H:%M; }
+                ctl BLOCKING view=kids schedule add "$(clock '1 hour ago')-$(clock '1 hour')" all
+            """,
+        },
+    ),
     "console.md": Plan(
         needs=("ipv6", "jq", "nc"),
         before={
