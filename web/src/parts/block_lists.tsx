@@ -157,7 +157,7 @@ export function BlockLists(props: Props) {
         </table>
       )}
       {may("settings") && (
-        <div class="tools add-list">
+        <div class="add-list">
           <button type="button" onClick={() => setPicking(true)}>
             {words.pick}
           </button>

@@ -76,7 +76,7 @@ export const texts = {
   },
   schedule: {
     title: "Schedule",
-    means: "At bedtime, only the names that are never blocked in this view work.",
+    means: "At bedtime, only the single names that you allow work, here or for all clients.",
     none: "No bedtime yet.",
     days: { mon: "Mon", tue: "Tue", wed: "Wed", thu: "Thu", fri: "Fri", sat: "Sat", sun: "Sun" },
     everyDay: "every day",
