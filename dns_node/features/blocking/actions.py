@@ -25,7 +25,7 @@ from dns_node.features.zone_files.load_run import ZonePush
 from dns_node.resolver.policy.list_text import BlockListError, read_pieces
 from dns_node.resolver.policy.name_lists import compose_list
 from dns_node.resolver.policy.rpz_rules import SkippedRules
-from dns_node.resolver.service.list_sources import ListTooLargeError, unpacked
+from dns_node.resolver.service.list_sources import ListTooLargeError, temporary_file, unpacked
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.creation import only_new
@@ -101,14 +101,10 @@ class BlockLists:
         start = compose_zone_file(apex, (), settings, chosen, serial=serial)
         left_out = SkippedRules()
         directory = Path(call.api.launch.node.data_dir)
-        rules = await deferToThread(_read_rules, call.body, directory, apex, left_out)
-        if not rules:
-            what = "There are no names in this file that a list may block."
-            hint = "It may be a hosts file, a list of names, or ad filters."
-            if left_out.count:
-                hint = f"{counted(left_out.count, 'line')} left out, such as {left_out.example}."
-            raise ActionError.of(Code.INVALID, what, hint)
-        made = await self._load(call, apex, f"{start}{rules}", conditions)
+        with temporary_file(directory) as zone_file:
+            zone_file.write(start.encode())
+            await deferToThread(_write_rules, call.body, zone_file, directory, apex, left_out)
+            made = await self._load(call, apex, zone_file, conditions)
         if left_out.count:
             note = f"{counted(left_out.count, 'name')} left out, such as {left_out.example}"
             made.notes.append(f"warning: {note}")
@@ -127,7 +123,7 @@ class BlockLists:
         return made
 
     async def _load(
-        self, call: Call, apex: WireName, text: str, conditions: tuple[Precondition, ...]
+        self, call: Call, apex: WireName, zone_file: BinaryIO, conditions: tuple[Precondition, ...]
     ) -> Changed:
         """Create the policy zone and enable it in a single change, provided that *conditions*
         hold."""
@@ -138,10 +134,11 @@ class BlockLists:
                 beside = replace(beside, preconditions=(*beside.preconditions, *conditions))
                 zone = snapshot.zone(apex)
             version = None if zone is None else (zone.zone_id, zone.serial)
+            zone_file.seek(0)
             try:
                 sending = ZonePush(BlockList(), version)
                 return await self._uploads.load_zone(
-                    call, apex, text, "", sending=sending, beside=beside
+                    call, apex, zone_file, "", sending=sending, beside=beside
                 )
             except ActionError:
                 with call.api.store.snapshot() as snapshot:
@@ -222,15 +219,26 @@ def _condition(zone: ZoneHeader | None, apex: WireName, *, is_listed: bool) -> P
     )
 
 
-def _read_rules(file: BinaryIO, directory: Path, apex: WireName, left_out: SkippedRules) -> str:
-    """Convert the block list in *file* to zone file text for the policy zone *apex*. Names that
-    must never be blocked are skipped and recorded in *left_out*. Raises ActionError if the file is
-    too large, damaged or a web page. A gzipped file is decompressed into *directory*."""
+def _write_rules(
+    file: BinaryIO, zone_file: BinaryIO, directory: Path, apex: WireName, left_out: SkippedRules
+) -> None:
+    """Append the rules of the block list in *file* to the *zone_file* of the policy zone *apex*.
+    Lines that can't be followed are recorded in *left_out*. Raises ActionError if the file is too
+    large, damaged, a web page or without rules. A gzipped file is decompressed into *directory*."""
+    start = zone_file.tell()
     try:
         with unpacked(file, directory, OCTETS_MAX) as plain_file:
-            return "".join(compose_list(apex, read_pieces(plain_file), left_out))
+            zone_file.writelines(
+                map(str.encode, compose_list(apex, read_pieces(plain_file), left_out))
+            )
     except BlockListError:
         raise ActionError.of(Code.INVALID, "This is a web page, not a list.") from None
     except ValueError as error:
         code = Code.TOO_LARGE if isinstance(error, ListTooLargeError) else Code.INVALID
         raise ActionError.of(code, f"The list can't be read: {error}.") from None
+    if zone_file.tell() == start:
+        what = "There are no names in this file that a list may block."
+        hint = "It may be a hosts file, a list of names, or ad filters."
+        if left_out.count:
+            hint = f"{counted(left_out.count, 'line')} left out, such as {left_out.example}."
+        raise ActionError.of(Code.INVALID, what, hint)
