@@ -7,7 +7,7 @@ import sys
 BENCHMARKS = {
     "api": "the HTTP interface of three nodes",
     "backends": "zones per second written to BIND, NSD and a database",
-    "block-lists": "how soon an uploaded block list is in force",
+    "block-lists": "loading a large block list, beside dnsmasq and Unbound",
     "changes": "changes per second, beside etcd",
     "cluster": "changes, import, restart and failover on three nodes",
     "encrypted": "DNS over TLS and HTTPS, beside Unbound, BIND and dnsdist",
