@@ -41,7 +41,7 @@ class Validators(msgspec.Struct, frozen=True):
 
 def temporary_file(directory: Path) -> BinaryIO:
     """Return a file without a name in *directory*; /tmp would take memory on many machines."""
-    directory.mkdir(mode=0o700, exist_ok=True)
+    directory.mkdir(mode=0o700, parents=True, exist_ok=True)
     return cast(BinaryIO, tempfile.TemporaryFile(dir=directory))
 
 
