@@ -22,7 +22,7 @@ JSON object of values by name."""
 
 _NODE_LOCAL_KEYS = (
     "zone_files", "zone_dir", "cluster", "http", "recursion.root_hints",
-    "logging.query_log", "logging.query_log_mib", "logging.dnstap",
+    "logging.query_log", "logging.dnstap",
     "recursion.trust_anchors", "recursion.policy.zones", "recursion.shared_cache",
     "limits.disk_reserve_mib", "geo_database",
     "encrypted_dns.certificate", "encrypted_dns.key",

@@ -13,6 +13,7 @@ from dns_node.config.encrypted_dns_section import EncryptedDns
 from dns_node.config.limits_section import ResourceLimits
 from dns_node.config.protection import Cookies, RateLimit
 from dns_node.config.recursion import RecursionSection
+from dns_node.config.schedules import time_zone
 from dns_node.config.typed_values import (
     Networks,
     ParseContext,
@@ -23,12 +24,13 @@ from dns_node.config.typed_values import (
     file_path,
     list_of,
     optional,
+    plain_name,
     setting,
     text,
     whole,
 )
+from dns_node.config.upstream import domain_name
 from dns_node.config.views_section import ViewSection
-from dns_node.diagnostics.logs import find_time_zone
 
 
 def _router() -> Shape:
@@ -97,19 +99,6 @@ TimeZoneName = NewType("TimeZoneName", str)
 """A name in the IANA time zone database. The native core writes no log, and doesn't get it."""
 
 
-def _time_zone() -> Shape:
-    inner = text('a time zone like "Europe/Oslo"')
-
-    def read(value: Any, path: str, reading: ParseContext) -> Any:
-        name = inner.read(value, path, reading)
-        if isinstance(name, str) and find_time_zone(name) is None:
-            hint = 'Write a name like "Europe/Oslo"; the package tzdata must be installed.'
-            return reading.refuse(path, f'the time zone "{name}" is unknown.', hint)
-        return name
-
-    return Shape(inner.expected, read)
-
-
 @dataclass(frozen=True, slots=True)
 class Logging:
     """`logging`: the log on standard error, and the query logs."""
@@ -122,10 +111,25 @@ class Logging:
         choice("text", "json"), "Human-readable lines, or one JSON object per line.", "text"
     )
     time_zone: TimeZoneName = setting(
-        _time_zone(),
+        time_zone(),
         "The time zone of the log on standard error. The query log and the history use UTC.",
         "UTC",
         is_live=True,
+    )
+    keep_queries: bool = setting(
+        boolean(),
+        "Keep the cluster's query log: each node stores the queries that it answers in its data "
+        "directory. false: each node deletes those that it has.",
+        False,
+        is_live=True,
+        since=7,
+    )
+    query_log_days: int = setting(
+        whole(1, 365, "days"),
+        "How long the cluster's query log keeps a query.",
+        7,
+        is_live=True,
+        since=7,
     )
     query_log: str | None = setting(
         optional(file_path("a file", is_per_node=True)),
@@ -136,10 +140,26 @@ class Logging:
     )
     query_log_mib: int = setting(
         whole(0, 1_048_576, "MiB"),
-        "Disk space for the query log and its predecessors, FILE.1 to FILE.4. The log rotates when"
-        " it reaches a fifth of this. 0: no rotation, for use with logrotate.",
+        "Disk space on each node for the cluster's query log. The file `query_log` and its "
+        "predecessors, FILE.1 to FILE.4, may take as much; it rotates when it reaches a fifth of "
+        "this. 0: no limit and no rotation, for use with logrotate.",
         1024,
         is_live=True,
+        since=7,
+    )
+    ignored_clients: tuple[str, ...] = setting(
+        list_of(client_network()),
+        "Clients that are left out of the query logs and the top lists.",
+        [],
+        is_live=True,
+        since=7,
+    )
+    ignored_names: tuple[str, ...] = setting(
+        list_of(plain_name(domain_name(), "An entry includes all names below it.")),
+        "Names that are left out of the query logs and the top lists, with all names below them.",
+        [],
+        is_live=True,
+        since=7,
     )
     top_lists: bool = setting(
         boolean(),

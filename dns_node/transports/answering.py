@@ -33,8 +33,14 @@ from dns_node.dns.answer.respond import (
 )
 from dns_node.dns.answer.shared_block import SharedBlock, changes_s, secrets_at
 from dns_node.dns.zone.snapshot import ZoneSnapshot
-from dns_node.transports.events import Event, Sink
-from dns_node.transports.native import NativeFaultError, configure_core, configure_exchange
+from dns_node.transports.events import Event, EventRing, Lines, Sink, count_queries
+from dns_node.transports.ignored_queries import Ignored
+from dns_node.transports.native import (
+    NativeFaultError,
+    configure_core,
+    configure_exchange,
+    configure_log,
+)
 from dns_node.transports.relaying import SIZE_OCTETS, Relaying, RelayLink
 from dns_node.transports.reply_counts import count_reply
 from dns_node.transports.top_sample import Sampler, compute_top
@@ -143,6 +149,10 @@ class Answering:
         and transfers."""
         self.counters = counters
         self.sinks: list[Sink] = []
+        """Consumers of all answers. While there is one, Python composes all lines of the logs."""
+        self.ignored = Ignored(self.settings.config.logging)
+        self._logs: Sequence[EventRing[Event | Lines]] = ()
+        self._log_source = "", 0
         self.readers: dict[int, QueryReader] = {}
         """The UDP readers by socket descriptor, for queries that the native core finishes later."""
         self.report = report
@@ -302,11 +312,26 @@ class Answering:
         for sampler in (self._asked, self._blocked):
             sampler.switch(is_on=settings.config.logging.top_lists)
         self._secrets_version = -1
+        self.ignored = Ignored(settings.config.logging)
         if self.native is not None:
             try:
                 configure_core(self.native, settings)
+                self._configure_log()
             except (ValueError, OverflowError) as error:
                 self._disable_core(error)
+
+    def use_logs(self, logs: Sequence[EventRing[Event | Lines]], node: str, worker: int) -> None:
+        """Write the answers that are not ignored to the query *logs*, as *worker* of *node*."""
+        self._logs, self._log_source = logs, (node, worker)
+        self._configure_log()
+
+    def _configure_log(self) -> None:
+        if self.native is None:
+            return
+        if self._logs:
+            configure_log(self.native, self.settings, self.ignored, *self._log_source)
+        else:
+            self.native.end_log()
 
     def use_geo(self, path: str | None) -> None:
         """Point the native core to the node's copy of the geo database at *path*; None disables geo
@@ -354,7 +379,7 @@ class Answering:
         if self.native is not None:
             asked.append(self.native.take_sample(of_blocked=False))
             blocked.append(self.native.take_sample(of_blocked=True))
-        return compute_top(asked, blocked)
+        return compute_top(asked, blocked, self.ignored)
 
     def _decide(self, octets: bytes, client: Client, local: Local) -> bytes | Later | None:
         counters = self.counters
@@ -441,7 +466,7 @@ class Answering:
             padded = pad(octets, reply.octets, client.signature_octets)
             reply = msgspec.structs.replace(reply, octets=padded)
         count_reply(self.counters, octets, reply)
-        if self.sinks:
+        if self.sinks or self._logs:
             self._log_event(
                 Event(now_s, client, local, octets, reply.octets, resolving_s=resolving_s)
             )
@@ -461,6 +486,7 @@ class Answering:
         except BaseException as error:
             self._disable_core(error)
             return 0, []
+        self._take_lines()
         if answers:
             self._log_answers(answers, local, UDP)
         if not fallbacks:
@@ -490,6 +516,7 @@ class Answering:
         except BaseException as error:
             self._disable_core(error)
             return 0, 0, b"", "lost"
+        self._take_lines()
         if answers:
             self._log_answers(answers, local, client.transport)
         if end == "punt":
@@ -523,10 +550,11 @@ class Answering:
             client = Client(address, port, transport)
             self._log_event(Event(now_s, client, local, query, reply, resolving_s=resolving_s))
 
-    def log_resolved(self, answers: "list[tuple[int, float, AnsweredQuery]]") -> None:
+    def log_resolved(self, answers: "list[tuple[int, float, AnsweredQuery]] | None") -> None:
         """Log queries that the native core answered after resolving them. Each item has the
         socket's descriptor, the seconds that the client waited, and the query with its reply."""
-        for socket, waited_s, answer in answers:
+        self._take_lines()
+        for socket, waited_s, answer in answers or ():
             self._log_answers([answer], self.readers[socket].local, UDP, waited_s)
 
     def _log_event(self, event: Event) -> None:
@@ -542,6 +570,18 @@ class Answering:
         for sink in self.sinks:
             if not sink.put(event):
                 self.counters.add(_LOG_DROPPED)
+        if self._logs and not self.ignored.has_event(event):
+            self._write_logs(event)
+
+    def _take_lines(self) -> None:
+        """Pass the lines that the native core has composed to the query logs."""
+        if self._logs and self.native is not None and (lines := self.native.take_lines()):
+            self._write_logs(Lines(*lines))
+
+    def _write_logs(self, item: Event | Lines) -> None:
+        for log in self._logs:
+            if not log.put(item):
+                self.counters.add(_LOG_DROPPED, count_queries(item))
 
     def _check_amplification(
         self, octets: bytes, client: Client, reply: Reply, now_us: int

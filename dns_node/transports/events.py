@@ -1,9 +1,10 @@
 """A bounded queue that passes answered queries from the answer path to a thread that logs them."""
 
 import threading
+import time
 from collections import deque
 from collections.abc import Sequence
-from typing import Protocol
+from typing import Generic, Protocol, TypeVar
 
 import msgspec
 
@@ -15,6 +16,9 @@ RING_SIZE_MAX = 8192
 """Maximum number of queued events; further ones are dropped and counted."""
 
 BATCH_SIZE_MAX = 512
+
+LINES_PER_PLACE = 8
+"""Number of finished lines that count as one event in the queue, since they are written faster."""
 
 _RESOLVED_RCODES = (NOERROR, SERVFAIL, NXDOMAIN, YXDOMAIN)
 
@@ -42,10 +46,20 @@ class Event(msgspec.Struct, frozen=True, gc=False):
         return is_cached or self.resolving_s is not None
 
 
-class Writer(Protocol):
+class Lines(msgspec.Struct, frozen=True, gc=False):
+    """*count* lines of the query log that the native core has composed."""
+
+    octets: bytes
+    count: int
+
+
+_Item = TypeVar("_Item", bound=Event | Lines, contravariant=True)
+
+
+class Writer(Protocol[_Item]):
     """A destination for events. Called only from the ring's thread, and may block."""
 
-    def write(self, events: Sequence[Event]) -> None:
+    def write(self, events: Sequence[_Item]) -> None:
         """Write *events* to the destination. Raises OSError if they could not be written and are
         lost."""
         ...
@@ -63,27 +77,31 @@ class Sink(Protocol):
         ...
 
 
-class EventRing:
+class EventRing(Generic[_Item]):
     """A bounded queue whose background thread, named *title*, passes query log events to *writer*.
     Adding an event never blocks or raises.
 
     *on_lost* is called by that thread with the number of events that the writer could not take
-    and the reason.
+    and the reason. The thread lets events gather for *linger_s* before it writes them.
     """
 
-    def __init__(self, writer: Writer, title: str, on_lost: "LostCallback"):
-        self._writer = writer
+    def __init__(
+        self, writer: Writer[_Item], title: str, on_lost: "LostCallback", linger_s: float = 0
+    ):
+        self._writer, self._linger_s = writer, linger_s
+        self._places_filled = self._places_freed = 0  # Each is written by one thread only.
         self._on_lost = on_lost
-        self._events: deque[Event] = deque()
+        self._events: deque[_Item] = deque()
         self._wakeup = threading.Event()
         self._is_ending = False
         self._thread = threading.Thread(target=self._run, name=title, daemon=True)
         self._thread.start()
 
-    def put(self, event: Event) -> bool:
+    def put(self, event: _Item) -> bool:
         """Queue *event*. Return False if the queue is full and the event was dropped."""
-        if len(self._events) >= RING_SIZE_MAX:
+        if self._places_filled - self._places_freed >= RING_SIZE_MAX:
             return False
+        self._places_filled += _places(event)
         self._events.append(event)
         if not self._wakeup.is_set():
             self._wakeup.set()
@@ -99,18 +117,30 @@ class EventRing:
         set_title(self._thread.name)
         while True:
             self._wakeup.wait()
+            if self._linger_s:
+                time.sleep(self._linger_s)
             # Cleared before the ring is emptied: an event that comes in between sets it again.
             self._wakeup.clear()
             while self._events:
                 count = min(len(self._events), BATCH_SIZE_MAX)
                 batch = [self._events.popleft() for _ in range(count)]
+                self._places_freed += sum(map(_places, batch))
                 try:
                     self._writer.write(batch)
                 except OSError as error:
-                    self._on_lost(len(batch), error)
+                    self._on_lost(sum(map(count_queries, batch)), error)
             if self._is_ending:
                 self._writer.close()
                 return
+
+
+def count_queries(item: Event | Lines) -> int:
+    """Return the number of queries that *item* describes."""
+    return item.count if isinstance(item, Lines) else 1
+
+
+def _places(item: Event | Lines) -> int:
+    return 1 + count_queries(item) // LINES_PER_PLACE
 
 
 class LostCallback(Protocol):

@@ -15,6 +15,9 @@ from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.respond import AnswerSettings
 from dns_node.store.generation import current_generation, generation_path
 from dns_node.store.lmdb_snapshot import TABLES, LmdbSnapshot
+from dns_node.transports.ignored_queries import Ignored
+from dns_node.wire.rdata import type_text
+from dns_node.wire.rrtypes import CAA
 
 if TYPE_CHECKING:
     from dns_node._native import Core
@@ -30,6 +33,20 @@ def configure_core(core: "Core", settings: AnswerSettings) -> None:
     core.configure(msgspec.json.encode(settings.config))
     configure_exchange(core, settings)
     core.configure_routes(list(settings.routes))
+
+
+def configure_log(
+    core: "Core", settings: AnswerSettings, ignored: Ignored, node: str, worker: int
+) -> None:
+    """Have the native core compose lines of the query log. Call this after each
+    `configure_core`."""
+    core.configure_log(
+        msgspec.json.encode({"node": node, "worker": worker}).decode()[1:-1],
+        [type_text(rrtype) for rrtype in range(CAA + 1)],
+        ignored.networks.texts,
+        list(ignored.names),
+        settings.config.access.client_subnet,
+    )
 
 
 def configure_exchange(core: "Core", settings: AnswerSettings) -> None:

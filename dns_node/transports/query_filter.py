@@ -8,6 +8,8 @@ from msgspec import Struct
 
 BLOCKED: Final = "blocked"
 """The result of a query whose answer a policy zone has replaced, whatever its rcode."""
+REDIRECTING_ZONE: Final = "safe-search."
+"""The policy zone whose answers lead to another server, and so do not count as blocked."""
 
 
 class LoggedQuery(Struct, gc=False):
@@ -27,6 +29,11 @@ class LoggedQuery(Struct, gc=False):
     authoritative: bool | None = None
     extended_error: str | None = None
 
+    @property
+    def result(self) -> str:
+        """`BLOCKED`, or the rcode."""
+        return self.rcode if self.blocked_by in (None, REDIRECTING_ZONE) else BLOCKED
+
 
 class QueryFilter(Struct, frozen=True):
     """Criteria for logged queries. *client* is a network, *name* a lower-case substring of the
@@ -45,7 +52,7 @@ class QueryFilter(Struct, frozen=True):
         """Return whether *query* meets all criteria of the filter."""
         return (
             self.view in (None, query.view)
-            and self.result in (None, BLOCKED if query.blocked_by else query.rcode)
+            and self.result in (None, query.result)
             and (self.name is None or self.name in (query.name or "").lower())
             and self.has_client(query.client)
         )

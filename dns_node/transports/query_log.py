@@ -13,7 +13,7 @@ import dns.rcode
 
 from dns_node.diagnostics.errors import WireError
 from dns_node.dns.answer.query import parse
-from dns_node.transports.events import Event
+from dns_node.transports.events import Event, Lines
 from dns_node.wire.codes import AA, REFUSED, SERVFAIL
 from dns_node.wire.messages import parse as parse_message
 from dns_node.wire.names import name_text
@@ -37,11 +37,16 @@ class QueryLog:
         self._file = -1
         self._is_torn = False
 
-    def write(self, events: Sequence[Event]) -> None:
+    def write(self, events: Sequence[Event | Lines]) -> None:
         """Append a line per event; raises OSError."""
         self._open()
-        lines = [line_of(event, self._node, self._worker) for event in events]
-        octets = "".join(["\n" if self._is_torn else "", *lines]).encode()
+        lines = (
+            one.octets
+            if isinstance(one, Lines)
+            else line_of(one, self._node, self._worker).encode()
+            for one in events
+        )
+        octets = b"".join([b"\n" if self._is_torn else b"", *lines])
         # One write per batch: O_APPEND keeps the lines of several workers whole.
         while octets:
             written = os.write(self._file, octets)
@@ -86,15 +91,24 @@ class QueryLog:
             return
         try:
             if self._is_current():
-                for number in range(OLD_FILES - 1, 0, -1):
-                    with contextlib.suppress(FileNotFoundError):
-                        os.replace(f"{self._path}.{number}", f"{self._path}.{number + 1}")
-                os.replace(self._path, f"{self._path}.1")
+                self._retire()
         except PermissionError:
             # Nothing can be renamed in this directory, so the one file starts over.
             os.ftruncate(self._file, 0)
         finally:
             self.close()
+
+    def _retire(self) -> None:
+        """Rename the full file, and delete the oldest one."""
+        for number in range(OLD_FILES - 1, 0, -1):
+            with contextlib.suppress(FileNotFoundError):
+                os.replace(f"{self._path}.{number}", f"{self._path}.{number + 1}")
+        os.replace(self._path, f"{self._path}.1")
+
+
+def rotated_files(path: str) -> list[str]:
+    """Return *path* and the paths of its predecessors, newest first."""
+    return [path, *(f"{path}.{number}" for number in range(1, OLD_FILES + 1))]
 
 
 def _is_trusted(directory: str) -> bool:
@@ -145,7 +159,8 @@ def _policy_zone(event: Event, *, has_opt: bool) -> str | None:
 
 
 def line_of(event: Event, node: str, worker: int) -> str:
-    """Format *event* as a JSON log line: time, client, question, rcode, sizes and flags."""
+    """Format *event* as a JSON log line: time, client, question, rcode, sizes and flags.
+    `native/core/src/query_lines.rs` composes the same line for common answers."""
     try:
         query = parse(event.query, event.client.transport.has_keepalive)
         name, qtype, qclass = name_text(query.qname), type_text(query.qtype), query.qclass

@@ -63,6 +63,7 @@ class QuerySample:
             and (wanted.result != BLOCKED or may_be_rewritten(event, has_opt))
             and all(label in event.query.lower() for label in self._labels)
             and wanted.has_client(event.client.real_address)
+            and not self._answering.ignored.has_event(event)
         )
 
     def _end(self) -> None:

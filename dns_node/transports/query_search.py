@@ -4,19 +4,25 @@ time."""
 import contextlib
 import os
 import stat
+import time
 import zlib
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime, timedelta
-from typing import Final
+from pathlib import Path
+from typing import Annotated, Final
 
 import msgspec
 
+from dns_node.transports.ignored_queries import Ignored
 from dns_node.transports.query_filter import LoggedQuery, QueryFilter
-from dns_node.transports.query_log import OLD_FILES
 
 QUERIES_MAX: Final = 200
 READ_OCTETS_MAX: Final = 16 << 20
 """Maximum number of octets that one search reads, about 50,000 lines."""
+SEARCH_S: Final = 1.0
+"""A search also ends after this time, because the node that asked for it does not wait long."""
+FOUND_OCTETS_MAX: Final = 700_000
+"""Maximum size of the matching lines, so that a result fits in one message between nodes."""
 BLOCK_OCTETS: Final = 64 << 10
 LINE_OCTETS_MAX: Final = 4096
 DISORDER: Final = timedelta(seconds=10)
@@ -25,6 +31,9 @@ batches."""
 
 _decode = msgspec.json.Decoder(LoggedQuery).decode
 
+Position = Annotated[str, msgspec.Meta(pattern=r"\A[0-9]{1,10}-[0-9]{1,18}\Z")]
+"""A place in the log: the mark of a file, and an offset in it."""
+
 
 class NoFile(Exception):
     """The log goes to something that can't be read back, such as a pipe."""
@@ -32,24 +41,28 @@ class NoFile(Exception):
 
 class Search(msgspec.Struct, frozen=True):
     """A search for the queries of *node* that match *wanted*, between *since* and *until*. To
-    continue an earlier search, set *after* to its `Found.next`."""
+    continue an earlier search, set *after* to a position from its result. It ends after *limit*
+    matches."""
 
     node: str
     wanted: QueryFilter
     since: datetime | None = None
     until: datetime | None = None
-    after: str | None = None
+    after: Position | None = None
+    limit: int = QUERIES_MAX
 
 
 class Found(msgspec.Struct):
-    """A search result: the matching *queries*, newest first, and the time of the *oldest* line in
-    the log. If the search stopped early, *reached* is the time it got to, and *next* is the cursor
-    for continuing."""
+    """A search result: the matching *queries*, the last line first, and the time of the *oldest*
+    line in the log. A search that continues at one of the *positions* begins with the query at the
+    same index. If the search stopped early, *reached* is the time it got to, and *next* is the
+    position for continuing."""
 
     queries: list[LoggedQuery]
     oldest: str | None
     reached: str | None = None
-    next: str | None = None
+    next: Position | None = None
+    positions: list[Position] = []
 
 
 class _File:
@@ -90,15 +103,24 @@ class _File:
                 yield end, line
 
 
-def search_log(path: str, search: Search) -> Found:
-    """Run *search* on the log at *path* and its rotated files, skipping invalid lines. Blocks;
-    raises NoFile or OSError."""
+def first_time(path: Path) -> str | None:
+    """Return the time of the first query in the file at *path*, if any. Raises OSError."""
+    with path.open("rb") as file:
+        return _File(file.fileno()).time_at(0)
+
+
+def search_log(
+    paths: Iterable[str | Path], search: Search, ignored: Ignored | None = None
+) -> Found:
+    """Run *search* on the log whose files are at *paths*, newest first. Invalid lines and *ignored*
+    queries are skipped. Blocks; raises NoFile or OSError."""
+    deadline_s = time.monotonic() + SEARCH_S
     with contextlib.ExitStack() as stack:
-        files = _open_all(path, stack)
+        files = _open_all(paths, stack)
         found = Found([], next(filter(None, (file.time_at(0) for file in files[::-1])), None))
         since, until = _text(search.since) or "", _text(search.until) or "~"
         earliest = _text(search.since and search.since - DISORDER) or ""
-        read_octets = 0
+        read_octets = found_octets = 0
         for file, offset, line in _lines(files, search):
             read_octets += len(line)
             if query := _parse(line):
@@ -106,14 +128,17 @@ def search_log(path: str, search: Search) -> Found:
                     break
                 found.reached = query.time
                 is_within = since <= query.time <= until and query.node == search.node
-                if is_within and search.wanted.matches(query):
+                is_match = is_within and search.wanted.matches(query)
+                if is_match and not (ignored and ignored.has_logged(query)):
                     found.queries.append(query)
-            if len(found.queries) >= QUERIES_MAX or read_octets >= READ_OCTETS_MAX:
+                    found.positions.append(f"{file.mark}-{offset + len(line)}")
+                    found_octets += len(line)
+            is_full = len(found.queries) >= search.limit or found_octets >= FOUND_OCTETS_MAX
+            if is_full or read_octets >= READ_OCTETS_MAX or time.monotonic() > deadline_s:
                 found.next = f"{file.mark}-{offset}"
                 break
     if found.next is None:
         found.reached = None
-    found.queries.sort(key=lambda query: query.time, reverse=True)
     return found
 
 
@@ -131,11 +156,10 @@ def _lines(files: list[_File], search: Search) -> Iterator[tuple[_File, int, byt
         mark = ""
 
 
-def _open_all(path: str, stack: contextlib.ExitStack) -> list[_File]:
-    """Open the log at *path* and its rotated files, and return them newest first. *stack* closes
-    them."""
+def _open_all(paths: Iterable[str | Path], stack: contextlib.ExitStack) -> list[_File]:
+    """Open the files at *paths* that exist and are not empty. *stack* closes them."""
     files: dict[str, _File] = {}
-    for name in (path, *(f"{path}.{number}" for number in range(1, OLD_FILES + 1))):
+    for name in paths:
         with contextlib.suppress(FileNotFoundError):
             # Reading from a pipe would take the lines away from its reader.
             if not stat.S_ISREG(os.lstat(name).st_mode):

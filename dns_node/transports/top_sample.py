@@ -9,6 +9,7 @@ from collections import Counter
 from collections.abc import Iterable
 from typing import Final
 
+from dns_node.transports.ignored_queries import Ignored, first_name
 from dns_node.wire.names import name_text
 
 SAMPLE_SIZE: Final = 512
@@ -17,7 +18,6 @@ REPORTED: Final = 100
 
 _HEADER_OCTETS: Final = 12
 _NAME_OCTETS_MAX: Final = 255
-_LABEL_OCTETS_MAX: Final = 63
 
 Sample = tuple[int, list[tuple[str, bytes]]]
 """The weight (the number of queries that each entry represents), and the entries: each a client
@@ -59,10 +59,14 @@ class Sampler:
         return found
 
 
-def compute_top(asked: list[Sample], blocked: list[Sample]) -> dict[str, dict[str, int]]:
+def compute_top(
+    asked: list[Sample], blocked: list[Sample], ignored: Ignored | None = None
+) -> dict[str, dict[str, int]]:
     """Return three tables of the most frequent entries, each entry with its estimated number of
     queries: ``clients`` and ``names`` from the samples in *asked*, and ``blocked`` names from the
-    samples in *blocked*."""
+    samples in *blocked*. The *ignored* queries are left out."""
+    if ignored is not None:
+        asked, blocked = _without(asked, ignored), _without(blocked, ignored)
     clients: Counter[str] = Counter()
     for weight, queries in asked:
         for address, _ in queries:
@@ -74,20 +78,20 @@ def compute_top(asked: list[Sample], blocked: list[Sample]) -> dict[str, dict[st
     }
 
 
+def _without(samples: list[Sample], ignored: Ignored) -> list[Sample]:
+    return [
+        (weight, [
+            (address, question) for address, question in queries
+            if not ignored.has_client(address) and not ignored.has_question(question)
+        ])
+        for weight, queries in samples
+    ]  # fmt: skip
+
+
 def _top_names(samples: Iterable[Sample]) -> dict[str, int]:
     names: Counter[bytes] = Counter()
     for weight, queries in samples:
         for _, question in queries:
-            if name := _first_name(question):
-                names[name.lower()] += weight
+            if name := first_name(question):
+                names[name] += weight
     return {name_text(name): number for name, number in names.most_common(REPORTED)}
-
-
-def _first_name(question: bytes) -> bytes:
-    """Return the name at the start of *question*; empty if it is malformed."""
-    at = 0
-    while at < len(question) and (size := question[at]) <= _LABEL_OCTETS_MAX:
-        at += size + 1
-        if not size:
-            return question[:at]
-    return b""

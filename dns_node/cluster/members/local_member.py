@@ -25,7 +25,7 @@ from dns_node.cluster.members.member_changes import MemberChanges
 from dns_node.cluster.members.membership_driver import KIND, MembershipDriver
 from dns_node.cluster.members.node_key import open_key
 from dns_node.cluster.members.peer_links import LinkCallbacks, PeerLinks
-from dns_node.cluster.members.question_exchange import QuestionExchange
+from dns_node.cluster.members.question_exchange import Answer, QuestionExchange
 from dns_node.cluster.members.side_channel import ChannelClosedError, SideChannel
 from dns_node.cluster.members.snapshot import SnapshotReceiver, SnapshotSender
 from dns_node.cluster.members.snapshot_messages import SnapshotManifest
@@ -144,7 +144,7 @@ class LocalMember:
 
     # Subscriptions, to be made before `start`
 
-    def serve_questions(self, kind: str, answer: Callable[[str, bytes], bytes]) -> QuestionExchange:
+    def serve_questions(self, kind: str, answer: Answer) -> QuestionExchange:
         """Register *answer(node, question)* as the handler for members' requests of *kind*. Return
         the exchange through which this node sends its own requests of that kind."""
         exchange = QuestionExchange(partial(self._open_channel, kind), self._is_member, answer)

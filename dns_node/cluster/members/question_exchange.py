@@ -1,5 +1,5 @@
 """Exchanges of one request and one response between members, each on its own short-lived connection
-(a side connection of kind ``pools`` or ``traffic``)."""
+(a side connection of kind ``pools``, ``traffic`` or ``queries``)."""
 
 from collections.abc import Awaitable, Callable
 
@@ -9,20 +9,22 @@ from dns_node.diagnostics.errors import WireError
 ANSWER_S = 2.0
 MESSAGE_OCTETS_MAX = 1024 * 1024
 
+Answer = Callable[[str, bytes], bytes | Awaitable[bytes]]
+
 
 class QuestionExchange:
     """Sends requests to other members and serves theirs, one per side connection.
 
     *open_channel(node)* opens a side connection; *is_member(channel)* returns whether its peer is
-    in this node's member table. *answer(node, question)* returns this node's answer, and may raise
-    WireError.
+    in this node's member table. *answer(node, question)* returns this node's answer or an
+    awaitable of it, and may raise WireError.
     """
 
     def __init__(
         self,
         open_channel: Callable[[str], Awaitable[SideChannel]],
         is_member: Callable[[SideChannel], bool],
-        answer: Callable[[str, bytes], bytes],
+        answer: Answer,
     ):
         self._open_channel, self._is_member, self._answer = open_channel, is_member, answer
 
@@ -41,7 +43,8 @@ class QuestionExchange:
         requesting node reports the failure."""
         try:
             if self._is_member(channel):
-                await channel.send(self._answer(channel.peer.node, await _receive(channel)))
+                answer = self._answer(channel.peer.node, await _receive(channel))
+                await channel.send(answer if isinstance(answer, bytes) else await answer)
         except WireError:
             channel.abort()
         channel.close()

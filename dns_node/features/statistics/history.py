@@ -12,6 +12,7 @@ from typing import Annotated, Final, Literal, NamedTuple, TypeVar
 from msgspec import Meta, Struct
 
 from dns_node.diagnostics.metrics import LATENCY_BOUNDS_US
+from dns_node.transports.ignored_queries import Ignored
 
 SpanName = Literal["1h", "24h", "7d", "30d"]
 
@@ -77,6 +78,15 @@ class Top(Struct):
     def without_names(self) -> "Top":
         """Return a copy with the upstream server statistics only, without clients or names."""
         return Top(asked=self.asked, answered=self.answered, took_us=self.took_us)
+
+    def without(self, ignored: Ignored) -> "Top":
+        """Return a copy without the *ignored* clients and names."""
+        clients = {key: n for key, n in self.clients.items() if not ignored.has_client(key)}
+        names, blocked = (
+            {key: n for key, n in numbers.items() if not ignored.has_name(key)}
+            for numbers in (self.names, self.blocked)
+        )
+        return Top(clients, names, blocked, self.asked, self.answered, self.took_us)
 
 
 def add_tops(tops: Iterable[Top], entries: int) -> Top:

@@ -6,7 +6,7 @@ import msgspec
 from msgspec import Meta, Struct
 
 from dns_node.diagnostics.errors import WireError
-from dns_node.features.statistics.history import Report, SpanName
+from dns_node.features.statistics.history import SpanName
 
 
 class Question(Struct, frozen=True):
@@ -17,7 +17,7 @@ class Question(Struct, frozen=True):
     now_s: Annotated[int, Meta(ge=0, le=2**53)]
 
 
-_Message = TypeVar("_Message", Question, Report)
+_Message = TypeVar("_Message", bound=Struct)
 
 
 def parse_message(kind: type[_Message], octets: bytes) -> _Message:

@@ -1,29 +1,43 @@
-"""The API action that samples live DNS queries or searches the query log."""
+"""The API actions that search and export the query log, and sample live DNS queries."""
 
+import codecs
+import contextlib
 import ipaddress
-from datetime import datetime
+import re
+from collections.abc import AsyncGenerator
+from datetime import UTC, datetime
 from typing import Annotated, Final
+from urllib.parse import urlsplit
 
 import dns.rcode
 import msgspec
 from msgspec import Meta, Struct
-from twisted.internet.threads import deferToThread
 
-from dns_node.config.typed_values import for_node
 from dns_node.config.views_section import all_block_lists
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.statistics.cluster_log import NO_LOG, ClusterLog
+from dns_node.features.statistics.log_pages import Cursor, Page, SearchedNode, parse_cursor
+from dns_node.features.statistics.spreadsheet import compose_csv
+from dns_node.resolver.service.generated_zones import describe_zone
 from dns_node.resolver.service.policy_settings import list_name
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
-from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.endpoint import Call, Stream, Text, WithHeaders
 from dns_node.service.actions.errors import ActionError
-from dns_node.transports.query_filter import BLOCKED, LoggedQuery, QueryFilter
-from dns_node.transports.query_search import NoFile, Search, search_log
+from dns_node.transports.query_filter import BLOCKED, REDIRECTING_ZONE, LoggedQuery, QueryFilter
+from dns_node.transports.query_search import Search
 from dns_node.transports.worker_requests import SampleQueries
+from dns_node.wire.names import ParseError, name_text, parse_name
 
 SAMPLED_S: Final = 1.0
 TIMEOUT_S: Final = 4.0
+EXPORTED_AT_ONCE: Final = 1000
 
+_COLUMNS: Final = (
+    "time", "node", "client", "view", "transport", "name", "type", "result", "rcode", "answers",
+    "blocked_by", "reason",
+)  # fmt: skip
+_UNITS_S: Final = {"s": 1, "m": 60, "h": 3600, "d": 86_400}
 _RCODES: Final = [dns.rcode.to_text(dns.rcode.Rcode.make(number)) for number in range(11)]
 _FAILURES: Final = {
     "SERVFAIL": "The node could not find an answer",
@@ -37,7 +51,7 @@ class Query(Struct):
     """An answered query, with its time (RFC 3339) and client. *name* and *type* are null if it was
     malformed. *view* is the view that answered it, or null. *blocked_by* is the policy zone that
     replaced the answer, named as in `/v1/resolver/policy`. *reason* is a sentence that explains the
-    answer."""
+    answer, *node* the node that gave it, and *result* is `blocked` or the rcode."""
 
     time: str
     client: str
@@ -49,77 +63,157 @@ class Query(Struct):
     view: str | None = None
     blocked_by: str | None = None
     reason: str = ""
+    node: str = ""
+    result: str = ""
 
 
 class Queries(Struct):
-    """Queries that this *node* answered, newest first. *oldest* is the time at which the query log
-    files begin. If a search of the log is incomplete, *reached* is the time it has searched back
-    to; repeat the request with *next* as `after` to continue."""
+    """Queries, newest first, as collected by *node*. For a search of the log, *nodes* lists all
+    nodes that were asked, and *oldest* is the time at which their logs begin. If the search is
+    incomplete, *reached* is the time it has searched back to; repeat the request with *next* as
+    `after` to continue. *is_kept* is the value of `logging.keep_queries` on *node*."""
 
     queries: list[Query]
     node: str = ""
     oldest: str | None = None
     reached: str | None = None
     next: str | None = None
+    nodes: list[SearchedNode] = []
+    is_kept: bool = False
 
 
-class Filter(QueryFilter, frozen=True, forbid_unknown_fields=True):
+class Filter(Struct, frozen=True, forbid_unknown_fields=True):
     """Filters queries by *view*, *client* (an address or a network), a substring of the *name*, or
-    *result* (`blocked`, or an rcode such as `nxdomain`). With *stored*, *since*, *until* (RFC 3339)
-    or *after*, the query log files are searched instead of sampling live queries."""
+    *result* (`blocked`, or an rcode such as `nxdomain`). With *stored*, *since*, *until*, *node* or
+    *after*, the query log is searched instead of sampling live queries. A time is in the format of
+    RFC 3339, or an age such as `12h`."""
 
+    client: str | None = None
     name: Annotated[str, Meta(max_length=1024)] | None = None
+    result: str | None = None
+    view: str | None = None
     stored: bool = False
     since: str | None = None
     until: str | None = None
-    after: Annotated[str, Meta(pattern="^[0-9]{1,10}-[0-9]{1,18}$")] | None = None
+    node: str | None = None
+    after: str | None = None
 
 
-@action("GET /v1/queries", Queries, right=Need("read"), query=Filter, is_survey=True)
-async def list_queries(call: Call) -> Queries:
-    """Sample this node's live queries for one second, or search its query log."""
-    given: Filter = call.query
-    name = (given.name or "").strip().lower() or None
-    wanted = QueryFilter(_network(given.client), name, _result(given.result), given.view)
-    if given.stored or given.since or given.until or given.after:
-        since, until = _time(given.since), _time(given.until)
-        return await _search(call, Search(call.api.node_id, wanted, since, until, given.after))
-    request = SampleQueries(**msgspec.structs.asdict(wanted), seconds=SAMPLED_S)
-    replies = await call.api.ask_workers(request, TIMEOUT_S)
-    if not replies:
-        raise ActionError.of(Code.UNAVAILABLE, "No worker has replied.")
-    rows = [msgspec.convert(row, LoggedQuery) for one in replies.values() for row in one["queries"]]
-    rows.sort(key=lambda row: row.time, reverse=True)
-    return Queries(_with_reasons(call, rows), call.api.node_id)
+class QueryActions:
+    """The actions that show the queries of clients."""
+
+    def __init__(self, log: ClusterLog):
+        self._log = log
+
+    @action(
+        "GET /v1/queries", Queries, right=Need("read"), query=Filter, is_survey=True, may_lag=True
+    )
+    async def list_queries(self, call: Call) -> Queries:
+        """Search the query log of all nodes, or sample this node's live queries for one second."""
+        given: Filter = call.query
+        if given.stored or given.since or given.until or given.node or given.after:
+            # Like the caches, the log reveals past client queries, so the same right applies.
+            call.require(Need("resolver"))
+            return await self._search(call, await self._read_search(call), given.after)
+        wanted = await self._read_filter(call)
+        request = SampleQueries(**msgspec.structs.asdict(wanted), seconds=SAMPLED_S)
+        replies = await call.api.ask_workers(request, TIMEOUT_S)
+        if not replies:
+            raise ActionError.of(Code.UNAVAILABLE, "No worker has replied.")
+        rows = [
+            msgspec.convert(row | {"node": call.api.node_id}, LoggedQuery)
+            for reply in replies.values()
+            for row in reply["queries"]
+        ]
+        rows.sort(key=lambda row: row.time, reverse=True)
+        is_kept = call.api.settings.logging.keep_queries
+        return Queries(await self._describe(call, rows), call.api.node_id, is_kept=is_kept)
+
+    @action(
+        "GET /v1/queries/csv",
+        Text,
+        right=lambda _: (Need("read"), Need("resolver")),
+        query=Filter,
+        content="text/csv",
+        is_survey=True,
+        may_lag=True,
+    )
+    async def export_queries(self, call: Call) -> WithHeaders:
+        """Export all matching queries of the log as CSV. A node that could not be searched gets a
+        row of its own, with the result `MISSING`."""
+        search = msgspec.structs.replace(await self._read_search(call), limit=EXPORTED_AT_ONCE)
+        first = await self._search(call, search, call.query.after)
+        stream = Stream(self._export(call, search, first), "text/csv; charset=utf-8")
+        return WithHeaders(stream, (("Content-Disposition", 'attachment; filename="queries.csv"'),))
+
+    async def _export(
+        self, call: Call, search: Search, found: Queries
+    ) -> AsyncGenerator[bytes, None]:
+        yield codecs.BOM_UTF8 + compose_csv([_COLUMNS])
+        missing: dict[str, str] = {}
+        while True:
+            if found.queries:
+                yield compose_csv(
+                    [getattr(query, column) for column in _COLUMNS] for query in found.queries
+                )
+            missing |= {node.id: node.problem for node in found.nodes if node.problem}
+            if found.next is None:
+                break
+            page = await self._log.search(search, parse_cursor(found.next, call.api.node_id))
+            found = await self._present(call, page)
+        for node, problem in missing.items():
+            row = {"node": node, "result": "MISSING", "reason": missing_text(node, problem)}
+            yield compose_csv([[row.get(column) for column in _COLUMNS]])
+
+    async def _read_filter(self, call: Call) -> QueryFilter:
+        given: Filter = call.query
+        name = _name_part(given.name or "") or None
+        return QueryFilter(_network(given.client), name, _result(given.result), given.view)
+
+    async def _read_search(self, call: Call) -> Search:
+        now_s = call.api.store.now_ms() / 1000
+        since, until = _time(call.query.since, now_s), _time(call.query.until, now_s)
+        return Search("", await self._read_filter(call), since, until)
+
+    async def _search(self, call: Call, search: Search, after: str | None) -> Queries:
+        own, node = call.api.node_id, call.query.node
+        cursor: Cursor = dict.fromkeys([own, *(member.node for member in call.api.members())])
+        if node is not None and node not in cursor:
+            raise ActionError.of(Code.NOT_FOUND, f"There is no node {node[:64]!r} in this cluster.")
+        if after:
+            cursor = parse_cursor(after, own)
+        page = await self._log.search(search, {node: cursor.get(node)} if node else cursor)
+        problems = {one.id: one.problem for one in page.nodes}
+        if not after and own in problems and all(problems.values()):
+            what = " ".join(missing_text(*problem) for problem in problems.items())
+            hint = "To turn the query log on, set logging.keep_queries to true."
+            raise ActionError.of(Code.CONFLICT, what, hint if problems[own] == NO_LOG else "")
+        return await self._present(call, page)
+
+    async def _present(self, call: Call, page: Page) -> Queries:
+        return Queries(
+            await self._describe(call, page.queries), call.api.node_id,
+            min((node.oldest for node in page.nodes if node.oldest), default=None), page.reached,
+            page.next, page.nodes, call.api.settings.logging.keep_queries,
+        )  # fmt: skip
+
+    async def _describe(self, call: Call, rows: list[LoggedQuery]) -> list[Query]:
+        settings = call.api.settings
+        may_see_lists = call.may(Need("resolver"))
+        urls = all_block_lists(settings.recursion, settings.views) if may_see_lists else ()
+        lists = {list_name(url): url for url in urls}
+        return [
+            Query(
+                row.time, row.client, row.transport, row.name, row.type, row.rcode, row.answers,
+                row.view, row.blocked_by, _reason(row, lists), row.node, row.result,
+            )
+            for row in rows
+        ]  # fmt: skip
 
 
-async def _search(call: Call, search: Search) -> Queries:
-    # Like the caches, the log files reveal past client queries, so the same right applies.
-    call.require(Need("resolver"))
-    path = call.api.settings.logging.query_log
-    hint = "To search past queries, set logging.query_log to a file in its configuration."
-    if not path:
-        raise ActionError.of(Code.CONFLICT, f"Node {search.node} keeps no past queries.", hint)
-    try:
-        found = await deferToThread(search_log, for_node(path, call.api.node_id), search)
-    except (NoFile, OSError) as error:
-        what = f"Node {search.node} can't read its query log: {error}."
-        raise ActionError.of(Code.CONFLICT, what, hint) from None
-    queries = _with_reasons(call, found.queries)
-    return Queries(queries, search.node, found.oldest, found.reached, found.next)
-
-
-def _with_reasons(call: Call, rows: list[LoggedQuery]) -> list[Query]:
-    settings = call.api.settings
-    urls = all_block_lists(settings.recursion, settings.views) if call.may(Need("resolver")) else ()
-    lists = {list_name(url): url for url in urls}
-    return [
-        Query(
-            row.time, row.client, row.transport, row.name, row.type, row.rcode, row.answers,
-            row.view, row.blocked_by, _reason(row, lists),
-        )
-        for row in rows
-    ]  # fmt: skip
+def missing_text(node: str, problem: str) -> str:
+    """Return a sentence that says why the queries of *node* are not in a result."""
+    return f"Node {node} was not searched: {problem.rstrip('.')}."
 
 
 def failure_text(rcode: str, extended_error: str | None) -> str:
@@ -129,6 +223,10 @@ def failure_text(rcode: str, extended_error: str | None) -> str:
 
 
 def _reason(row: LoggedQuery, lists: dict[str, str]) -> str:
+    if row.blocked_by == REDIRECTING_ZONE:
+        return "Safe search sent the client to the filtering servers of this site."
+    if words := describe_zone(row.blocked_by or ""):
+        return f"Blocked by {words}."
     if row.blocked_by:
         return f"Blocked by the list {lists.get(row.blocked_by, row.blocked_by).rstrip('.')}."
     if row.rcode not in ("NOERROR", "NXDOMAIN"):
@@ -167,15 +265,25 @@ def _result(text: str | None) -> str | None:
     return text.upper()
 
 
-def _time(text: str | None) -> datetime | None:
+def _name_part(text: str) -> str:
+    """Return the text to look for in names. People also paste web addresses, and write
+    international names in Unicode."""
+    text = text.strip().lower()
+    with contextlib.suppress(ValueError):
+        text = urlsplit(text).hostname or text if "://" in text else text
+    with contextlib.suppress(ParseError):
+        return text if text.isascii() else name_text(parse_name(text)).rstrip(".")
+    return text
+
+
+def _time(text: str | None, now_s: float) -> datetime | None:
     if not text:
         return None
-    try:
+    if age := re.fullmatch(r"([0-9]{1,4})([smhd])", text):
+        return datetime.fromtimestamp(now_s - int(age[1]) * _UNITS_S[age[2]], UTC)
+    with contextlib.suppress(ValueError):
         time = datetime.fromisoformat(text)
         if time.tzinfo and 1900 < time.year < 9000:
             return time
-    except ValueError:
-        pass
-    raise ActionError.of(
-        Code.INVALID, f"{text[:40]} is not a time.", "Write it like 2027-01-31T18:00:00Z."
-    )
+    hint = "Write it like 2027-01-31T18:00:00Z, or as an age like 30m, 12h or 2d."
+    raise ActionError.of(Code.INVALID, f"{text[:40]} is not a time.", hint)

@@ -23,6 +23,7 @@ from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.workers import Workers
+from dns_node.transports.ignored_queries import Ignored
 
 RECORDING: Final = "recording the traffic"
 SAVING: Final = "saving the statistics"
@@ -84,7 +85,9 @@ class TrafficStatistics:
 
     def _report(self, question: Question, *, shows_names: bool) -> Report:
         self._follow_switch()
-        return self._recorder.report(question.span, question.now_s, shows_names=shows_names)
+        report = self._recorder.report(question.span, question.now_s, shows_names=shows_names)
+        report.top = report.top.without(Ignored(self._api.settings.logging))
+        return report
 
     def _answer(self, node: str, octets: bytes) -> bytes:
         # An edge may run at an untrusted site, so it gets no client or query names from other

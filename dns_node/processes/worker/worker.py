@@ -88,6 +88,10 @@ FILES_S: Final = 10.0
 CORE_STEP_S: Final = 1.0
 """Delay between successive workers when they switch to a newly built native core."""
 
+LOG_LINGER_S: Final = 0.05
+"""How long the lines of a query log gather before they are written. Waking the log's thread for
+every query would cost more than answering it."""
+
 REPORT_S: Final = 60.0
 """The same problem is logged at most this often."""
 
@@ -134,7 +138,7 @@ class Worker:
             )
             for item in start["udp"]
         ]
-        self._logs: dict[tuple[str, str, int], EventRing] = {}
+        self._logs: dict[tuple[str, str, int], EventRing[Any]] = {}
         self._control = Channel(start["control"], self._take)
         self._is_stopping = False
         self._unapplied: tuple[str, ...] = ()
@@ -447,11 +451,17 @@ class Worker:
         logs.begin_logging(settings.level, settings.format, self._log.name)
 
     def _apply_logs(self, settings: Logging) -> None:
-        wanted: dict[tuple[str, str, int], Writer] = {}
+        wanted: dict[tuple[str, str, int], Writer[Any]] = {}
+        size = settings.query_log_mib << 20
+        if settings.keep_queries:
+            from dns_node.transports.kept_queries import DIRECTORY, KeptLog
+
+            directory = self._data_directory / DIRECTORY
+            wanted["queries", "", size] = KeptLog(directory, self._node, self._number, size)
         if path := settings.query_log:
             from dns_node.transports.query_log import QueryLog  # it takes long to load
 
-            path, size = for_node(path, self._node), settings.query_log_mib << 20
+            path = for_node(path, self._node)
             wanted["query_log", path, size] = QueryLog(path, self._node, self._number, size)
         if path := settings.dnstap:
             from dns_node.transports.dnstap import Dnstap
@@ -463,8 +473,12 @@ class Worker:
         for key, writer in wanted.items():
             if key not in self._logs:
                 title = f"{key[0].replace('_', '-')}-{self._number}"
-                self._logs[key] = EventRing(writer, title, self._on_lost)
-        self._answering.sinks = list(self._logs.values())
+                linger_s = 0 if key[0] == "dnstap" else LOG_LINGER_S
+                self._logs[key] = EventRing(writer, title, self._on_lost, linger_s)
+        rings = self._logs.items()
+        self._answering.sinks = [ring for key, ring in rings if key[0] == "dnstap"]
+        query_logs = [ring for key, ring in rings if key[0] != "dnstap"]
+        self._answering.use_logs(query_logs, self._node, self._number)
 
     def _on_lost(self, number: int, error: OSError) -> None:
         # The block allows only one writing thread, so hand the call over to it.

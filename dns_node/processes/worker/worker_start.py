@@ -41,7 +41,8 @@ def main() -> int:
     # If anything fails here, the rest of the worker tries it again and reports it.
     with contextlib.suppress(Exception):
         core = make_core(load_core(), start["counters"], start["limits"], start["worker"])
-        if not settings["logging"]["query_log"] and not settings["logging"]["dnstap"]:
+        logs = settings["logging"]
+        if not (logs["query_log"] or logs["dnstap"] or logs.get("keep_queries")):
             left = _answer_and_load(start, core)
     from dns_node.processes.worker.worker import run_worker
 

@@ -112,8 +112,7 @@ class NativeMiss:
             fallbacks, answers = self._recursion.resume(
                 now_s, time.monotonic_ns() // 1000, bool(answering.sinks)
             )
-            if answers:
-                answering.log_resolved(answers)
+            answering.log_resolved(answers)
             if fallbacks or now_s >= self._noted_s + STATISTICS_INTERVAL_S:
                 # Update the statistics first, so that Python does not retry a silent server at
                 # once.

@@ -11,6 +11,7 @@ use dns_node_core::counters::Places;
 use dns_node_core::geo::Geo;
 use dns_node_core::mapping::map_numbers;
 use dns_node_core::message_cache::MessageCache;
+use dns_node_core::query_lines::{LineSettings, QueryLines};
 use dns_node_core::serve::Server;
 use dns_node_core::shared_block::SharedBlock;
 use dns_node_core::{Decision, Snapshot, Store};
@@ -30,6 +31,7 @@ const REPLY_OCTETS: usize = 65535;
 pub struct Core {
     pub(crate) server: Server,
     pub(crate) out: Box<[u8]>,
+    pub(crate) lines: Option<QueryLines>,
 }
 
 #[pymethods]
@@ -68,7 +70,7 @@ impl Core {
             None => None,
         };
         let out = vec![0; REPLY_OCTETS].into_boxed_slice();
-        Ok(Core { server: Server::new(places, numbers, block), out })
+        Ok(Core { server: Server::new(places, numbers, block), out, lines: None })
     }
 
     /// Read the store generation in the directory *path* from here on.
@@ -132,7 +134,43 @@ impl Core {
     fn configure_geo(&mut self, path: Option<PathBuf>) -> PyResult<()> {
         let geo = path.map_or_else(|| Ok(Geo::default()), |path| Geo::open(&path));
         self.server.settings.geo = geo.map_err(PyValueError::new_err)?;
+        if let Some(lines) = &mut self.lines {
+            lines.settings.geo = self.server.settings.geo.clone();
+        }
         Ok(())
+    }
+
+    /// Write lines of the query log from now on, with the views of the last `configure`.
+    /// `LineSettings` describes the arguments.
+    fn configure_log(
+        &mut self,
+        source: String,
+        types: Vec<String>,
+        ignored_clients: Vec<String>,
+        ignored_names: Vec<Vec<u8>>,
+        forwarders: Vec<String>,
+    ) -> PyResult<()> {
+        self.lines = Some(QueryLines::new(LineSettings {
+            source,
+            types,
+            ignored_clients: networks(&ignored_clients)?,
+            ignored_names,
+            forwarders: networks(&forwarders)?,
+            views: self.server.settings.config.views.clone(),
+            geo: self.server.settings.geo.clone(),
+        }));
+        Ok(())
+    }
+
+    /// Write no more lines of the query log.
+    fn end_log(&mut self) {
+        self.lines = None;
+    }
+
+    /// The lines of the query log since the last call, and their number; None if there are none.
+    fn take_lines<'py>(&mut self, python: Python<'py>) -> Option<(Bound<'py, PyBytes>, usize)> {
+        let lines = self.lines.as_mut()?;
+        lines.take(|octets, count| (count > 0).then(|| (PyBytes::new(python, octets), count)))
     }
 
     /// The scope of the cached replies of each view, then of the clients in none.  Until this follows
@@ -222,7 +260,7 @@ impl Core {
         now_us: u64,
         wants_answers: bool,
     ) -> PyResult<(usize, Lists<'py>)> {
-        let mut told = Told::new(python, wants_answers);
+        let mut told = Told::new(python, wants_answers).logging_to(&mut self.lines, now_s);
         let served =
             self.server.serve(socket, is_wildcard, Now { s: now_s, us: now_us }, &mut told);
         told.error.map_or(Ok((served.received, (told.punts, told.answers))), Err)
@@ -243,9 +281,9 @@ impl Core {
     ) -> PyResult<Bound<'py, PyTuple>> {
         let client = client(address, port, transport(transport_name)?)?;
         let now = Now { s: now_s, us: 0 }; // what comes over a stream is not limited
-        let mut told = Told::new(python, wants_answers);
+        let mut told = Told::new(python, wants_answers).logging_to(&mut self.lines, now_s);
         let mut answered = |query: &[u8], reply: &[u8]| {
-            if wants_answers {
+            if told.log(query, reply, &client) {
                 let made = told.answer(query, reply, client.address, client.port);
                 told.put(true, made);
             }

@@ -104,9 +104,9 @@ impl Recursion {
         now_us: u64,
         wants_answers: bool,
     ) -> PyResult<PendingLists<'py>> {
-        let mut told = Told::new(python, wants_answers);
-        let now = Now { s: now_s, us: now_us };
-        self.core.borrow_mut(python).server.resume(now, &mut told);
+        let core = &mut *self.core.borrow_mut(python);
+        let mut told = Told::new(python, wants_answers).logging_to(&mut core.lines, now_s);
+        core.server.resume(Now { s: now_s, us: now_us }, &mut told);
         told.error.map_or(Ok((told.pending, told.answers)), Err)
     }
 

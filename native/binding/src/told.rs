@@ -4,15 +4,18 @@ use std::net::IpAddr;
 use std::os::fd::RawFd;
 use std::time::Duration;
 
+use dns_node_core::query_lines::QueryLines;
 use dns_node_core::return_address::Sender;
 use dns_node_core::witness::Witness;
+use dns_node_core::{Client, Transport};
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyList, PyTuple};
 
 /// What Python is told; lists are made when there is something.
-pub struct Told<'py> {
+pub struct Told<'py, 'l> {
     python: Python<'py>,
     wants_answers: bool,
+    lines: Option<&'l mut QueryLines>,
     /// Queries that were handed up.
     pub punts: Option<Bound<'py, PyList>>,
     /// Queries that were handed up after all, with the descriptor of their socket.
@@ -23,10 +26,25 @@ pub struct Told<'py> {
     pub error: Option<PyErr>,
 }
 
-impl<'py> Told<'py> {
+impl<'py, 'l> Told<'py, 'l> {
     /// Nothing yet.
     pub fn new(python: Python<'py>, wants_answers: bool) -> Self {
-        Told { python, wants_answers, punts: None, pending: None, answers: None, error: None }
+        let lines = None;
+        Told { python, wants_answers, lines, punts: None, pending: None, answers: None, error: None }
+    }
+
+    /// Log answers to *lines* with the time *now_s*, unless Python wants all answers anyway.
+    pub fn logging_to(mut self, lines: &'l mut Option<QueryLines>, now_s: f64) -> Self {
+        if let (Some(lines), false) = (lines, self.wants_answers) {
+            lines.set_time(now_s);
+            self.lines = Some(lines);
+        }
+        self
+    }
+
+    /// Log an answer if that is possible here; return whether Python has to be told of it.
+    pub fn log(&mut self, query: &[u8], reply: &[u8], client: &Client) -> bool {
+        self.lines.as_mut().map_or(self.wants_answers, |lines| !lines.note(query, reply, client))
     }
 
     /// Put one of them into its list.
@@ -71,14 +89,20 @@ impl<'py> Told<'py> {
     }
 }
 
-impl Witness for Told<'_> {
+fn udp_client(sender: &Sender) -> Client {
+    Client { address: sender.address, port: sender.port, transport: Transport::Udp }
+}
+
+impl Witness for Told<'_, '_> {
     fn wants_answers(&self) -> bool {
-        self.wants_answers
+        self.wants_answers || self.lines.is_some()
     }
 
     fn answered(&mut self, query: &[u8], reply: &[u8], sender: &Sender) {
-        let made = self.answer(query, reply, sender.address, sender.port);
-        self.put(true, made);
+        if self.log(query, reply, &udp_client(sender)) {
+            let made = self.answer(query, reply, sender.address, sender.port);
+            self.put(true, made);
+        }
     }
 
     fn handed_up(&mut self, query: &[u8], sender: &Sender, source: Option<(i32, i32, &[u8])>) {
@@ -94,6 +118,9 @@ impl Witness for Told<'_> {
         reply: &[u8],
         sender: &Sender,
     ) {
+        if !self.log(query, reply, &udp_client(sender)) {
+            return;
+        }
         let list = self.answers.get_or_insert_with(|| PyList::empty(self.python)).clone();
         let made = self.answer(query, reply, sender.address, sender.port);
         if let Err(error) = made.and_then(|made| list.append((socket, waited.as_secs_f64(), made))) {

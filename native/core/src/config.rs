@@ -435,11 +435,17 @@ pub struct Logging {
     pub level: String,
     /// Human-readable lines, or one JSON object per line.
     pub format: String,
+    /// Keep the cluster's query log: each node stores the queries that it answers in its data
+    /// directory. false: each node deletes those that it has.
+    pub keep_queries: bool,
+    /// How long the cluster's query log keeps a query.
+    pub query_log_days: u32,
     /// The file for a log of all queries, one JSON object per line; null: no log. It never delays
     /// answers: queries that can't be written in time are left out and counted.
     pub query_log: Option<String>,
-    /// Disk space for the query log and its predecessors, FILE.1 to FILE.4. The log rotates when it
-    /// reaches a fifth of this. 0: no rotation, for use with logrotate.
+    /// Disk space on each node for the cluster's query log. The file `query_log` and its
+    /// predecessors, FILE.1 to FILE.4, may take as much; it rotates when it reaches a fifth of
+    /// this. 0: no limit and no rotation, for use with logrotate.
     pub query_log_mib: u32,
     /// Keep the most frequent clients and names for 30 days. false: the statistics keep no clients
     /// or names, and each node deletes those that it has.
@@ -453,6 +459,8 @@ impl Default for Logging {
         Logging {
             level: "info".to_owned(),
             format: "text".to_owned(),
+            keep_queries: false,
+            query_log_days: 7,
             query_log: None,
             query_log_mib: 1024,
             top_lists: true,

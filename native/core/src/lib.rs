@@ -46,6 +46,7 @@ pub mod page;
 pub mod pinned;
 pub mod pool_answer;
 pub mod query;
+pub mod query_lines;
 pub mod rate;
 pub mod recursion;
 pub mod respond;

@@ -111,6 +111,7 @@ PLANS = {
             "2026-12-22T15:45:10.120Z warning": SHOWN,
         },
     ),
+    "query-log.md": Plan(before={"api -o": TOKEN}, left_out={"2027-01-30T20:41:07Z": SHOWN}),
     "web-page.md": Plan(),
     "views.md": Plan(
         before={"ctl ADD: intranet": "ip address add 10.0.0.9/8 dev lo"},

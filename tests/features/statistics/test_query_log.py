@@ -1,7 +1,16 @@
 """The queries of clients by HTTP."""
 
-import pytest
+import csv
+from urllib.parse import quote
 
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from dns_node.features.statistics.log_pages import merge_results, parse_cursor
+from dns_node.features.statistics.spreadsheet import compose_csv
+from dns_node.transports.query_filter import LoggedQuery
+from dns_node.transports.query_search import Found
 from tests.interfaces.http.conftest import Client
 
 ROW = {"time": "2027-01-31T18:00:00.000+00:00", "client": "192.0.2.7", "transport": "udp",
@@ -18,14 +27,63 @@ def test_the_workers_filter_and_the_reason_names_the_list(client):
 
 
 @pytest.mark.parametrize(
-    "given", ["client=tablet", "result=fine", "since=night", "until=0001-01-01T00:00Z", "after=x"]
+    "text",
+    ["client=192.0.2.300", "result=fine", "since=night", "until=0001-01-01T00:00Z", "after=x"],
 )
-def test_a_filter_that_can_match_nothing_is_refused(client, given):
-    assert client.ask("GET", f"/v1/queries?{given}")[0] in (400, 422)
+def test_a_filter_that_can_match_nothing_is_refused(client, text):
+    assert client.ask("GET", f"/v1/queries?{text}")[0] in (400, 422)
 
 
-def test_past_queries_need_a_file_and_the_right_to_see_the_caches(client):
+def test_past_queries_need_a_log_and_the_right_to_see_the_caches(client):
     status, problem = client.ask("GET", "/v1/queries?stored=true")
-    assert status == 409 and "logging.query_log" in str(problem)
+    assert status == 409 and "logging.keep_queries" in str(problem)
     viewer = Client(client.node, "allow read", name="viewer")
     assert viewer.ask("GET", "/v1/queries?stored=true")[0] == 403
+    assert viewer.ask("GET", "/v1/queries/csv")[0] == 403
+
+
+def test_a_pasted_web_address_or_a_unicode_name_is_searched_as_clients_ask_for_it(client):
+    client.node.workers.replies = {0: {"queries": []}}
+    client.ask("GET", f"/v1/queries?name={quote('https://Bücher.example/a?b', safe='')}")
+    assert client.node.workers.asked[-1]["name"] == "xn--bcher-kva.example"
+
+
+@pytest.mark.parametrize("text", ["=1+1", "+1", "-1", "@SUM(A1)", "\t=1", " =1", "a;=1", 'a;"=1'])
+def test_no_cell_of_the_export_is_a_formula(text):
+    written = compose_csv([[text, 'a "b",\nc', None, 7]]).decode()
+    for separator in ",;":
+        (cells,) = csv.reader(written.splitlines(), delimiter=separator)
+        assert not any(cell.lstrip(' "').startswith(tuple("=+-@")) for cell in cells)
+    assert next(csv.reader([written]))[1:] == ['a "b", c', "", "7"]
+
+
+@given(
+    st.dictionaries(st.sampled_from("abc"), st.lists(st.integers(10, 99), max_size=12), min_size=1),
+    st.integers(1, 5),
+    st.integers(1, 5),
+)
+def test_pages_have_the_matches_of_all_nodes_once_and_in_order(logs, limit, read_max):
+    logs = {node: sorted(times) for node, times in logs.items()}
+
+    def search(node: str, position: str | None) -> Found:
+        """Read up to *read_max* lines; those with an even time match."""
+        end = int(position[2:]) if position else len(logs[node])
+        found = Found([], None)
+        for at in range(end - 1, max(0, end - read_max) - 1, -1):
+            found.reached, found.next = str(logs[node][at]), f"0-{at}" if at else None
+            if logs[node][at] % 2 == 0:
+                found.queries.append(LoggedQuery(found.reached, str(at), "udp", "", "", "", 0))
+                found.positions.append(f"0-{at + 1}")
+        return found
+
+    cursor, seen = dict.fromkeys([*logs, "down"]), []
+    while cursor:
+        answers = {node: search(node, at) if node in logs else "off" for node, at in cursor.items()}
+        page = merge_results(answers, cursor, limit)
+        assert len(page.queries) <= limit
+        assert [node.id for node in page.nodes if node.problem] == ["down"]
+        seen += [(int(query.time), query.node, int(query.client)) for query in page.queries]
+        cursor = parse_cursor(page.next, "a") if page.next else {}
+    every = [(time, node, at) for node in logs for at, time in enumerate(logs[node])]
+    assert sorted(seen) == sorted(each for each in every if each[0] % 2 == 0)
+    assert seen == sorted(seen, key=lambda each: -each[0])

@@ -1,0 +1,113 @@
+"""The cluster's query log: enforces its limits on this node, and searches it on all nodes."""
+
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+from typing import Any, Final
+
+import msgspec
+from twisted.internet.defer import ensureDeferred
+from twisted.internet.threads import deferToThread
+
+from dns_node.cluster.members.local_member import LocalMember
+from dns_node.config.typed_values import for_node
+from dns_node.diagnostics.errors import WireError
+from dns_node.features.statistics.actions import NOT_CONNECTED
+from dns_node.features.statistics.cluster_statistics import MemberStatistics
+from dns_node.features.statistics.log_pages import Cursor, Page, merge_results
+from dns_node.features.statistics.messages import parse_message
+from dns_node.service.node import NodeApi
+from dns_node.service.scheduler import never, task
+from dns_node.transports.ignored_queries import Ignored
+from dns_node.transports.kept_queries import DIRECTORY, delete_log, enforce_limits, list_files
+from dns_node.transports.query_log import rotated_files
+from dns_node.transports.query_search import Found, NoFile, Search, search_log
+
+NO_LOG: Final = "it keeps no query log"
+NOT_FOR_EDGES: Final = "an edge can't read the queries of other nodes"
+DELETING: Final = "deleting old queries"
+
+
+class _Answer(msgspec.Struct):
+    """A member's reply to a `Search`: what it has found, or why it could not search."""
+
+    found: Found | str
+
+
+class ClusterLog:
+    """Each node stores only the queries that it has answered, so a search asks them all."""
+
+    def __init__(self, reactor: Any, api: NodeApi, member: LocalMember):
+        self._reactor, self._api = reactor, api
+        self._directory = Path(api.launch.node.data_dir) / DIRECTORY
+        self._exchange = member.serve_questions("queries", self._answer)
+        self._is_deleting = False
+
+    @task("limiting the query log", interval_s=10.0, has_work=never, follows_settings=True)
+    def limit(self) -> None:
+        """Delete the queries that are beyond the limits, or all of them if the log is off."""
+        if self._is_deleting or not self._directory.exists():
+            return
+        settings = self._api.settings
+        delete: Callable[[], None] = partial(delete_log, self._directory)
+        if settings.logging.keep_queries:
+            delete = partial(
+                enforce_limits, self._directory, self._api.store.now_ms() / 1000,
+                settings.logging.query_log_days * 86_400, settings.logging.query_log_mib << 20,
+                # The log must not be the reason why the node refuses changes.
+                2 * settings.limits.disk_reserve_mib << 20,
+            )  # fmt: skip
+        self._is_deleting = True
+        deferToThread(delete).addBoth(self._deleted)
+
+    def _deleted(self, result: Any) -> None:
+        self._is_deleting = False
+        self._api.alarms.note_task(DELETING, getattr(result, "value", None))
+
+    async def search(self, search: Search, cursor: Cursor) -> Page:
+        """Run *search* on the nodes of *cursor* at the same time, and return the next page."""
+        own = self._api.node_id
+        searches = {
+            node: msgspec.structs.replace(search, node=node, after=position)
+            for node, position in cursor.items()
+        }
+        connected = {member.node for member in self._api.members() if member.is_connected}
+        asking = MemberStatistics(
+            self._reactor,
+            lambda node: self._exchange.ask(node, msgspec.json.encode(searches[node])),
+            _parse_answer,
+        )
+        others = ensureDeferred(asking.gather((connected - {own}) & cursor.keys()))
+        answers: dict[str, Found | str] = dict.fromkeys(sorted(cursor), NOT_CONNECTED)
+        if own in cursor:
+            answers[own] = await self._search_here(searches[own])
+        return merge_results(answers | await others, cursor, search.limit)
+
+    async def _search_here(self, search: Search) -> Found | str:
+        settings = self._api.settings.logging
+        try:
+            paths: list[Path] | list[str]
+            if settings.keep_queries:
+                paths = list_files(self._directory)
+            elif settings.query_log:
+                paths = rotated_files(for_node(settings.query_log, self._api.node_id))
+            else:
+                return NO_LOG
+            found: Found = await deferToThread(search_log, paths, search, Ignored(settings))
+        except (NoFile, OSError) as error:
+            return f"it can't read its query log: {error}"
+        return found
+
+    async def _answer(self, node: str, octets: bytes) -> bytes:
+        search = parse_message(Search, octets)
+        # An edge may run at an untrusted site.
+        is_trusted = any(one.node == node and one.role != "edge" for one in self._api.members())
+        found = await self._search_here(search) if is_trusted else NOT_FOR_EDGES
+        return msgspec.json.encode(_Answer(found))
+
+
+def _parse_answer(octets: bytes) -> Found | str:
+    found = parse_message(_Answer, octets).found
+    if isinstance(found, Found) and len(found.positions) != len(found.queries):
+        raise WireError("malformed search result")
+    return found

@@ -1,0 +1,56 @@
+"""The clients and names that are left out of the query logs and the top lists."""
+
+from dns_node.config.worker_settings import Logging
+from dns_node.dns.answer.access import Networks
+from dns_node.dns.answer.query import HEADER_SIZE_OCTETS
+from dns_node.transports.events import Event
+from dns_node.transports.query_filter import LoggedQuery
+from dns_node.wire.names import ParseError, ancestors, parse_name
+from dns_node.wire.rrset import WireName
+
+_LABEL_OCTETS_MAX = 63
+
+
+class Ignored:
+    """Applies `ignored_clients` and `ignored_names` of the *settings*."""
+
+    def __init__(self, settings: Logging):
+        self.networks = Networks(settings.ignored_clients)
+        self.names = frozenset(map(parse_name, settings.ignored_names))
+
+    def has_client(self, address: str) -> bool:
+        """Return whether the client at *address* is left out."""
+        return self.networks.lists(address)
+
+    def has_event(self, event: Event) -> bool:
+        """Return whether the query of *event* is left out."""
+        question = event.query[HEADER_SIZE_OCTETS:]
+        return self.has_client(event.client.real_address) or self.has_question(question)
+
+    def has_logged(self, query: LoggedQuery) -> bool:
+        """Return whether *query*, which may have been logged under other settings, is left out."""
+        return self.has_client(query.client) or self.has_name(query.name)
+
+    def has_question(self, question: bytes) -> bool:
+        """Return whether the name at the start of *question*, in wire format, is left out."""
+        return bool(self.names) and self._has(first_name(question))
+
+    def has_name(self, text: str | None) -> bool:
+        """Return whether the name *text* is left out."""
+        try:
+            return bool(self.names and text and self._has(parse_name(text)))
+        except ParseError:
+            return False
+
+    def _has(self, name: WireName) -> bool:
+        return bool(name) and not self.names.isdisjoint(ancestors(name))
+
+
+def first_name(question: bytes) -> WireName:
+    """Return the name at the start of *question* in lower case; empty if it is malformed."""
+    at = 0
+    while at < len(question) and (size := question[at]) <= _LABEL_OCTETS_MAX:
+        at += size + 1
+        if not size:
+            return question[:at].lower()
+    return b""

@@ -1,0 +1,129 @@
+"""One query log for a cluster of three nodes."""
+
+import csv
+import json
+import urllib.request
+from collections.abc import Iterator
+from contextlib import ExitStack
+from typing import Any
+
+import dns.message
+import dns.query
+import pytest
+
+from tests.end_to_end.cluster import Cluster
+from tests.end_to_end.ports import free_ports
+from tests.end_to_end.test_recursion import settings
+from tests.end_to_end.waiting import eventually
+from tests.resolver.service.upstream import Upstream
+
+pytestmark = pytest.mark.long
+
+TV = "127.0.0.2"
+
+
+class Home:
+    """A cluster with the query log on, and an administrator at node 0."""
+
+    def __init__(self, cluster: Cluster, port: int):
+        self.cluster, self._port = cluster, port
+        self._token = cluster.done(0, "ACCOUNT", "reader", "administrator").lines[0]
+
+    def get(self, path: str) -> str:
+        """Return the body of the reply to a request."""
+        request = urllib.request.Request(
+            f"http://127.0.0.1:{self._port}{path}", None, {"Authorization": f"Bearer {self._token}"}
+        )
+        with urllib.request.urlopen(request, timeout=30) as reply:  # noqa: S310
+            return reply.read().decode("utf-8-sig")
+
+    def search(self, filters: str) -> Any:
+        """Return one page of a search."""
+        return json.loads(self.get(f"/v1/queries?stored=true&{filters}"))
+
+    def export(self, filters: str) -> list[dict[str, str]]:
+        """Return the rows of an export."""
+        return list(csv.DictReader(self.get(f"/v1/queries/csv?{filters}").splitlines()))
+
+    def ask(self, n: int, name: str, source: str = TV) -> dns.message.Message:
+        """Send a query to node *n*."""
+        query = dns.message.make_query(name, "A")
+        return dns.query.udp(query, "127.0.0.1", 5, self.cluster.ports[n], source=source)
+
+
+@pytest.fixture(scope="module")
+def home(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Home]:
+    with ExitStack() as stack:
+        keys = settings(stack.enter_context(Upstream(0)), clients=("127.0.0.0/24",))
+        keys["views"] = [{"name": "kids", "networks": [TV], "block_lists": ["kids.rpz"]}]
+        (port,) = free_ports(1)
+        cluster = Cluster(
+            tmp_path_factory.mktemp("log"), workers=1, settings=keys,
+            node_settings={0: {"http_loc": f"127.0.0.1:{port}"}},
+        )  # fmt: skip
+        stack.callback(cluster.stop)
+        cluster.start_all()
+        cluster.done(0, "ADD:", "ads.elsewhere.example.kids.rpz", "CNAME", ".")
+        cluster.done(0, "SETTINGS", "logging.keep_queries", "true")
+        made = Home(cluster, port)
+        for n in range(3):
+            eventually(
+                lambda n=n: (
+                    made.ask(n, "ads.elsewhere.example")
+                    and made.search(f"node={n}&result=blocked")["queries"]
+                ),
+                30,
+                f"a blocked query in the log of node {n}",
+            )
+        yield made
+
+
+def test_a_cached_block_is_logged_with_its_list_and_view(home: Home) -> None:
+    count = len(home.search("node=1&result=blocked")["queries"])
+    for _ in range(3):
+        home.ask(1, "ADS.elsewhere.example")
+    eventually(
+        lambda: len(home.search("node=1&result=blocked")["queries"]) >= count + 3, 9, "lines"
+    )
+    newest = home.search("node=1")["queries"][0]
+    assert (newest["client"], newest["view"], newest["blocked_by"]) == (TV, "kids", "kids.rpz.")
+    assert "kids.rpz" in home.cluster.done(2, "QUERIES", "result=blocked", "since=1h").lines[0]
+
+
+def test_pages_and_the_export_have_every_query_of_every_node(home: Home) -> None:
+    names = [f"={number}.paged.example.com." for number in range(1100)]
+    for number, name in enumerate(names):
+        home.ask(number % 3, name)
+    eventually(lambda: len(home.export("name=paged")) == len(names), 20, "all queries")
+    assert {row["name"] for row in home.export("name=paged")} == {f"'{name}" for name in names}
+    page = home.search("name=paged")
+    seen = page["queries"]
+    while page["next"]:
+        page = home.search(f"name=paged&after={page['next']}")
+        seen += page["queries"]
+    assert sorted((query["name"], query["node"]) for query in seen) == sorted(
+        (name, str(number % 3)) for number, name in enumerate(names)
+    )
+
+
+def test_a_name_that_is_ignored_later_is_hidden(home: Home) -> None:
+    home.ask(0, "www.bank.example.com")
+    eventually(lambda: home.search("name=bank")["queries"], 20, "the query")
+    home.cluster.done(0, "SETTINGS", "logging.ignored_names", "add", "bank.example.com")
+    eventually(lambda: not home.search("name=bank")["queries"], 20, "the query to be hidden")
+
+
+def test_a_node_that_is_down_is_named_on_every_interface(home: Home) -> None:
+    home.cluster.down(2)
+    found = home.search("result=blocked")
+    assert [node["id"] for node in found["nodes"] if node["problem"]] == ["2"]
+    assert {query["node"] for query in found["queries"]} == {"0", "1"}
+    last = home.export("result=blocked")[-1]
+    assert (last["node"], last["result"]) == ("2", "MISSING")
+    assert home.cluster.done(1, "QUERIES", "result=blocked").lines[-1].startswith("WARNING Node 2")
+
+
+def test_turning_the_log_off_deletes_it(home: Home) -> None:
+    home.cluster.done(0, "SETTINGS", "logging.keep_queries", "false")
+    folders = [home.cluster.data_dir(n) / "queries" for n in (0, 1)]
+    eventually(lambda: not any(any(one.iterdir()) for one in folders), 60, "empty folders")
