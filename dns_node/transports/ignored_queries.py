@@ -2,9 +2,9 @@
 
 from dns_node.config.worker_settings import Logging
 from dns_node.dns.answer.access import Networks
-from dns_node.dns.answer.query import HEADER_SIZE_OCTETS
 from dns_node.transports.events import Event
 from dns_node.transports.query_filter import LoggedQuery
+from dns_node.wire.codes import HEADER_SIZE_OCTETS
 from dns_node.wire.names import ParseError, ancestors, parse_name
 from dns_node.wire.rrset import WireName
 

@@ -153,9 +153,7 @@ def test_a_bar_leads_to_the_queries_of_its_time(person: Person, api: Ask) -> Non
     plot = person.page.get_by_role("group", name="Queries per second")
     plot.press("ArrowLeft")
     plot.press("Enter")
-    person.click(person.page.locator(".no-log a").first)
-    person.page.locator(".setting", has_text="logging.query_log").first.wait_for()
-    person.page.go_back()
+    person.page.locator(".no-log").wait_for()
     assert "since=" in person.page.url and "until=" in person.page.url
 
 

@@ -151,8 +151,8 @@ def test_import_several_zone_files_after_a_report(person, finish):
 
 def test_settings_find_a_key_of_the_nodes_own_file_but_do_not_set_it(person):
     person.open("settings")
-    person.page.get_by_label("Filter settings").fill("query_log")
-    found = person.page.locator(".setting:visible", has_text="logging.query_log").first
+    person.page.get_by_label("Filter settings").fill("dnstap")
+    found = person.page.locator(".setting:visible", has_text="logging.dnstap").first
     assert "node 0" in found.inner_text() and not found.locator("input").count()
 
 

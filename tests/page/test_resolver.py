@@ -165,3 +165,19 @@ def test_a_household_is_set_up_on_the_blocking_screen(person: Person, api: Ask) 
     wait_answer(person, "school.example.net", "127.0.0.1", client=TABLET)
     wait_answer(person, "video.example.net", "127.0.0.1")
     assert not person.find_barriers()
+
+
+def test_the_switch_starts_a_log_that_is_followed_and_exported(person: Person) -> None:
+    page = person.page
+    person.open("activity", "queries?name=kept")
+    person.click(page.get_by_role("switch"))
+    page.get_by_role("heading", name="Query log").wait_for()
+    row = page.locator(".query-row", has_text="kept.example.net")
+    eventually(lambda: person.cluster.ask(0, "kept.example.net") and row.count(), 20, "the row")
+    with page.expect_download() as saved:
+        person.click("Export as CSV")
+    rows = saved.value.path().read_text().splitlines()[1:]
+    assert rows and all("kept.example.net" in row for row in rows)
+    person.click(page.get_by_role("switch"))
+    person.answer()
+    page.get_by_role("heading", name="Now").wait_for()

@@ -79,6 +79,7 @@ def test_ignored_queries_are_in_neither_the_log_nor_the_top_lists(data_directory
     logging = {
         "keep_queries": True, "ignored_clients": ["127.0.0.2/32"], "ignored_names": ["b.example."]
     }  # fmt: skip
+    delete_log(data_directory / "queries")
     with WorkerProcess(data_directory, logging=logging) as worker:
         for talk in (dns.query.udp, dns.query.tcp):
             ask(worker, "web.example", talk=talk, source="127.0.0.2")
@@ -98,6 +99,7 @@ def test_the_native_core_writes_the_same_lines_as_python(data_directory, tmp_pat
         ("A", "HTTPS", "TYPE999"), (dns.query.udp, dns.query.tcp), ("127.0.0.1", "127.0.0.2"),
     ))  # fmt: skip
     began = datetime.now(UTC).isoformat(timespec="seconds")[:19]
+    delete_log(data_directory / "queries")
     # With dnstap, Python sees every answer and composes every line.
     for dnstap in (None, str(tmp_path / "tap")):
         logging = {"keep_queries": True, "dnstap": dnstap}

@@ -162,7 +162,6 @@ export const t = {
     now: "Now", sample: (node = "") => `A sample of what node ${node} answers while you watch.`, held: "Paused while a query is open.",
     newest: (rows: number) => `Only the newest ${rows} are shown.`, before: "Show the queries before them",
     earlier: "Earlier", older: "Search further back", reached: (time: string) => `Searched back to ${time}.`,
-    reach: (node = "", oldest?: string | null) => `The query log of node ${node} ${oldest ? `goes back to ${oldest}` : "is empty"}. Other nodes’ queries are not shown.`,
     asked: (client: string, name: string, transport: string, time: string) => `${client} asked ${name && `for ${name} `}over ${transport} on ${time}.`,
     ofClient: "Queries from this client", ofName: "Queries for this name", today: "If the client asks again now",
     allow: "Always allow", allowAll: "Always allow in all views", allowIn: (view: string) => `Always allow in ${view}`, block: "Block for everybody",

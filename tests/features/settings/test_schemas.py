@@ -35,3 +35,14 @@ def test_a_value_needs_the_schema_of_the_newest_key_that_it_states():
     sections = ClusterSetting("sections", list_of(section_shape(Section)), "", [])
     assert value_schema(sections, '[{"old": true}]') == 1
     assert value_schema(sections, '[{"old": true}, {"new": false}]') == 6
+
+
+@pytest.mark.parametrize("schema, status", [(6, 1), (7, 0)])
+def test_the_query_log_is_set_for_the_cluster_from_schema_7_on(tmp_path, schema, status):
+    node = FakeNode(tmp_path, schema)
+    for line in (
+        "keep_queries true", "query_log_days 30", "query_log_mib 100",
+        "ignored_clients add 192.0.2.7", "ignored_names add bank.example",
+    ):  # fmt: skip
+        assert ask(session_at(node), f"SETTINGS logging.{line}").exit_status == status
+    node.close()

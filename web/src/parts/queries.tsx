@@ -1,19 +1,22 @@
-// The queries of clients: those of the moment, and earlier ones from the query log's file.
+// The queries of clients: those of the moment, and earlier ones from the query log.
 import { useEffect, useRef, useState } from "preact/hooks";
-import { ApiError, get, may, type Problem, type Query } from "../api";
-import { parameters, queriesLink, settingLink } from "../route";
+import { ApiError, download, get, may, type Problem, type Query } from "../api";
+import { parameters, queriesLink } from "../route";
 import { t } from "../texts";
 import { texts } from "../texts/home";
+import { texts as log } from "../texts/query_log";
 import { flushCaches } from "./cache";
 import { Explanation } from "./explanation";
 import { Problems, problemsOf, useAction } from "./loading";
+import { LogSwitch } from "./log_switch";
 
 type Filters = Record<string, string | undefined>;
-type Found = { queries: Query[]; node?: string; oldest?: string | null; reached?: string | null; next?: string | null };
+type Found = { queries: Query[]; node?: string; oldest?: string | null; reached?: string | null; next?: string | null; nodes?: { id: string; problem?: string }[]; is_kept?: boolean };
 
 const KEPT = 200;
 /** Rows stay in their place for so long after the pointer has moved over them. */
 const AIMING_MS = 1500;
+const FOLLOW_MS = 2000;
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 const moment = (time: string) => new Date(time).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "medium" });
@@ -27,13 +30,15 @@ export function Queries() {
   const { client, name, result, view, since, until } = parameters.value;
   const filters = { client, name, result, view, since, until };
   const [showsFilters, setShowsFilters] = useState(false);
+  const [switched, setSwitched] = useState(0);
   return (
     <div class="scroll queries">
+      {may("settings") && <LogSwitch onChanged={() => setSwitched(switched + 1)} />}
       <button class="show-filters" aria-expanded={showsFilters} onClick={() => setShowsFilters(!showsFilters)}>
         {texts.queries.filters(Object.values(filters).filter(Boolean).length)}
       </button>
       <FilterFields of={filters} />
-      <Log key={queriesLink(filters)} filters={filters} />
+      <Log key={switched + queriesLink(filters)} filters={filters} />
     </div>
   );
 }
@@ -84,30 +89,67 @@ function FilterFields({ of: filters }: { of: Filters }) {
 
 function Log({ filters }: { filters: Filters }) {
   const isLive = !filters.since && !filters.until;
+  const maySearch = may("resolver") || !isLive;
   const [live, setLive] = useState<Found>();
   const [liveProblems, setLiveProblems] = useState<Problem[]>([]);
   const [stored, setStored] = useState<Found>();
-  const [noFile, setNoFile] = useState("");
+  const [hasNoLog, setNoLog] = useState(false);
   const [isPaused, setPaused] = useState(false);
   const [opened, setOpened] = useState<Query>();
   const aimedAt = useRef(0);
   const { problems, isBusy, run } = useAction();
 
+  /** Return a page of the log, or nothing if there is no log. */
+  const find = async (more: Filters = {}) => {
+    try {
+      const found = await get<Found>("/v1/queries", { ...filters, stored: "true", ...more });
+      setNoLog(false);
+      return found;
+    } catch (error) {
+      if (!(error instanceof ApiError) || error.status !== 409) throw error;
+      setNoLog(true);
+    }
+  };
   const search = () =>
     run(async () => {
-      try {
-        const found = await get<Found>("/v1/queries", { ...filters, stored: "true", after: stored?.next ?? undefined });
-        setStored({ ...found, queries: [...(stored?.queries ?? []), ...found.queries] });
-      } catch (error) {
-        if (!(error instanceof ApiError) || error.status !== 409) throw error;
-        setNoFile(error.message);
-      }
+      const found = await find({ after: stored?.next ?? undefined });
+      if (!found || !stored?.next) return setStored(found);
+      // Later pages leave out the nodes that have been searched to the end.
+      const nodes = stored.nodes?.map((node) => found.nodes?.find(({ id }) => id === node.id) ?? node);
+      setStored({ ...found, nodes, oldest: stored.oldest, queries: [...stored.queries, ...found.queries] });
     });
-  useEffect(() => void ((may("resolver") || !isLive) && search()), []);
+  useEffect(() => void (maySearch && search()), []);
+  useEffect(() => void (maySearch && live?.is_kept && search()), [live?.is_kept]);
 
+  // The cluster's log has every query, so it replaces the sample.
+  const isSampled = isLive && !stored?.is_kept && (!maySearch || hasNoLog || Boolean(stored) || problems.length > 0);
   const isWatching = isLive && !isPaused && !opened;
   useEffect(() => {
-    let isCurrent = isWatching;
+    let isCurrent = isWatching && Boolean(stored?.is_kept);
+    const summary = (found?: Found) => JSON.stringify([found?.queries[0], found?.nodes?.map(({ problem }) => problem)]);
+    const follow = async () => {
+      // A search of the last seconds is cheap with any filter. The whole page is read only if its result changes.
+      let before = summary(stored && { ...stored, queries: [] });
+      while (await sleep(FOLLOW_MS).then(() => isCurrent)) {
+        if (document.hidden || Date.now() - aimedAt.current < AIMING_MS) continue;
+        try {
+          const recent = summary(await find({ since: "1m" }));
+          const found = recent === before ? null : await find();
+          if (isCurrent && found !== null) setStored(found);
+          before = recent;
+          setLiveProblems([]);
+        } catch (error) {
+          setLiveProblems(problemsOf(error));
+        }
+      }
+    };
+    void follow();
+    return () => {
+      isCurrent = false;
+    };
+  }, [isWatching, stored?.is_kept]);
+  useEffect(() => {
+    let isCurrent = isWatching && isSampled;
     const watch = async () => {
       while (isCurrent) {
         try {
@@ -125,7 +167,7 @@ function Log({ filters }: { filters: Filters }) {
     return () => {
       isCurrent = false;
     };
-  }, [isWatching]);
+  }, [isWatching, isSampled]);
 
   const rows = (queries: Query[]) => (
     <div class="rows" onPointerMove={() => (aimedAt.current = Date.now())}>
@@ -138,18 +180,28 @@ function Log({ filters }: { filters: Filters }) {
     setPaused(isWatching);
     setOpened(undefined);
   };
+  const pause = (
+    <label class="pause">
+      <input type="checkbox" checked={!isWatching} onChange={togglePause} /> {t.activity.paused}
+    </label>
+  );
+  const searchOlder = () => {
+    if (stored?.is_kept) setPaused(true);
+    void search();
+  };
+  const exportAll = () => run(() => download(`/v1/queries/csv?${queriesLink(filters).split("?")[1] ?? ""}`, "queries.csv"));
+  const nodes = stored?.nodes ?? [];
+  const searched = nodes.filter(({ problem }) => !problem).map(({ id }) => id);
   const shownProblems = liveProblems.length ? liveProblems : problems;
   return (
     <>
       <Problems of={shownProblems} />
-      {isLive && (
+      {isSampled && (
         <>
           <header>
             <h2>{t.queries.now}</h2>
             <span class="dim">{opened ? t.queries.held : live && t.queries.sample(live.node)}</span>
-            <label class="pause">
-              <input type="checkbox" checked={!isWatching} onChange={togglePause} /> {t.activity.paused}
-            </label>
+            {pause}
           </header>
           {live?.queries.length ? rows(live.queries) : !shownProblems.length && <p class="empty">{live || !isWatching ? t.activity.noQueries : t.loading}</p>}
           {live?.queries.length === KEPT && (
@@ -159,24 +211,27 @@ function Log({ filters }: { filters: Filters }) {
           )}
         </>
       )}
-      {(stored || noFile) && (
+      {(stored || hasNoLog) && (
         <header>
-          <h2>{t.queries.earlier}</h2>
-          {stored && <span class="dim">{t.queries.reach(stored.node, stored.oldest && moment(stored.oldest))}</span>}
+          <h2>{isSampled ? t.queries.earlier : log.title}</h2>
+          {searched.length > 0 && <span class="dim">{log.reach(searched, stored?.oldest && moment(stored.oldest))}</span>}
+          {stored && <button class="quiet" disabled={isBusy} onClick={exportAll}>{log.export}</button>}
+          {isLive && !isSampled && pause}
         </header>
       )}
-      {noFile && (
+      {nodes.map(({ id, problem }) => problem && <p key={id} class="warning silent">{log.missing(id, problem)}</p>)}
+      {hasNoLog && (
         <div class="empty no-log">
-          <b>{texts.queries.noLog}</b>
-          <p>{noFile}</p>
-          <a href={settingLink("logging.query_log")}>{texts.queries.turnOn}</a>
-          {!isLive && <a href={queriesLink({ ...filters, since: undefined, until: undefined })}>{texts.queries.watch}</a>}
+          <b>{log.noLog}</b>
+          <p>{may("settings") ? log.turnOn : log.whoCan}</p>
+          {!isLive && <a href={queriesLink({ ...filters, since: undefined, until: undefined })}>{log.watch}</a>}
         </div>
       )}
+      {!stored && !hasNoLog && !isSampled && !problems.length && <p class="empty">{t.loading}</p>}
       {stored && (stored.queries.length ? rows(stored.queries) : !stored.next && <p class="empty">{t.nothingFound}</p>)}
       {stored?.next && (
         <p class="tools">
-          <button disabled={isBusy} onClick={search}>{t.queries.older}</button>
+          <button disabled={isBusy} onClick={searchOlder}>{t.queries.older}</button>
           {stored.reached && <span class="dim">{t.queries.reached(moment(stored.reached))}</span>}
         </p>
       )}
@@ -185,7 +240,7 @@ function Log({ filters }: { filters: Filters }) {
 }
 
 function Row({ query, isOpen, onClick }: { query: Query; isOpen: boolean; onClick: () => void }) {
-  const result = query.blocked_by ? "blocked" : query.rcode.toLowerCase();
+  const result = (query.result || query.rcode).toLowerCase();
   const time = new Date(query.time);
   return (
     <div>
@@ -209,14 +264,14 @@ function Row({ query, isOpen, onClick }: { query: Query; isOpen: boolean; onClic
 }
 
 /** Why a query was answered like this, and what can be done about it. */
-function Opened({ query: { name, type, client, view, reason, time, transport } }: { query: Query }) {
+function Opened({ query: { name, type, client, view, reason, time, transport, node } }: { query: Query }) {
   const [told, setTold] = useState("");
   const { problems, isBusy, run } = useAction();
   const flush = () => run(async () => setTold(await flushCaches({ what: "name", name })));
   return (
     <div class="opened">
       <p><b>{reason}</b></p>
-      <p class="dim">{t.queries.asked(client, name ?? "", transport.toUpperCase(), moment(time))}</p>
+      <p class="dim">{t.queries.asked(client, name ?? "", transport.toUpperCase(), moment(time))} {node && log.answeredBy(node)}</p>
       <div class="tools">
         <a href={queriesLink({ client })}>{t.queries.ofClient}</a>
         {name && <a href={queriesLink({ name })}>{t.queries.ofName}</a>}

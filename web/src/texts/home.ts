@@ -49,9 +49,6 @@ export const texts = {
   },
   queries: {
     filters: (active: number) => (active ? `Filters (${active})` : "Filters"),
-    noLog: "There is no query log to search.",
-    turnOn: "How to turn it on",
-    watch: "Watch the queries that come in now",
   },
   remedies: {
     working: "Waiting until the change takes effect …",

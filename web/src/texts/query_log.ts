@@ -1,0 +1,24 @@
+// Texts of the cluster's query log.
+
+export const texts = {
+  keep: "Keep a query log",
+  limits: (days: number, mib: number) =>
+    `Each node keeps its queries for ${days} ${days === 1 ? "day" : "days"}${mib ? `, in up to ${mib} MiB` : ""}.`,
+  changeLimits: "Change the limits",
+  leaveOut: "Leave out clients or names",
+  overridden: "The configuration file of this node overrides this switch.",
+  deleteSure: "Turn off the query log?",
+  deleteMeans: "Every node deletes the queries that it has stored.",
+  delete: "Turn off and delete",
+  noLog: "There is no query log to search.",
+  turnOn: "Turn on “Keep a query log” above to record queries from now on.",
+  whoCan: "An administrator can turn it on.",
+  watch: "Watch the queries that come in now",
+  title: "Query log",
+  reach: (nodes: string[], oldest?: string | null) =>
+    `The log of ${nodes.length === 1 ? "node" : "nodes"} ${nodes.join(", ")} ${oldest ? `goes back to ${oldest}` : "is empty"}.`,
+  missing: (node: string, problem: string) =>
+    `The queries of node ${node} are missing: ${problem.replace(/\.$/, "")}.`,
+  export: "Export as CSV",
+  answeredBy: (node: string) => `Node ${node} answered.`,
+};
