@@ -186,7 +186,8 @@ def _stream(tables: Tables, file: BinaryIO) -> tuple[int, str, tuple[str, ...]]:
 
     def copy() -> None:
         try:
-            tables.environment.copyfd(write_end, compact=True)
+            with tables.map.read():
+                tables.environment.copyfd(write_end, compact=True)
         except (lmdb.Error, OSError) as error:
             failures.append(error)
         finally:

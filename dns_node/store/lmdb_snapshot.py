@@ -20,12 +20,12 @@ from dns_node.dns.zone import node_row
 from dns_node.dns.zone.snapshot import SourceHeader, SourceKey, ZoneHeader
 from dns_node.store import layout, rows
 from dns_node.store.cut_file import FILE_NAME, is_cut
+from dns_node.store.growing_map import GrowingMap, first_map_octets
 from dns_node.store.history import HistoryRow, parse_history
 from dns_node.store.key_history import KeyHistory, parse_key_history
 from dns_node.store.private_files import FILE_MODE
 from dns_node.wire.rrset import Node, WireName
 
-MAP_SIZE_OCTETS = 1 << 40
 _TABLES_OF_EVERY_SCHEMA = (
     "zones", "names", "history", "kv", "files", "operations", "members", "tokens", "meta",
     "stages", "retired", "dead", "secrets", "recorded",
@@ -54,7 +54,8 @@ def _texts(found: Iterator[tuple[bytes, bytes]], prefix: bytes) -> Iterator[tupl
 
 
 class Tables:
-    """The open environment of one store generation, and the handles of its tables."""
+    """The open environment of one store generation, and the handles of its tables. Transactions
+    begin through `map`."""
 
     def __init__(self, path: Path, *, may_write: bool, is_file: bool = False):
         """Open the environment at *path*: a directory or, with *is_file*, a file that nobody writes
@@ -67,7 +68,7 @@ class Tables:
                 str(path),
                 mode=FILE_MODE,
                 lib_version=0,
-                map_size=MAP_SIZE_OCTETS,
+                map_size=first_map_octets(path if is_file else path / FILE_NAME),
                 metasync=False,
                 sync=True,
                 max_dbs=16,
@@ -83,6 +84,7 @@ class Tables:
                     f"the store {path} is damaged: its file is truncated. Move the data directory "
                     "away and let the node join again."
                 )
+            self.map = GrowingMap(self.environment, may_write=may_write)
             if may_write:
                 # Killed readers may have left the reader table full.
                 self.environment.reader_check()
@@ -107,7 +109,7 @@ class Tables:
         A store from an older release lacks the table until a writer opens the store. Such a release
         ignores the table, which stays empty until the schema is raised. Raises lmdb.Error.
         """
-        with self._opening, suppress(lmdb.NotFoundError):
+        with self._opening, self.map.read(), suppress(lmdb.NotFoundError):
             self.notes = self.environment.open_db(b"notes", create=may_create)
             self.has_notes_table = True
 

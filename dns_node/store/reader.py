@@ -73,7 +73,7 @@ class LmdbReader(LmdbSnapshot):
         return int(self._transaction.id())
 
     def renew(self) -> None:
-        """Move to the newest revision; raises StoreError.  This takes well under a microsecond:
+        """Move to the newest revision; raises StoreError.  This takes about a microsecond:
         LMDB keeps the reader's slot from the transaction that was reset."""
         if self._transaction is not None:
             self._transaction.abort()
@@ -83,7 +83,7 @@ class LmdbReader(LmdbSnapshot):
         try:
             if not self._tables.has_notes_table:
                 self._tables.open_notes_table()  # The writer may have created it by now.
-            self._transaction = self._tables.environment.begin()
+            self._transaction = self._tables.map.read()
         except lmdb.Error as error:
             raise StoreError(f"cannot read the store {self._tables.path}: {error}.") from error
 

@@ -14,7 +14,7 @@ READABLE = frozenset(range(OLDEST_SCHEMA, STORE_SCHEMA + 1))
 
 def check_schema(tables: Tables) -> None:
     """Close *tables* and raise StoreError unless this release supports the store's schema."""
-    with tables.environment.begin() as transaction:
+    with tables.map.read() as transaction:
         state = transaction.get(b"state", db=tables.meta)
     found = None if state is None else int.from_bytes(state[:2], "big")
     if found in READABLE:

@@ -18,10 +18,10 @@ def reusable_octets(tables: Tables) -> int:
     """Return the total size of the free pages in the store's file. Raises StoreError."""
     environment = tables.environment
     try:
-        with environment.begin() as transaction:
+        with tables.map.read() as transaction:
             stats = [transaction.stat(getattr(tables, table)) for table in TABLES]
-        main = environment.stat()
-        pages = environment.info()["last_pgno"] + 1 - META_PAGES
+            main = environment.stat()
+            pages = environment.info()["last_pgno"] + 1 - META_PAGES
     except lmdb.Error as error:
         raise StoreError(f"cannot read the store {tables.path}: {error}.") from error
     return max(0, pages * main["psize"] - sum(map(used_octets, [main, *stats])))
@@ -38,7 +38,7 @@ def find_history_within(
     examined, so a later call may have to trim more.
     """
     kept_from = 0
-    with tables.environment.begin(buffers=True) as transaction:  # This copies no values.
+    with tables.map.read(buffers=True) as transaction:  # This copies no values.
         dropped = _dropped_octets(tables, transaction, horizon, rows_max)
         history = transaction.stat(tables.history)
         excess_octets = used_octets(history) - keys.octets + sum(dropped.values()) - limits[0]

@@ -59,7 +59,7 @@ class WriteBuffer(RowCache):
     def begin(self) -> None:
         """Begin a transaction."""
         try:
-            self._transaction = self.tables.environment.begin(write=True)
+            self._transaction = self.tables.map.write()
         except lmdb.Error as error:
             raise failure(self.tables, error) from error
 
@@ -130,7 +130,8 @@ class WriteBuffer(RowCache):
 
 def failure(tables: Tables, error: lmdb.Error) -> StoreError:
     """Translate the LMDB write *error* into a StoreError that says that nothing was changed, with a
-    hint."""
+    hint. If the map was full, the next transaction gets a larger one."""
+    tables.map.note_failure(error)
     text = str(error)
     if isinstance(error, lmdb.MapFullError):
         what = "its address space is full"

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from dns_node.diagnostics.errors import StoreError
 from dns_node.store import generation, layout
 from dns_node.store.garbage import delete_garbage
+from dns_node.store.growing_map import active_readers
 from dns_node.store.lmdb_snapshot import Tables
 from dns_node.store.private_files import make_directory, new_file
 from dns_node.store.reader import LmdbReader
@@ -75,7 +76,7 @@ class StoreWriter:
             return False  # `install` has failed half way.
         try:
             # LMDB refuses all transactions after it has failed to write a meta page.
-            self._tables.environment.begin().abort()
+            self._tables.map.read().abort()
         except lmdb.Error:
             return False
         self._buffer = WriteBuffer(self._tables)
@@ -90,7 +91,7 @@ class StoreWriter:
             raise StoreError(f"cannot create {path}: {error.strerror}.") from error
         tables = Tables(path, may_write=True)
         try:
-            with tables.environment.begin(write=True) as transaction:
+            with tables.map.write() as transaction:
                 state = layout.compose_state(0, 0, 0, FIRST_ZONE_ID, 0, 0, bytes(32))
                 transaction.put(b"state", state, overwrite=False, db=tables.meta)
                 transaction.put(TOTALS, compose_totals(ZoneTotals()), db=tables.meta)
@@ -154,13 +155,8 @@ class StoreWriter:
         """Return the newest LMDB transaction id, and (process id, transaction id) of every active
         reader.  Raises StoreError."""
         with self._reading() as environment:
-            table, newest = environment.readers(), int(environment.info()["last_txnid"])
-        found = set()
-        for line in table.splitlines():
-            words = line.split()
-            if len(words) == 3 and words[0].isdigit() and words[2].isdigit():
-                found.add((int(words[0]), int(words[2])))
-        return newest, found
+            found = active_readers(environment)
+            return self._tables.map.newest_id(), found
 
     def free_dead_readers(self) -> int:
         """Free the slots of readers whose process has died, which would keep old pages in use.
@@ -199,9 +195,10 @@ class StoreWriter:
     def copy(self, target: Path | str) -> None:
         """Write a compacted copy of the environment into the empty directory *target*, from a
         consistent snapshot and without stopping other threads. Raises StoreError."""
+        tables = self._tables
         try:
-            with new_file(Path(target) / "data.mdb") as file:
-                self._tables.environment.copyfd(file.fileno(), compact=True)
+            with new_file(Path(target) / "data.mdb") as file, tables.map.read():
+                tables.environment.copyfd(file.fileno(), compact=True)
         except (lmdb.Error, OSError) as error:
             raise StoreError(f"cannot copy the store to {target}: {error}.") from error
 

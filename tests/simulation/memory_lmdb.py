@@ -83,6 +83,9 @@ class Transaction:
         else:
             self.abort()
 
+    def id(self):
+        return self._environment.info()["last_txnid"]
+
     def view(self, table: Table) -> Table:
         return self._copies.get(table, table)
 
@@ -196,7 +199,7 @@ class Environment:
     def open_db(self, name, create=True, **_):
         return self.content.tables.setdefault(name, Table())
 
-    def begin(self, db=None, write=False, buffers=False, **_):
+    def begin(self, db=None, parent=None, write=False, buffers=False):
         transaction = Transaction(self, db or self.content.tables.setdefault(b"", Table()))
         if write:
             assert self.writer is None, "LMDB would wait for ever: another transaction writes"
@@ -235,7 +238,10 @@ class Environment:
         return ""
 
     def info(self):
-        return {"last_txnid": self._transactions}
+        return {"last_txnid": self._transactions, "map_size": 1 << 40, "last_pgno": 1}
+
+    def stat(self):
+        return {"psize": 4096}
 
     def close(self):
         pass

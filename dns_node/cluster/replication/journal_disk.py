@@ -23,6 +23,7 @@ from dns_node.cluster.replication.raft_messages import LogEntry
 from dns_node.cluster.replication.write_ahead import DamageError, WriteAhead
 from dns_node.diagnostics.errors import StoreError
 from dns_node.store.cut_file import FILE_NAME, is_cut
+from dns_node.store.growing_map import GrowingMap, first_map_octets
 from dns_node.store.private_files import FILE_MODE, make_directory, sync_directory
 
 FORMAT = 2
@@ -30,7 +31,6 @@ SETTLED_FORMAT = 1
 RECORD_OCTETS_MAX = 128 << 10
 """Maximum size of a group in the write-ahead file. Larger groups go directly to LMDB, to avoid
 writing them twice."""
-MAP_SIZE_OCTETS = 1 << 35
 
 AWAY = "Move the data directory away and let the node join again."
 
@@ -83,12 +83,14 @@ class JournalDisk:
         try:
             with ExitStack() as opened:
                 make_directory(path)
+                map_octets = first_map_octets(path / FILE_NAME)
                 self._environment = lmdb.open(
-                    str(path), mode=FILE_MODE, map_size=MAP_SIZE_OCTETS, max_dbs=2, lib_version=0
+                    str(path), mode=FILE_MODE, map_size=map_octets, max_dbs=2, lib_version=0
                 )
                 opened.callback(self.close)
                 if is_cut(self._environment, path / FILE_NAME):
                     raise self._damaged("its file is truncated")
+                self._map = GrowingMap(self._environment, may_write=True)
                 self._log = self._environment.open_db(b"log")
                 self._meta = self._environment.open_db(b"meta")
                 # A process that was killed during a commit may have left data that is not on the
@@ -127,7 +129,7 @@ class JournalDisk:
         if key in self._values:
             return self._values[key]
         try:
-            with self._environment.begin(db=self._meta) as transaction:
+            with self._map.read(self._meta) as transaction:
                 value = transaction.get(key)
             return None if value is None else msgspec.msgpack.decode(value)
         except _DAMAGE as error:
@@ -137,7 +139,7 @@ class JournalDisk:
         """Yield (index, term, size of the command, the command if it changes the membership)."""
         mark = bytes((MEMBERSHIP_TYPE,))
         try:
-            with self._environment.begin(db=self._log, buffers=True) as transaction:
+            with self._map.read(self._log, buffers=True) as transaction:
                 for key, value in transaction.cursor():
                     change = bytes(value[8:]) if value[8:9] == mark else b""
                     index, term = _number.unpack(key)[0], _number.unpack(value[:8])[0]
@@ -162,7 +164,7 @@ class JournalDisk:
                 octets += len(waiting[index][0]) + 8
             return entries
         try:
-            with self._environment.begin(db=self._log) as transaction:
+            with self._map.read(self._log) as transaction:
                 cursor = transaction.cursor()
                 is_found = cursor.set_key(_number.pack(first_index))
                 while is_found:
@@ -189,6 +191,7 @@ class JournalDisk:
             self._commit(FORMAT, operations)
             self._ahead.rewind()
         except (lmdb.Error, OSError) as error:
+            self._map.note_failure(error)
             raise StoreError(f"the journal can't be written: {error}") from error
 
     def settle(self) -> None:
@@ -198,6 +201,7 @@ class JournalDisk:
             if self._is_ahead_ready:
                 self._commit(SETTLED_FORMAT, [])
         except (lmdb.Error, OSError) as error:
+            self._map.note_failure(error)
             raise StoreError(f"the journal can't be written: {error}") from error
 
     def close(self) -> None:
@@ -242,7 +246,7 @@ class JournalDisk:
         """Write the waiting records and then *operations* to LMDB, in one transaction."""
         reached = self._ahead.mark, self._ahead.end_lap()
         values = {**self._values, b"format": new_format, b"write-ahead": reached}
-        with self._environment.begin(write=True, db=self._log) as transaction:
+        with self._map.write(self._log) as transaction:
             for operation in (
                 DropBefore(self._kept_from),
                 *self._entries.values(),

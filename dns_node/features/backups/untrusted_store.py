@@ -83,6 +83,7 @@ def import_rows(
     the data is invalid."""
     imported = Imported()
     importing = _Importer(where, now_ms)
+    writer.tables.map.expect(path.stat().st_size)  # All rows go into one transaction.
     with open(path, "r+b") as file:
         messages = _messages(file.fileno(), where, "rows", *([as_of] if as_of else []))
         with writer.begin() as transaction:

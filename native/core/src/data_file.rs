@@ -10,6 +10,9 @@ use std::{fmt, ptr, slice};
 /// The words of a meta page behind its page header, up to the transaction number.
 pub const META_WORDS: usize = 17;
 
+/// How far a map reaches beyond the last page, so that it is not replaced at every commit.
+pub const SPARE_OCTETS: usize = 64 << 20;
+
 /// The octets of the store are not what LMDB and `dns_node.store.layout` write; the text names
 /// what was looked at.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,13 +32,13 @@ pub(crate) struct DataFile {
 }
 
 impl DataFile {
-    /// Map the whole of the environment: like LMDB itself as far as the file may ever grow.
+    /// Map the file as long as it is now; `cover` follows its growth.
     pub fn map(file: &File) -> Result<DataFile, String> {
         let mut start = [0; 48];
         file.read_exact_at(&mut start, 0).map_err(|error| error.to_string())?;
-        let map_size = u64::from_le_bytes(start[32..40].try_into().expect("8 octets"));
+        let length = file.metadata().map_err(|error| error.to_string())?.len();
         let page_size = u32::from_le_bytes(start[40..44].try_into().expect("4 octets")) as usize;
-        let size_octets = usize::try_from(map_size).map_err(|error| error.to_string())?;
+        let size_octets = usize::try_from(length).map_err(|error| error.to_string())?;
         if !page_size.is_power_of_two()
             || !(512..=65536).contains(&page_size)
             || size_octets < 2 * page_size
@@ -57,6 +60,30 @@ impl DataFile {
             return Err(std::io::Error::last_os_error().to_string());
         }
         Ok(DataFile { start: address.cast(), size_octets, page_size_octets: page_size })
+    }
+
+    /// Return the size of the pages up to number *last*.
+    pub fn octets_up_to(&self, last: u64) -> usize {
+        (last as usize).saturating_add(1).saturating_mul(self.page_size_octets)
+    }
+
+    /// Enlarge the map, if necessary, so that it holds the pages up to number *last*.  After an
+    /// error, the map is as it was.
+    pub fn cover(&mut self, last: u64) -> std::io::Result<()> {
+        if self.octets_up_to(last) <= self.size_octets {
+            return Ok(());
+        }
+        let size_octets = self.octets_up_to(last).saturating_add(SPARE_OCTETS);
+        // SAFETY: the range is this map, and no slice of it is left: they borrow `self`.
+        let address = unsafe {
+            let start = self.start.cast_mut().cast();
+            libc::mremap(start, self.size_octets, size_octets, libc::MREMAP_MAYMOVE)
+        };
+        if address == libc::MAP_FAILED {
+            return Err(std::io::Error::last_os_error());
+        }
+        (self.start, self.size_octets) = (address.cast(), size_octets);
+        Ok(())
     }
 
     /// Return the pages up to number *last*.

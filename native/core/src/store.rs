@@ -14,6 +14,9 @@
 //! cursors cost more than all the rest of an answer.  The file format (data version 1, which
 //! `mdb_env_open` checks) is read through a second, read-only map of the data file (`data_file`).
 //! That file has no locks that closing a descriptor could lose.
+//!
+//! **Both maps follow the file** as it grows.  They are replaced only in `renew`, when nothing
+//! borrows a page.
 #![allow(unsafe_code)]
 
 use std::ffi::{CStr, CString};
@@ -27,7 +30,7 @@ use std::{fmt, ptr};
 
 use lmdb_sys as ffi;
 
-use crate::data_file::{Damage, DataFile, Pages, META_WORDS};
+use crate::data_file::{Damage, DataFile, Pages, META_WORDS, SPARE_OCTETS};
 use crate::snapshot::Snapshot;
 use crate::tree::Tree;
 
@@ -61,6 +64,8 @@ pub struct Store {
     path: PathBuf,
     identity: (u64, u64),
     is_reading: bool,
+    /// LMDB could not replace its map and has none: no transaction may begin.
+    is_unmapped: bool,
     revision: Revision,
 }
 
@@ -110,6 +115,7 @@ impl Store {
 
     fn open_environment(path: &Path, file: &File, identity: (u64, u64)) -> Result<Store, String> {
         let text = CString::new(path.as_os_str().as_bytes()).map_err(|error| error.to_string())?;
+        let length = file.metadata().map_err(|error| error.to_string())?.len() as usize;
         let mut environment = ptr::null_mut();
         let mut transaction = ptr::null_mut();
         // SAFETY: LMDB's own order of calls: create, open, begin; an environment that was created
@@ -117,7 +123,9 @@ impl Store {
         unsafe {
             check(ffi::mdb_env_create(&mut environment))?;
             let flags = ffi::MDB_RDONLY | ffi::MDB_NOTLS;
-            let opened = check(ffi::mdb_env_open(environment, text.as_ptr(), flags, 0o600))
+            // Without a size, LMDB would take that in the header: 1 TiB in files of older releases.
+            let opened = check(ffi::mdb_env_set_mapsize(environment, length + SPARE_OCTETS))
+                .and_then(|()| check(ffi::mdb_env_open(environment, text.as_ptr(), flags, 0o600)))
                 .and_then(|()| {
                     check(ffi::mdb_txn_begin(
                         environment,
@@ -150,6 +158,7 @@ impl Store {
             path: path.to_path_buf(),
             identity,
             is_reading: false,
+            is_unmapped: false,
             revision: Revision::default(),
         })
     }
@@ -178,6 +187,10 @@ impl Store {
             fence(Ordering::Acquire);
             let is_last = self.file.meta_page(!number & 1)[META_WORDS - 1] < number;
             if words[META_WORDS - 1] == number && (is_last || self.begin()? == number) {
+                if let Err(error) = self.file.cover(words[15]) {
+                    self.reset();
+                    return Err(self.unreadable(&error.to_string()));
+                }
                 return self.take(number, &words).map_err(|damage| {
                     self.reset();
                     StoreError(format!("the store {} is damaged: {damage}.", self.path.display()))
@@ -192,13 +205,38 @@ impl Store {
     /// Begin to read the newest LMDB transaction; return its number.
     fn begin(&mut self) -> Result<u64, StoreError> {
         self.reset();
-        // SAFETY: the transaction was begun by `open` and has been reset.
-        check(unsafe { ffi::mdb_txn_renew(self.transaction) }).map_err(|why| {
-            StoreError(format!("cannot read the store {}: {why}.", self.path.display()))
-        })?;
-        self.is_reading = true;
-        // SAFETY: the transaction is live.
-        Ok(unsafe { ffi::mdb_txn_id(self.transaction) } as u64)
+        for _ in 0..RENEWALS_MAX {
+            if self.is_unmapped {
+                break;
+            }
+            // SAFETY: the transaction was begun by `open` and has been reset, or has failed to renew.
+            let code = unsafe { ffi::mdb_txn_renew(self.transaction) };
+            if code == ffi::MDB_MAP_RESIZED {
+                self.is_unmapped = self.grow().is_err();
+                continue;
+            }
+            check(code).map_err(|why| self.unreadable(&why))?;
+            self.is_reading = true;
+            // SAFETY: the transaction is live.
+            return Ok(unsafe { ffi::mdb_txn_id(self.transaction) } as u64);
+        }
+        Err(self.unreadable("it does not fit into the address space"))
+    }
+
+    /// Replace LMDB's map with one that holds the newest revision.
+    #[cold]
+    fn grow(&mut self) -> Result<(), String> {
+        // SAFETY: the environment has a map and no live transaction; zeros are a valid `MDB_envinfo`.
+        unsafe {
+            let mut facts: ffi::MDB_envinfo = std::mem::zeroed();
+            check(ffi::mdb_env_info(self.environment, &mut facts))?;
+            let used = self.file.octets_up_to(facts.me_last_pgno as u64);
+            check(ffi::mdb_env_set_mapsize(self.environment, used.saturating_add(SPARE_OCTETS)))
+        }
+    }
+
+    fn unreadable(&self, why: &str) -> StoreError {
+        StoreError(format!("cannot read the store {}: {why}.", self.path.display()))
     }
 
     fn take(&mut self, number: u64, words: &[u64; META_WORDS]) -> Result<(), Damage> {
