@@ -10,7 +10,7 @@ import pytest
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.dnssec.nsec3 import LIST_BIT, Parameters, encode_hash, hash_name, list_name
 from dns_node.dns.zone.snapshot import Tally, ZoneHeader
-from dns_node.store import lmdb_snapshot as lmdb_view
+from dns_node.store import growing_map
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import DeadZone
 from dns_node.store.writer import StoreWriter
@@ -215,7 +215,7 @@ def fill(writer):
 
 
 def test_a_full_map_refuses_clearly_and_smaller_changes_go_on(tmp_path, monkeypatch):
-    monkeypatch.setattr(lmdb_view, "MAP_SIZE_OCTETS", 1 << 20)
+    monkeypatch.setattr(growing_map, "HEADROOM_OCTETS", 1 << 19)
     writer = StoreWriter(tmp_path)
     assert "address space is full" in fill(writer)
     writer.close()
