@@ -47,7 +47,8 @@ class GrowingMap:
         self._page_octets = environment.stat()["psize"]
         self._headroom_octets = _headroom_octets()
         self._expected_octets = 0
-        self._checked_id = 0
+        # A file that never changes keeps its first map. It may have no table of readers.
+        self._checked_id = environment.info()["last_txnid"]
         self._is_crowded = False
 
     def read(self, table: Any = None, *, buffers: bool = False) -> Any:
