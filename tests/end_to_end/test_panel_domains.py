@@ -114,7 +114,7 @@ def test_a_certificate_that_is_not_valid_has_to_be_accepted(
     assert lists.looks == 0
     watch(hosting, panel, lists, "da3", verify_certificate=False)
     wait_looks(lists, 1)
-    eventually(lambda: "da3" not in alarms(hosting), 60, "the end of the alarm")
+    eventually(lambda: panel.hostname not in alarms(hosting), 60, "the end of the alarm")
 
 
 def _token(panel: Panel) -> str:
