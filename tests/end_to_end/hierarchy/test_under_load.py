@@ -181,7 +181,8 @@ def test_of_600_questions_to_a_slow_server_half_of_the_places_wait_and_memory_st
         names = [f"q{turn}-{n}.crawling.south." for n in range(600)]
         replies = ask_all(odd, node.port, names, addresses=5, wait_s=10)
         assert len(replies) == 600
-        assert 200 <= sum(bool(reply.answer) for reply in replies.messages.values()) <= 256
+        # If asking takes longer than an answer, some places are used twice.
+        assert 200 <= sum(bool(reply.answer) for reply in replies.messages.values()) < 600
     _, most = odd.in_flight(plan.CRAWLING)
     assert 200 <= most <= 256
     eventually(
