@@ -12,7 +12,7 @@ from collections.abc import Iterator
 import pytest
 from pytest_timeout import Settings
 
-LIMITS_S = {"slow": 1800, "long": 900, "hypothesis": 900}
+LIMITS_S = {"soak": 1800, "slow": 1800, "long": 900, "hypothesis": 900}
 """The limits by marker, the largest first.  Other tests have the `timeout` of setup.cfg."""
 
 _STDERR = pytest.StashKey[int]()
