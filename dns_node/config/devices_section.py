@@ -183,6 +183,10 @@ class Devices:
         find = self._by_identifier.get
         return find(sender.device_id) or find(sender.mac) or find(parse_address(sender.address))
 
+    def with_name(self, name: str) -> DeviceSection | None:
+        """Return the device called *name*, in any letter case."""
+        return self._by_name.get(name.strip().lower())
+
     def named(self, text: str) -> DeviceSection | None:
         """Return the device whose name, address, MAC address or id is *text*, in any spelling."""
         key = _parse_reference(text).lower()

@@ -42,14 +42,21 @@ class ManageAnchors(_Request, frozen=True, tag="nta"):
 
 
 class Explain(_Request, frozen=True, tag="why"):
-    """Explain how a question is answered for the client at *address*, or for a client in *view*.
-    With *is_fresh*, cached data is not used."""
+    """Explain how a question is answered for the client at *address*, for a client in *view*, or
+    for a *device*. With *is_fresh*, cached data is not used."""
 
     name: str
     type: int
     is_fresh: bool
     address: str | None = field(default=None, name="from")
     view: str | None = None
+    device: str | None = None
+
+
+class FindHostName(_Request, frozen=True, tag="host"):
+    """Find the name of the client at *address* by a reverse lookup."""
+
+    address: str
 
 
 class AnswerQuery(_Request, frozen=True, tag="answer"):
@@ -97,6 +104,7 @@ ResolverRequest = (
     | ManageAnchors
     | Explain
     | AnswerQuery
+    | FindHostName
     | CheckExistence
     | ListPolicyZones
     | ListUpstreams

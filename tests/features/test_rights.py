@@ -71,6 +71,7 @@ FILE = f"$TTL 60\n{ZONE}. SOA ns.{ZONE}. me.{ZONE}. 1 1 1 1 1\n{ZONE}. NS ns.exa
 ADD = {"do": "add", "name": WWW, "type": "A", "records": ["192.0.2.2"]}
 AT_POOL = {"name": POOL}
 PATH = {
+    "device": "unknown",
     "zone": ZONE, "name": WWW, "type": "A", "key": "color", "view": "lan",
 }  # fmt: skip
 """The default values of the variables in routes.  `Cluster` adds a revision and the id of a job."""
@@ -176,6 +177,9 @@ REFUSED = {
     "GET /v1/queries/csv": Case([READ_ALL, RESOLVER]),
     "POST /v1/copied-zones/{zone}/retransfer": Case([APEX, UPDATE]),
     "GET /v1/secondaries": Case([READ_ALL]),
+    "GET /v1/devices": Case([READ_ALL]),
+    "PUT /v1/devices/{device}": Case([SETTINGS], {"name": "Radio"}),
+    "DELETE /v1/devices/{device}": Case([SETTINGS]),
     "GET /v1/views": Case([anywhere("read", "update")]),
     "DELETE /v1/views/{view}/records": Case([UPDATE], query=f"zone={ZONE}"),
     "GET /v1/backends": Case([READ_ALL]),

@@ -56,14 +56,15 @@ _NOT_VALID = range(6, 13)
 
 
 class Question(Struct, forbid_unknown_fields=True):
-    """The query to explain. *fresh* ignores a cached answer to it. `from` (an address) or *view*
-    selects the simulated client; by default the client is in no view."""
+    """The query to explain. *fresh* ignores a cached answer to it. `from` (an address), *view* or
+    *device* selects the simulated client; by default the client is in no view."""
 
     name: str
     type: str = "A"
     fresh: bool = False
     address: str | None = field(default=None, name="from")
     view: str | None = None
+    device: str | None = None
 
 
 class Explanation(Struct):
@@ -286,12 +287,12 @@ def _right_after(validate: Callable[[Call], object]) -> Right:
 def _explain_request(call: Call) -> Explain:
     question: Question = call.query
     name, rrtype = _name(question.name), _type(question.type)
-    if question.address is not None and question.view is not None:
+    if (question.address, question.view, question.device).count(None) < 2:
         raise ActionError.of(
-            Code.INVALID, "Give from or view, not both: the address decides the view."
+            Code.INVALID, "Give only one of from, view and device: the client decides the view."
         )
     address = None if question.address is None else _address(question.address)
-    return Explain(name, rrtype, question.fresh, address, question.view)
+    return Explain(name, rrtype, question.fresh, address, question.view, question.device)
 
 
 def _flush_request(call: Call) -> FlushCache:

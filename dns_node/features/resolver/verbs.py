@@ -1,5 +1,6 @@
 """The verbs of the resolver: WHY, FLUSH, CACHE, NTA, POLICY and UPSTREAMS."""
 
+import re
 import time
 from collections.abc import Iterator, Mapping
 from functools import partial
@@ -21,7 +22,8 @@ from dns_node.wire.rrtypes import PTR, A
 FLUSH_USAGE = "FLUSH all | name NAME | subtree NAME | type TYPE"
 CACHE_USAGE = "CACHE [dump|load]"
 NTA_USAGE = "NTA [add name [ttl] | remove name]"
-WHY_USAGE = "WHY name [type] [fresh] [from=ADDRESS|view=NAME]"
+WHY_USAGE = "WHY name [type] [fresh] [from=ADDRESS|view=NAME|device=NAME]"
+_DEVICE = re.compile(r'(?<!\S)device=(?:"([^"]*)"|(\S*))', re.IGNORECASE)
 
 
 def _explain(name: str, error: Exception, call: Call) -> VerbReply | None:
@@ -46,11 +48,13 @@ def _explain(name: str, error: Exception, call: Call) -> VerbReply | None:
     WHY_USAGE, "explain how a query is answered",
     "Shows the zone or cache used, the servers queried, validation, policy, and the use of\n"
     "limits. With fresh, a cached answer to the query itself is ignored.\n"
-    "With from= or view=, it is the answer for that client; else for one that is in no view.",
+    "With from=, view= or device=, it is the answer for that client; else for one in no view.",
     rank=290, explain=partial(_explain, "WHY"), asks_workers=True, places="name type fresh",
 ))  # fmt: skip
 def read_why(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of WHY: ``name [type] [fresh] [from=ADDRESS or view=NAME]``."""
+    """Parse the arguments of WHY: ``name [type] [fresh]``, and an option for the client."""
+    devices = [f"device={quoted or bare}" for quoted, bare in _DEVICE.findall(text)]
+    text = _DEVICE.sub("", text)
     options = [word for word in text.split() if word.lower().startswith(("from=", "view="))]
     words = [word for word in text.split() if word not in options]
     is_fresh = len(words) > 1 and words[-1].lower() == "fresh"
@@ -59,20 +63,22 @@ def read_why(text: str, default_ttl_s: int) -> Invocation:
         raise bad_line(f"usage: {WHY_USAGE}.")
     rrtype = read_type(words[1]) if len(words) == 2 else PTR if reverse_name(words[0]) else A
     question = actions.Question(
-        _name(words[0]), type_text(rrtype), is_fresh, *_read_client(options)
+        _name(words[0]), type_text(rrtype), is_fresh, *_read_client([*options, *devices])
     )
     return Invocation(actions.explain, query=question, render=lambda found, _: found.lines)
 
 
-def _read_client(options: list[str]) -> tuple[str | None, str | None]:
-    """Return the address and the view of the client that the *options* of WHY name."""
+def _read_client(options: list[str]) -> tuple[str | None, str | None, str | None]:
+    """Return the address, view and device of the client that the *options* of WHY name."""
     if len(options) > 1:
-        raise bad_line("give one from= or one view=: the address decides the view.")
+        raise bad_line("give only one of from=, view= and device=: the client decides the view.")
     if not options:
-        return None, None
+        return None, None, None
     key, _, value = options[0].lower().partition("=")
+    if key == "device":
+        return None, None, value
     try:
-        return (actions.client_address(value), None) if key == "from" else (None, value)
+        return (actions.client_address(value), None, None) if key == "from" else (None, value, None)
     except ParseError as error:
         raise bad_line(f"{error}.") from None
 

@@ -48,6 +48,7 @@ class View(Struct):
     keys: list[str]
     private_zones: list[str]
     zones: list[DifferingZone]
+    devices: list[str] = []
 
 
 class Views(Struct):
@@ -87,6 +88,7 @@ def _view_lines(summary: ViewSummary) -> Iterator[str]:
         yield f"  not in the setting views: DROP view={summary.name} removes its records"
     else:
         yield from _listed("networks", section.networks)
+        yield from _listed("devices", section.devices)
         yield from _listed("countries", section.countries)
         yield from _listed("continents", section.continents)
         yield from _listed("keys", section.keys)
@@ -134,6 +136,7 @@ def _describe(call: Call, summary: ViewSummary) -> View:
     found.private_zones = [name_text(z) for z in private if call.may(Need("read", plain(z)))]
     if call.may(READ):
         found.networks, found.keys = list(section.networks), list(section.keys)
+        found.devices = list(section.devices)
         found.countries, found.continents = list(section.countries), list(section.continents)
     return found
 

@@ -7,6 +7,7 @@ from dns_node.features.alarms.feature import FEATURE as ALARMS
 from dns_node.features.aliases.feature import FEATURE as ALIASES
 from dns_node.features.backups.feature import FEATURE as BACKUPS
 from dns_node.features.blocking.feature import FEATURE as BLOCKING
+from dns_node.features.devices.feature import FEATURE as DEVICES
 from dns_node.features.dnssec.feature import FEATURE as DNSSEC
 from dns_node.features.history.feature import FEATURE as HISTORY
 from dns_node.features.key_values.feature import FEATURE as KEY_VALUES
@@ -35,6 +36,7 @@ FEATURES: Final = (
     ALIASES,
     BACKUPS,
     BLOCKING,
+    DEVICES,
     DNSSEC,
     HISTORY,
     KEY_VALUES,

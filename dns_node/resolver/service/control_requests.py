@@ -14,7 +14,7 @@ from dns_node.resolver.question import Server, UrlServer
 from dns_node.resolver.service.existing_names import check_existence
 from dns_node.resolver.service.explain import explain
 from dns_node.resolver.service.generated_zones import CANARY
-from dns_node.resolver.service.own_queries import answer_in_no_view
+from dns_node.resolver.service.own_queries import answer_in_no_view, find_host_name
 from dns_node.resolver.service.policy_tables import zone_row
 from dns_node.resolver.service.settings import wire_name
 from dns_node.resolver.service.view_pipelines import Pipelines
@@ -23,6 +23,7 @@ from dns_node.transports.worker_requests import (
     AnswerQuery,
     CheckExistence,
     Explain,
+    FindHostName,
     FlushCache,
     ListLostServers,
     ListPolicyZones,
@@ -54,10 +55,13 @@ def _dispatch(resolving: Resolving, request: ResolverRequest, answer: SendReply)
     if isinstance(request, AnswerQuery):
         answer_in_no_view(resolving, request, answer)
         return
+    if isinstance(request, FindHostName):
+        find_host_name(resolving, request, answer)
+        return
     if pipelines is None:
         # Without a resolver, there is still something to explain about views and clients.
         if isinstance(request, Explain) and (
-            settings.views or request.address is not None or request.view is not None
+            settings.views or (request.address, request.view, request.device) != (None,) * 3
         ):
             explain(resolving, request, answer)
         else:

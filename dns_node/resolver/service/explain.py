@@ -28,6 +28,7 @@ from dns_node.resolver.service.explain_views import (
     refusal_lines,
     simulate_client_at,
     simulate_client_in,
+    simulate_device,
     zone_lines,
 )
 from dns_node.resolver.service.generated_zones import SAFE_SEARCH, describe_zone
@@ -74,6 +75,11 @@ def explain(
         return
     if request.address is not None:
         asking = simulate_client_at(settings, request.address)
+    elif request.device is not None:
+        if (device := simulate_device(settings, request.device)) is None:
+            answer({"error": f"there is no device {request.device[:64]!r}; DEVICE lists them"})
+            return
+        asking = device
     else:
         asking = simulate_client_in(settings, view_name or "")
     client = asking.client

@@ -6,6 +6,7 @@ from ipaddress import ip_address, ip_network
 
 import msgspec
 
+from dns_node.config.devices_section import Sender, parse_address
 from dns_node.dns.answer.access import ANYONE, NOBODY
 from dns_node.dns.answer.closest_zone import closer_route
 from dns_node.dns.answer.respond import AnswerSettings, Client
@@ -35,7 +36,29 @@ def simulate_client_at(settings: AnswerSettings, address: str) -> SimulatedClien
     """Return a simulated client with the source *address*."""
     name = settings.views.name_of(address)
     reason = _reason(settings.views, name, address)
-    return SimulatedClient(Client(address, 53, view_name=name), reason, settings)
+    device = settings.views.devices.find(Sender(address))
+    client = Client(address, 53, view_name=name, device=device.name if device else "")
+    return SimulatedClient(client, reason, settings)
+
+
+def simulate_device(settings: AnswerSettings, reference: str) -> SimulatedClient | None:
+    """Return a simulated client for the device with the name or the identifier *reference*; None if
+    neither the setting `devices` nor a view lists it."""
+    views = settings.views
+    device = views.devices.named(reference)
+    identifiers = device.identifiers if device else Sender.parse(reference)
+    view_name = next(filter(None, map(views.by_identifier.get, identifiers)), "")
+    if device is None and not view_name:
+        return None
+    if address := next(filter(None, map(parse_address, identifiers)), ""):
+        return simulate_client_at(settings, address)
+    asking, name = simulate_client_in(settings, view_name), device.name if device else ""
+    reason = f"it lists the device {name or reference}"
+    if not view_name:
+        reason = f"no view lists the device {name}; its address may still put it into one"
+    return SimulatedClient(
+        msgspec.structs.replace(asking.client, device=name), reason, asking.settings
+    )
 
 
 def simulate_client_in(settings: AnswerSettings, view_name: str) -> SimulatedClient:
@@ -60,6 +83,9 @@ def _reason(views: Views, view_name: str, address: str) -> str:
     section = views.section(view_name)
     if section is None:
         return f"no view has {address}"
+    if address in views.by_identifier:
+        device = views.devices.find(Sender(address))
+        return f"it lists the device {device.name if device else address}"
     parsed = ip_address(address)
     for text in section.networks:
         if text == "any" or parsed in ip_network(text, strict=False):

@@ -1,5 +1,7 @@
 """Parsers for the arguments of console verbs. All raise InputError on invalid input."""
 
+import shlex
+
 from dns_node.service.actions.options import VIEW, ZONE, bad_line, split_scope
 from dns_node.wire.names import ParseError, parse_name, reverse_name
 from dns_node.wire.rdata import parse_type
@@ -12,6 +14,16 @@ def read_words(text: str, least: int, most: int, usage: str) -> list[str]:
     if not least <= len(words) <= most:
         raise bad_line(f"usage: {usage}.")
     return words
+
+
+def split_quoted(text: str) -> list[str]:
+    """Return the words of *text*; double quotes keep words together. Raises InputError."""
+    words = shlex.shlex(text, posix=True)
+    words.whitespace_split, words.quotes, words.commenters, words.escape = True, '"', "", ""
+    try:
+        return list(words)
+    except ValueError:
+        raise bad_line("a closing double quote is missing.") from None
 
 
 def read_no_words(text: str) -> None:

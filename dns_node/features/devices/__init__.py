@@ -1,0 +1,1 @@
+"""Devices: the names of clients, and the views that they belong to."""

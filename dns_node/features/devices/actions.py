@@ -1,0 +1,203 @@
+"""The actions that list devices, name them, and put them into views."""
+
+import json
+from collections.abc import Callable
+from typing import Any, Final
+
+from msgspec import Struct, structs
+
+from dns_node.cluster.operations.conditions import SettingIs
+from dns_node.cluster.operations.settings import PutSetting
+from dns_node.config.cluster_settings import VIEWS, parse_setting, shown_value
+from dns_node.config.devices_section import DEVICES, Devices, DeviceSection
+from dns_node.config.schema import Settings
+from dns_node.config.shared_settings import find_setting, in_force, is_in_file, read_shared
+from dns_node.diagnostics.refusal_codes import Code
+from dns_node.service.access.rules import Need
+from dns_node.service.actions.action import action
+from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.errors import ActionError
+from dns_node.service.actions.messages import Changed, ChangeOptions
+from dns_node.service.actions.results import options_of
+from dns_node.service.changes.answer import Answer
+from dns_node.service.changes.request import Edits
+from dns_node.service.changes.resources import Resource
+from dns_node.store.rows import StoreSnapshot
+
+_SETTINGS: Final = (DEVICES, VIEWS)
+"""The settings that a change of a device may read or write."""
+
+
+class Device(Struct):
+    """A client with a name. *view* is the view that lists it, if any."""
+
+    name: str
+    addresses: list[str]
+    macs: list[str]
+    ids: list[str]
+    roaming: bool
+    view: str | None
+
+
+class DeviceList(Struct):
+    """All devices that have been given a name."""
+
+    devices: list[Device]
+
+
+class DeviceChange(Struct, forbid_unknown_fields=True):
+    """New values for a device; those that are left out or null stay as they are. *name* renames
+    it. *view* moves it into that view, or if it is empty, out of its view."""
+
+    name: str | None = None
+    addresses: list[str] | None = None
+    macs: list[str] | None = None
+    ids: list[str] | None = None
+    roaming: bool | None = None
+    view: str | None = None
+
+
+@action("GET /v1/devices", DeviceList, right=Need("read"))
+async def show_devices(call: Call) -> DeviceList:
+    """List the devices that have been given a name, with their views."""
+    with call.api.store.snapshot() as snapshot:
+        settings = in_force(call.api.settings, dict(snapshot.settings()))
+    devices = Devices(settings.devices)
+    views = devices.assign((view.name, view.devices) for view in settings.views)
+    return DeviceList([
+        Device(
+            each.name, list(each.addresses), list(each.macs), list(each.ids), each.roaming,
+            next(filter(None, map(views.get, each.identifiers)), None),
+        )
+        for each in devices.sections
+    ])  # fmt: skip
+
+
+@action(
+    "PUT /v1/devices/{device}",
+    Changed,
+    right=Need("settings"),
+    query=ChangeOptions,
+    body=DeviceChange,
+    may_create=True,
+)
+async def put_device(call: Call) -> Answer:
+    """Name a device, change it, or move it into a view."""
+    return await _change(call, lambda draft: draft.put(call.body, is_new_only=call.is_new_only))
+
+
+@action("DELETE /v1/devices/{device}", Changed, right=Need("settings"), query=ChangeOptions)
+async def delete_device(call: Call) -> Answer:
+    """Remove a device, also from the view that lists it."""
+    return await _change(call, _Draft.remove)
+
+
+async def _change(call: Call, edit: Callable[["_Draft"], None]) -> Answer:
+    store = call.api.store
+
+    async def plan() -> Edits:
+        draft = _Draft(store.shared_snapshot(), call.api.settings, call.path["device"])
+        edit(draft)
+        return draft.edits()
+
+    resources = tuple(map(Resource.setting, _SETTINGS))
+    return await store.change_as_planned(call.actor, resources, plan, options_of(call, call.query))
+
+
+class _Draft:
+    """The settings of *snapshot* while the device called *name* is being edited."""
+
+    def __init__(self, snapshot: StoreSnapshot, settings: Settings, name: str):
+        self._settings, self._name = settings, name.strip()
+        self._stored = {each: snapshot.setting(each) for each in _SETTINGS}
+        self._values = {each: self._parse(each) for each in _SETTINGS}
+        self._require_stored(DEVICES)
+        self._before = Devices(read_shared(DEVICES, self._stored[DEVICES]))
+        self._device = self._before.with_name(name)
+        entries = (each for each in self._values[DEVICES] if self._is_its_name(each["name"]))
+        self._entry: dict[str, Any] | None = next(entries, None)
+
+    def put(self, change: DeviceChange, *, is_new_only: bool) -> None:
+        """Apply *change*, and create the device if it is new. Raises ActionError."""
+        if self._entry is not None and is_new_only:
+            what = f"There is a device {self._name} already."
+            raise ActionError.of(Code.PRECONDITION_FAILED, what, "Choose another name.")
+        if self._entry is None:
+            if change.name is not None and not self._is_its_name(change.name):
+                raise self._missing()
+            self._values[DEVICES].append(entry := {"name": self._name})
+        else:
+            entry = self._entry
+        for key, value in structs.asdict(change).items():
+            if value is None or key == "view":
+                continue
+            if value or key == "name":
+                entry[key] = value
+            else:
+                entry.pop(key, None)
+        text = parse_setting(find_setting(DEVICES), json.dumps([entry]))
+        device: DeviceSection = read_shared(DEVICES, text)[0]
+        if change.view is not None:
+            self._move(device, change.view.lower())
+        elif self._device is not None:
+            self._follow(device)
+
+    def remove(self) -> None:
+        """Remove the device. Raises ActionError."""
+        if self._device is None:
+            raise self._missing()
+        self._values[DEVICES].remove(self._entry)
+        if not is_in_file(self._settings, VIEWS):
+            self._move(self._device, "")
+
+    def edits(self) -> Edits:
+        """Return the change, on condition that the settings are still the same. Raises InputError
+        for an invalid value."""
+        operations = tuple(
+            PutSetting(name, parse_setting(find_setting(name), json.dumps(value)))
+            for name, value in self._values.items()
+            if name == DEVICES or value != self._parse(name)
+        )
+        return Edits(operations, tuple(SettingIs(*each) for each in self._stored.items()))
+
+    def _move(self, device: DeviceSection, view_name: str) -> None:
+        """List *device* in the view *view_name* and in no other view."""
+        self._require_stored(VIEWS)
+        views, after = self._values[VIEWS], Devices([device])
+        if view_name and all(view["name"] != view_name for view in views):
+            hint = f"The setting views has {', '.join(view['name'] for view in views) or 'none'}."
+            raise ActionError.of(Code.NOT_FOUND, f"There is no view {view_name[:63]}.", hint)
+        for view in views:
+            items = view.get("devices", [])
+            its = [each for each in items if self._is_listed_by(each) or after.named(each)]
+            wanted = [device.name] if view["name"] == view_name else []
+            if its != wanted:
+                view["devices"] = [each for each in items if each not in its] + wanted
+
+    def _follow(self, device: DeviceSection) -> None:
+        """Keep the changed *device* in its view, which may list a former name or identifier."""
+        after = Devices([device])
+        views = self._settings.views if is_in_file(self._settings, VIEWS) else None
+        for view in read_shared(VIEWS, self._stored[VIEWS]) if views is None else views:
+            if items := list(filter(self._is_listed_by, view.devices)):
+                if not all(map(after.named, items)):
+                    self._move(device, view.name)
+                return
+
+    def _is_listed_by(self, item: str) -> bool:
+        return self._device is not None and self._before.named(item) is self._device
+
+    def _is_its_name(self, name: str) -> bool:
+        return name.strip().lower() == self._name.lower()
+
+    def _missing(self) -> ActionError:
+        what = f"There is no device {self._name[:64]}."
+        return ActionError.of(Code.NOT_FOUND, what, "DEVICE lists them.")
+
+    def _parse(self, name: str) -> Any:
+        return json.loads(shown_value(find_setting(name), self._stored[name]))
+
+    def _require_stored(self, name: str) -> None:
+        if is_in_file(self._settings, name):
+            what = f"The configuration file of this node has {name}, and takes precedence."
+            raise ActionError.of(Code.CONFLICT, what, "Change it there, or remove it from there.")

@@ -1,0 +1,133 @@
+"""Finds the names of clients: in the setting `devices`, by reverse lookup, or in our own zones."""
+
+import time
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from ipaddress import ip_address
+from itertools import islice
+from typing import Final
+
+from twisted.internet.defer import ensureDeferred, gatherResults
+
+from dns_node.config.devices_section import Devices, Sender, parse_address
+from dns_node.config.schema import Settings
+from dns_node.config.views_section import all_block_lists
+from dns_node.diagnostics.errors import StoreError
+from dns_node.dns.zone.snapshot import ZoneSnapshot
+from dns_node.service.access.rules import Need
+from dns_node.service.actions.endpoint import Call
+from dns_node.service.node import NodeApi
+from dns_node.transports.worker_requests import FindHostName
+from dns_node.wire.names import is_wildcard, name_text
+from dns_node.wire.rrtypes import AAAA, A
+
+TIMEOUT_S: Final = 0.5
+KEPT_S: Final = 60.0
+"""Time after which the result of a reverse lookup is renewed."""
+RETRY_S: Final = 5.0
+"""Time after which a reverse lookup that timed out is repeated."""
+LOOKUPS_MAX: Final = 200
+"""Maximum number of reverse lookups for one request."""
+KEPT_MAX: Final = 10_000
+ZONES_MAX: Final = 200
+NAMES_MAX: Final = 5000
+"""Maximum number of names in our own zones that are searched for addresses."""
+
+_READ: Final = Need("read")
+
+
+class DeviceNames:
+    """The names of clients. *seconds* is a monotonic clock.
+
+    A name may come from any zone, so only accounts that may read everything get names.
+    """
+
+    def __init__(self, api: NodeApi, seconds: Callable[[], float] = time.monotonic):
+        self._api, self._seconds = api, seconds
+        self._looked_up: dict[str, tuple[str, float]] = {}
+        """For each address, its name (or '') and the time at which to look it up again."""
+        self._in_zones: dict[str, str] = {}
+        self._revision = -1
+
+    async def find(self, call: Call, senders: Iterable[Sender]) -> dict[Sender, str]:
+        """Return the name of each of the *senders* that has one. Waits at most `TIMEOUT_S` for
+        reverse lookups. Names are untrusted text."""
+        if not call.may(_READ):
+            return {}
+        devices = Devices(self._api.settings.devices)
+        found, unnamed = {}, {}
+        for sender in dict.fromkeys(senders):
+            if device := devices.find(sender):
+                found[sender] = device.name
+            elif address := parse_address(sender.address):
+                unnamed[sender] = address
+        if unnamed:
+            await self._renew(unnamed.values())
+            self._search_zones()
+        names = {sender: self._name_of(address) for sender, address in unnamed.items()}
+        return found | {sender: name for sender, name in names.items() if name}
+
+    async def senders_named(self, call: Call, text: str) -> frozenset[str]:
+        """Return the addresses, MAC addresses and ids of the client called *text*; none if there
+        is no such client. A name from a reverse lookup is known once `find` has returned it."""
+        wanted = text.strip().removesuffix(".").lower()
+        if not wanted or not call.may(_READ):
+            return frozenset()
+        if device := Devices(self._api.settings.devices).named(text):
+            return frozenset(device.identifiers)
+        self._search_zones()
+        addresses = {*self._looked_up, *self._in_zones}
+        return frozenset(each for each in addresses if self._name_of(each).lower() == wanted)
+
+    def _name_of(self, address: str) -> str:
+        return self._looked_up.get(address, ("",))[0] or self._in_zones.get(address, "")
+
+    async def _renew(self, addresses: Iterable[str]) -> None:
+        now_s, known = self._seconds(), self._looked_up
+        due = [one for one in dict.fromkeys(addresses) if known.get(one, ("", now_s))[1] <= now_s]
+        await gatherResults([ensureDeferred(self._look_up(each)) for each in due[:LOOKUPS_MAX]])
+        for address in list(islice(known, max(0, len(known) - KEPT_MAX))):
+            del known[address]
+
+    async def _look_up(self, address: str) -> None:
+        reply = (await self._api.ask_workers(FindHostName(address), TIMEOUT_S, 0)).get(0, {})
+        before = self._looked_up.pop(address, ("",))[0]
+        if isinstance(name := reply.get("name"), str):
+            self._looked_up[address] = name, self._seconds() + KEPT_S
+        else:
+            self._looked_up[address] = before, self._seconds() + RETRY_S
+
+    def _search_zones(self) -> None:
+        with suppress(StoreError), self._api.store.snapshot() as snapshot:
+            if snapshot.revision() != self._revision:
+                self._in_zones = _index_addresses(snapshot, _policy_zones(self._api.settings))
+                self._revision = snapshot.revision()
+
+
+def _policy_zones(settings: Settings) -> set[str]:
+    """Return the names of the zones that hold rules, whose addresses don't name hosts."""
+    policy = settings.recursion.policy
+    names = [
+        *(zone.name for zone in policy.zones),
+        *all_block_lists(settings.recursion, settings.views),
+    ]
+    return {name.lower().removesuffix(".") for name in names}
+
+
+def _index_addresses(snapshot: ZoneSnapshot, left_out: set[str]) -> dict[str, str]:
+    """Return the shortest name of each address in the A and AAAA records of the smallest zones,
+    other than those *left_out*."""
+    zones = sorted(islice(snapshot.zones(), ZONES_MAX), key=lambda zone: zone[1].names)
+    rows = (
+        (owner, node)
+        for apex, header in zones
+        if header.names <= NAMES_MAX and name_text(apex).removesuffix(".") not in left_out
+        for owner, node in snapshot.walk(header.zone_id)
+    )
+    found: dict[str, str] = {}
+    for owner, node in sorted(islice(rows, NAMES_MAX), key=lambda row: (len(row[0]), row[0])):
+        rdatas = [rdata for rrtype in (A, AAAA) if rrtype in node for rdata in node[rrtype].rdatas]
+        for rdata in rdatas:
+            if len(rdata) in (4, 16) and not is_wildcard(owner):
+                found.setdefault(str(ip_address(rdata)), name_text(owner).removesuffix("."))
+    return found
