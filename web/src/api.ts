@@ -37,6 +37,7 @@ export type Point = Schemas["Point"];
 export type DeletedZones = Schemas["DeletedZones"];
 export type Differences = Schemas["Differences"];
 export type PolicyZone = Schemas["PolicyZone"];
+export type Device = Schemas["Device"];
 export type KnownView = Schemas["View"];
 export type Explained = Schemas["Explanation"];
 export type Pool = Schemas["Pool"];

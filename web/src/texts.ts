@@ -181,6 +181,7 @@ export const t = {
     new: "New view", edit: (name: string) => `Edit the view ${name}`, up: "Move up", before: (name: string) => `before ${name}`, last: "last", nothing: "none",
     fields: {
       name: ["Name", "office"], next: ["Position", ""], networks: ["Networks", "one per line, such as 10.0.0.0/8"], keys: ["TSIG keys", "one name per line"],
+      devices: ["Devices", "one per line: a device’s name, id or MAC address"],
       countries: ["Countries", "NZ AU"], continents: ["Continents", "EU OC"], zones: ["Private zones", "one per line; other clients can’t ask for them"],
       allowed_names: ["Never blocked", "one name per line"], recursion: ["Resolves other names", ""], block_lists: ["Block lists", "one per line; with none, nothing is blocked"],
       upstreams: ["Upstreams", "one per line; with none, names are resolved from the root"], routes: ["Routes", ""],

@@ -22,6 +22,7 @@ export type View = {
   countries?: string[];
   continents?: string[];
   keys?: string[];
+  devices?: string[];
   zones?: string[];
   recursion?: boolean | null;
   block_lists?: string[] | null;

@@ -8,7 +8,7 @@ import { Dialog } from "./dialog";
 import { Problems, useAction } from "./loading";
 import { readRoutes, Routes, wordsOf } from "./routes";
 
-const LISTS = ["networks", "countries", "continents", "keys", "zones", "allowed_names", "block_lists", "upstreams"] as const;
+const LISTS = ["networks", "countries", "continents", "keys", "devices", "zones", "allowed_names", "block_lists", "upstreams"] as const;
 type ListKey = (typeof LISTS)[number];
 /** A view may have these of its own, also empty, or leave them to the cluster. */
 const OPTIONAL = ["block_lists", "upstreams", "routes"] as const;
@@ -21,7 +21,7 @@ function readView(form: FormData, before: View | undefined): View {
     const text = String(form.get(key) ?? "");
     const isCodes = key === "countries" || key === "continents";
     const entries = isCodes ? wordsOf(text.toUpperCase()) : text.split("\n").map((line) => line.trim()).filter(Boolean);
-    if (entries.length || form.has(`own ${key}`)) view[key] = entries;
+    if (entries.length || form.has(`own ${key}`) || (key === "devices" && before?.devices)) view[key] = entries;
   }
   if (form.get("recursion")) view.recursion = form.get("recursion") === "yes";
   if (form.has("own routes")) view.routes = readRoutes(form);
@@ -104,9 +104,10 @@ export function ViewEditor({ view, views, lists, onClose }: { view: View | undef
           </select>
         ))}
         {lines("networks")}
-        {lines("keys")}
+        {lines("devices")}
         {codes("countries")}
         {codes("continents")}
+        {lines("keys")}
         {lines("zones")}
         {lines("allowed_names")}
         {field("recursion", (shared) => (

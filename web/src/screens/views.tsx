@@ -1,6 +1,7 @@
 // The views in their order, and which of them an address has.
 import { useState } from "preact/hooks";
 import { ask, get, may, type Changed, type Explained, type KnownView, type Setting } from "../api";
+import { Devices } from "../parts/device";
 import { Contents, Empty, Problems, useAction, useLoad } from "../parts/loading";
 import { isConfirmed } from "../parts/question";
 import { ViewEditor } from "../parts/view_editor";
@@ -83,6 +84,7 @@ export function Views() {
                 <Summary of={{ name }} known={known} />
               </article>
             ))}
+            <Devices views={views} onChanged={found.reload} />
             {edited !== undefined && (
               <ViewEditor
                 view={edited ?? undefined}

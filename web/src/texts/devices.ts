@@ -1,0 +1,21 @@
+// The texts about devices.
+
+export const texts = {
+  title: "Devices",
+  help: "A device with a name appears under that name in the query log, and can be put into a view.",
+  new: "New device",
+  edit: (name: string) => `Edit the device ${name}`,
+  name: "Name this device",
+  fields: {
+    name: ["Name", "Living room TV"],
+    addresses: ["IP addresses", "192.168.1.20"],
+    macs: ["MAC addresses", "only if a listed router adds them"],
+    ids: ["Ids for encrypted DNS", "as in /dns-query/ID"],
+  },
+  view: "View",
+  byNetwork: "as its network says",
+  inView: (view: string) => `view ${view}`,
+  roaming: "Its ids let it use the resolver from anywhere",
+  removeSure: (name: string) => `Remove the device ${name}?`,
+  removeMeans: "It loses its name, and gets the view of its network.",
+};
