@@ -14,6 +14,7 @@ from dns_node.config.typed_values import (
     ParseContext,
     Shape,
     boolean,
+    client_network,
     list_of,
     setting,
     shown_json,
@@ -28,6 +29,9 @@ PROBLEMS_MAX: Final = 20
 
 _ID: Final = re.compile("[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?")
 _MAC: Final = re.compile(r"(?:[0-9a-f]{2}[:-]){5}[0-9a-f]{2}|(?:[0-9a-f]{4}\.){2}[0-9a-f]{4}")
+_NETWORK_LIKE: Final = re.compile(
+    r"any|[0-9*]+\.[0-9.*/ -]*|[0-9a-f]*:[0-9a-f:.]*(?:[%/].*)?", re.I
+)
 
 
 @lru_cache(4096)
@@ -76,13 +80,33 @@ def device_reference() -> Shape:
     return _shape(_parse_reference, "the name, id, MAC address or IP address of a device")
 
 
+def is_network(text: str) -> bool:
+    """Return whether *text*, an item of `logging.ignored_clients`, is meant as a network."""
+    return bool(_NETWORK_LIKE.fullmatch(text.strip())) and not parse_mac(text)
+
+
+def network_or_device() -> Shape:
+    """Return the parser for an item of `logging.ignored_clients`. A mistyped address is refused,
+    and not taken for a name."""
+    network = client_network()
+    expected = "an address, a network, or the name, id or MAC address of a device"
+    device = _shape(_parse_reference, expected)
+
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
+        shape = network if isinstance(value, str) and is_network(value) else device
+        return shape.read(value, path, reading)
+
+    return Shape(expected, read)
+
+
 @dataclass(frozen=True, slots=True)
 class DeviceSection:
     """One of `devices`: a client with a name."""
 
     name: str = setting(
         _shape(_parse_name, f"a name of up to {NAME_CHARACTERS_MAX} characters, not an address"),
-        "The name by which views and the rules of block lists refer to the device.",
+        "The name that the query log and the top lists show, and by which views and the rules of "
+        "block lists refer to the device.",
         is_live=True,
     )
     addresses: tuple[str, ...] = setting(
@@ -180,8 +204,14 @@ class Devices:
 
     def find(self, sender: Sender) -> DeviceSection | None:
         """Return the device that has the id of *sender*, else its MAC address, else its address."""
-        find = self._by_identifier.get
-        return find(sender.device_id) or find(sender.mac) or find(parse_address(sender.address))
+        return self._by_identifier.get(self.listed_identifier(sender))
+
+    def listed_identifier(self, sender: Sender) -> str:
+        """Return the identifier by which `find` recognizes *sender*, or '' if it does not."""
+        for identifier in (sender.device_id, sender.mac, parse_address(sender.address)):
+            if identifier in self._by_identifier:
+                return identifier
+        return ""
 
     def with_name(self, name: str) -> DeviceSection | None:
         """Return the device called *name*, in any letter case."""

@@ -40,7 +40,11 @@ from dns_node.config.typed_values import (
     text,
     whole,
 )
-from dns_node.config.unserved_clients import find_unmatched_devices, find_unserved_clients
+from dns_node.config.unserved_clients import (
+    find_unknown_ignored_clients,
+    find_unmatched_devices,
+    find_unserved_clients,
+)
 from dns_node.config.view_checks import view_list
 from dns_node.config.views_section import ViewSection, is_resolving
 from dns_node.config.worker_settings import Access, Identity, Logging
@@ -200,7 +204,7 @@ class General:
     )
     devices: tuple[DeviceSection, ...] = setting(
         device_list(),
-        "Names for clients, by which views and the rules of block lists refer to them.",
+        "Names for clients. The query log, the top lists, views and block lists use them.",
         [],
         is_live=True,
         since=7,
@@ -289,6 +293,7 @@ class Settings(General):
         routes that can't work."""
         yield from find_unserved_clients(self.access, self.views)
         yield from find_unmatched_devices(self.access, self.devices, self.views)
+        yield from find_unknown_ignored_clients(self.logging, self.devices, self.views)
         yield from check_recursion(self.recursion, self.views, self.nodes, self.given)
 
     def node(self, node_id: str) -> "NodeSettings":

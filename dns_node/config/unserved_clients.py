@@ -2,10 +2,10 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from dns_node.config.devices_section import Devices, DeviceSection, parse_id, parse_mac
+from dns_node.config.devices_section import Devices, DeviceSection, is_network, parse_id, parse_mac
 from dns_node.config.network_ranges import spans_of
 from dns_node.config.views_section import ViewSection
-from dns_node.config.worker_settings import Access
+from dns_node.config.worker_settings import Access, Logging
 from dns_node.diagnostics.errors import Problem
 
 
@@ -54,6 +54,21 @@ def find_unmatched_devices(
                     "addresses that see the zones of this view anyway."
                 )
                 yield Problem(here, what, "For other addresses, use a view without zones.")
+
+
+def find_unknown_ignored_clients(
+    logging: Logging, sections: Sequence[DeviceSection], views: Sequence[ViewSection]
+) -> Iterator[Problem]:
+    """Yield the items of `logging.ignored_clients` that are names or ids of no device."""
+    devices = Devices(sections)
+    in_views = {item for view in views for item in view.devices if item == parse_id(item)}
+    for item in logging.ignored_clients:
+        if not (is_network(item) or parse_mac(item) or devices.named(item) or item in in_views):
+            yield Problem(
+                "logging.ignored_clients",
+                f"there is no device {item}, so no queries are left out for it.",
+                "Give the device this name with DEVICE set, or list its address.",
+            )
 
 
 def _overlap(networks: Iterable[str], others: Iterable[str]) -> bool:

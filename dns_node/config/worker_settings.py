@@ -8,7 +8,7 @@ writes.
 from dataclasses import dataclass, field
 from typing import Annotated, Any, NewType
 
-from dns_node.config.devices_section import DeviceSection
+from dns_node.config.devices_section import DeviceSection, network_or_device
 from dns_node.config.encrypted_dns_section import EncryptedDns
 from dns_node.config.limits_section import ResourceLimits
 from dns_node.config.protection import Cookies, RateLimit
@@ -148,7 +148,7 @@ class Logging:
         since=7,
     )
     ignored_clients: tuple[str, ...] = setting(
-        list_of(client_network()),
+        list_of(network_or_device()),
         "Clients that are left out of the query logs and the top lists.",
         [],
         is_live=True,

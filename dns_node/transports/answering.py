@@ -312,7 +312,7 @@ class Answering:
         for sampler in (self._asked, self._blocked):
             sampler.switch(is_on=settings.config.logging.top_lists)
         self._secrets_version = -1
-        self.ignored = Ignored(settings.config.logging)
+        self.ignored = Ignored(settings.config.logging, settings.config.devices)
         if self.native is not None:
             try:
                 configure_core(self.native, settings)
@@ -357,10 +357,10 @@ class Answering:
         self.counters.add(_RECEIVED, len(octets))
         if ":" in client.address:
             self.counters.add(_QUERIES_IPV6)
-        sender = client
         if self.settings.may_be_named(client):
-            sender = identify(octets, client, self.settings)
-        self._asked.note(octets, sender.real_address)
+            self._note(self._asked, octets, identify(octets, client, self.settings))
+        else:
+            self._asked.note(octets, client.address)
         return self._decide(octets, client, local)
 
     def is_native_for(self, client: Client) -> bool:
@@ -370,7 +370,16 @@ class Answering:
     def count_blocked(self, octets: bytes, client: Client) -> None:
         """Count a query whose answer a policy has replaced or dropped."""
         self.counters.add(_BLOCKED)
-        self._blocked.note(octets, client.real_address)
+        self._note(self._blocked, octets, client)
+
+    def _note(self, sampler: Sampler, octets: bytes, client: Client) -> None:
+        """Offer a query to *sampler*, under the identifier by which its device is known."""
+        sender = client.sender
+        if not (sender.mac or sender.device_id):
+            sampler.note(octets, sender.address)
+        elif not self.ignored.has_sender(sender):
+            listed = self.settings.views.devices.listed_identifier(sender)
+            sampler.note(octets, listed or sender.address)
 
     def take_top(self) -> dict[str, dict[str, int]]:
         """Return the most frequent clients, names and blocked names since the last call, with their

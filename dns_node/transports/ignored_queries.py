@@ -1,5 +1,14 @@
 """The clients and names that are left out of the query logs and the top lists."""
 
+from collections.abc import Iterable
+
+from dns_node.config.devices_section import (
+    Devices,
+    DeviceSection,
+    Sender,
+    is_network,
+    parse_address,
+)
 from dns_node.config.worker_settings import Logging
 from dns_node.dns.answer.access import Networks
 from dns_node.transports.events import Event
@@ -12,24 +21,35 @@ _LABEL_OCTETS_MAX = 63
 
 
 class Ignored:
-    """Applies `ignored_clients` and `ignored_names` of the *settings*."""
+    """Applies `ignored_clients` and `ignored_names` of the *settings*, which may name *devices*."""
 
-    def __init__(self, settings: Logging):
-        self.networks = Networks(settings.ignored_clients)
+    def __init__(self, settings: Logging, devices: Iterable[DeviceSection] = ()):
+        items, identifiers_of = settings.ignored_clients, Devices(devices).identifiers_of
+        self._identifiers = frozenset(
+            each for item in items if not is_network(item) for each in identifiers_of(item)
+        )
+        addresses = filter(parse_address, self._identifiers)
+        self.networks = Networks([*filter(is_network, items), *addresses])
         self.names = frozenset(map(parse_name, settings.ignored_names))
 
-    def has_client(self, address: str) -> bool:
-        """Return whether the client at *address* is left out."""
-        return self.networks.lists(address)
+    def has_sender(self, sender: Sender) -> bool:
+        """Return whether the queries of *sender* are left out."""
+        is_listed = not self._identifiers.isdisjoint(sender)
+        return is_listed or self.networks.lists(sender.address)
+
+    def has_client(self, key: str) -> bool:
+        """Return whether the client with the *key* in a top list is left out: an address, a MAC
+        address or an id."""
+        return key in self._identifiers or bool(parse_address(key) and self.networks.lists(key))
 
     def has_event(self, event: Event) -> bool:
         """Return whether the query of *event* is left out."""
         question = event.query[HEADER_SIZE_OCTETS:]
-        return self.has_client(event.client.real_address) or self.has_question(question)
+        return self.has_sender(event.client.sender) or self.has_question(question)
 
     def has_logged(self, query: LoggedQuery) -> bool:
         """Return whether *query*, which may have been logged under other settings, is left out."""
-        return self.has_client(query.client) or self.has_name(query.name)
+        return self.has_sender(query.sender) or self.has_name(query.name)
 
     def has_question(self, question: bytes) -> bool:
         """Return whether the name at the start of *question*, in wire format, is left out."""

@@ -6,6 +6,8 @@ from typing import Final
 
 from msgspec import Struct
 
+from dns_node.config.devices_section import Sender
+
 BLOCKED: Final = "blocked"
 """The result of a query whose answer a policy zone has replaced, whatever its rcode."""
 REDIRECTING_ZONE: Final = "safe-search."
@@ -28,6 +30,13 @@ class LoggedQuery(Struct, gc=False):
     blocked_by: str | None = None
     authoritative: bool | None = None
     extended_error: str | None = None
+    mac: str = ""
+    device_id: str = ""
+
+    @property
+    def sender(self) -> Sender:
+        """Everything that may identify the client's device."""
+        return Sender(self.client, self.mac, self.device_id)
 
     @property
     def result(self) -> str:
@@ -37,16 +46,20 @@ class LoggedQuery(Struct, gc=False):
 
 class QueryFilter(Struct, frozen=True):
     """Criteria for logged queries. *client* is a network, *name* a lower-case substring of the
-    name, and *result* is `BLOCKED` or an upper-case rcode. None matches anything."""
+    name, and *result* is `BLOCKED` or an upper-case rcode. *identifiers* are the addresses, MAC
+    addresses and ids of the wanted devices. None matches anything."""
 
     client: str | None = None
     name: str | None = None
     result: str | None = None
     view: str | None = None
+    identifiers: frozenset[str] | None = None
 
-    def has_client(self, address: str) -> bool:
-        """Return whether *address* is in the filter's client network; True if none is set."""
-        return self.client is None or _is_within(address, self.client)
+    def has_sender(self, sender: Sender) -> bool:
+        """Return whether *sender* meets the criteria for clients."""
+        if self.identifiers is not None and self.identifiers.isdisjoint(sender):
+            return False
+        return self.client is None or _is_within(sender.address, self.client)
 
     def matches(self, query: LoggedQuery) -> bool:
         """Return whether *query* meets all criteria of the filter."""
@@ -54,7 +67,7 @@ class QueryFilter(Struct, frozen=True):
             self.view in (None, query.view)
             and self.result in (None, query.result)
             and (self.name is None or self.name in (query.name or "").lower())
-            and self.has_client(query.client)
+            and self.has_sender(query.sender)
         )
 
 

@@ -188,4 +188,8 @@ def line_of(event: Event, node: str, worker: int) -> str:
         "query_octets": len(event.query),
         "reply_octets": len(event.reply),
     }
+    if event.client.mac:
+        values["mac"] = event.client.mac
+    if event.client.device_id:
+        values["device_id"] = event.client.device_id
     return json.dumps(values, separators=(",", ":")) + "\n"

@@ -62,7 +62,7 @@ class QuerySample:
             and self._rcode in (None, event.reply[3] & 15)
             and (wanted.result != BLOCKED or may_be_rewritten(event, has_opt))
             and all(label in event.query.lower() for label in self._labels)
-            and wanted.has_client(event.client.real_address)
+            and wanted.has_sender(event.client.sender)
             and not self._answering.ignored.has_event(event)
         )
 

@@ -20,8 +20,8 @@ _HEADER_OCTETS: Final = 12
 _NAME_OCTETS_MAX: Final = 255
 
 Sample = tuple[int, list[tuple[str, bytes]]]
-"""The weight (the number of queries that each entry represents), and the entries: each a client
-address and the start of the query after its header."""
+"""The weight (the number of queries that each entry represents), and the entries: each the
+client's address, MAC address or id, and the start of the query after its header."""
 
 
 class Sampler:

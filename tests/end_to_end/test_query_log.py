@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack
 from typing import Any
 
+import dns.edns
 import dns.message
 import dns.query
 import pytest
@@ -20,13 +21,15 @@ from tests.resolver.service.upstream import Upstream
 pytestmark = pytest.mark.long
 
 TV = "127.0.0.2"
+ROUTER = "127.0.0.3"
+MAC = "00:00:5e:00:53:01"
 
 
 class Home:
     """A cluster with the query log on, and an administrator at node 0."""
 
-    def __init__(self, cluster: Cluster, port: int):
-        self.cluster, self._port = cluster, port
+    def __init__(self, cluster: Cluster, port: int, upstream: Upstream):
+        self.cluster, self._port, self.upstream = cluster, port, upstream
         self._token = cluster.done(0, "ACCOUNT", "reader", "administrator").lines[0]
 
     def get(self, path: str) -> str:
@@ -45,16 +48,18 @@ class Home:
         """Return the rows of an export."""
         return list(csv.DictReader(self.get(f"/v1/queries/csv?{filters}").splitlines()))
 
-    def ask(self, n: int, name: str, source: str = TV) -> dns.message.Message:
+    def ask(self, n: int, name: str, source: str = TV, options: Any = None) -> dns.message.Message:
         """Send a query to node *n*."""
-        query = dns.message.make_query(name, "A")
+        query = dns.message.make_query(name, "A", options=options)
         return dns.query.udp(query, "127.0.0.1", 5, self.cluster.ports[n], source=source)
 
 
 @pytest.fixture(scope="module")
 def home(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Home]:
     with ExitStack() as stack:
-        keys = settings(stack.enter_context(Upstream(0)), clients=("127.0.0.0/24",))
+        upstream = stack.enter_context(Upstream(0))
+        keys = settings(upstream, clients=("127.0.0.0/24",))
+        keys["access"]["routers"] = [ROUTER]
         keys["views"] = [{"name": "kids", "networks": [TV], "block_lists": ["kids.rpz"]}]
         (port,) = free_ports(1)
         cluster = Cluster(
@@ -65,7 +70,7 @@ def home(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Home]:
         cluster.start_all()
         cluster.done(0, "ADD:", "ads.elsewhere.example.kids.rpz", "CNAME", ".")
         cluster.done(0, "SETTINGS", "logging.keep_queries", "true")
-        made = Home(cluster, port)
+        made = Home(cluster, port, upstream)
         for n in range(3):
             eventually(
                 lambda n=n: (
@@ -111,6 +116,34 @@ def test_a_name_that_is_ignored_later_is_hidden(home: Home) -> None:
     eventually(lambda: home.search("name=bank")["queries"], 20, "the query")
     home.cluster.done(0, "SETTINGS", "logging.ignored_names", "add", "bank.example.com")
     eventually(lambda: not home.search("name=bank")["queries"], 20, "the query to be hidden")
+
+
+def test_clients_are_shown_and_found_by_their_names(home: Home) -> None:
+    def names(filters: str = "") -> list[tuple[str, str]]:
+        return sorted((row["client"], row["device"]) for row in home.export(f"name=named{filters}"))
+
+    def from_router(n: int, address: str, *options: dns.edns.Option) -> None:
+        home.ask(n, "named.example.com", ROUTER, [dns.edns.ECSOption(address, 32), *options])
+
+    home.cluster.done(0, "DEVICE", "set", '"=Kim\'s TV"', TV)
+    home.cluster.done(0, "DEVICE", "set", "Tablet", MAC)
+    home.cluster.done(0, "ADD:", "2.0.192.in-addr.arpa", "SOA", "ns.example.com. . 1 2 3 4 5")
+    home.cluster.done(0, "ADD:", "8.2.0.192.in-addr.arpa", "PTR", "printer.example.com.")
+    home.ask(1, "named.example.com")
+    from_router(2, TV, dns.edns.GenericOption(65001, bytes.fromhex(MAC.replace(":", ""))))
+    from_router(1, "192.0.2.8")
+    from_router(0, "192.88.99.1")
+    tv, tablet, printer = (TV, "'=Kim's TV"), (TV, "Tablet"), ("192.0.2.8", "printer.example.com")
+    eventually(lambda: names() == [tv, tablet, printer, ("192.88.99.1", "")], 20, "the names")
+    assert not [question for question in home.upstream.asked if "in-addr" in str(question)]
+    found = [names(f"&client={text}") for text in ("tv", "TABLET", MAC, "printer")]
+    assert found == [[tv], [tablet], [tablet], [printer]]
+    (line,) = home.cluster.done(2, "QUERIES", "client=Kim's", "name=named").lines
+    assert "=Kim's TV" in line
+
+    home.cluster.done(0, "SETTINGS", "logging.ignored_clients", "add", "Tablet")
+    eventually(lambda: tablet not in names(), 20, "the tablet to be hidden")
+    assert tv in names()
 
 
 def test_a_node_that_is_down_is_named_on_every_interface(home: Home) -> None:

@@ -167,6 +167,28 @@ def test_a_household_is_set_up_on_the_blocking_screen(person: Person, api: Ask) 
     assert not person.find_barriers()
 
 
+def test_a_device_is_named_and_put_into_a_view_from_its_query(person: Person, api: Ask) -> None:
+    page, tv = person.page, "127.0.0.78"
+    person.cluster.done(0, "SETTINGS", "views", "add", '{"name": "screens", "devices": []}')
+    wait_answer(person, "films.example.net", "127.0.0.1", client=tv)
+    filters = "since=2020-01-01T00:00Z&name=films"
+    eventually(lambda: api("GET", f"/v1/queries?{filters}")["queries"], 20, "the line")
+    page.set_viewport_size({"width": 360, "height": 740})
+    person.open("activity", f"queries?{filters}")
+    person.click(page.locator(".query-row").get_by_text(tv).first)
+    person.click("Name this device")
+    page.locator("dialog [name=name]").fill("<b>TV")
+    page.locator("dialog select").select_option("screens")
+    assert not person.find_barriers()
+    person.click("Save")
+    page.locator(".query-row").get_by_text("<b>TV").first.wait_for()
+    page.locator(".explanation", has_text="view screens").wait_for()
+    person.click("Queries from this client")
+    page.locator(".query-row", has_text="films.example.net").first.wait_for()
+    (device,) = api("GET", "/v1/devices")["devices"]
+    assert (device["name"], device["addresses"], device["view"]) == ("<b>TV", [tv], "screens")
+
+
 def test_the_switch_starts_a_log_that_is_followed_and_exported(person: Person) -> None:
     page = person.page
     person.open("activity", "queries?name=kept")

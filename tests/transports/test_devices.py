@@ -16,10 +16,14 @@ from aioquic.h3.connection import H3Connection
 from aioquic.h3.events import DataReceived
 
 from dns_node.config.shared_settings import read_shared
+from dns_node.system import pipe
+from dns_node.transports.kept_queries import delete_log
+from dns_node.transports.worker_control import RunRequest
 from tests.end_to_end.hierarchy.namespace import Namespace
 from tests.resolver.service.upstream import Upstream, forward
 from tests.transports.quic_client import QuicClient, question
 from tests.transports.secure_client import connect
+from tests.transports.test_kept_queries import read_lines
 from tests.transports.worker_process import DEADLINE_S, WorkerProcess, framed
 
 TABLET = {"name": "Tablet", "ids": ["tab"], "addresses": ["127.0.0.7"]}
@@ -144,6 +148,23 @@ class Recording(Upstream):
         """Return the reply to a parsed query."""
         self.options |= {int(each.otype) for each in query.options}
         return super().reply_to(query, is_tcp)
+
+
+def test_a_device_is_logged_and_counted_by_its_id_unless_it_is_ignored(data_directory, certificate):
+    devices = [TABLET, {"name": "Phone", "ids": ["phone"], "addresses": ["127.0.0.8"]}]
+    delete_log(data_directory / "queries")
+    with WorkerProcess(
+        data_directory, encrypted=True, devices=devices, access={"recursion": ["127.0.0.0/8"]},
+        encrypted_dns={"name": "dns.example."},
+        logging={"keep_queries": True, "ignored_clients": ["phone"]},
+    ) as worker:  # fmt: skip
+        query = dns.message.make_query("www.example", "A")
+        dns.query.udp(query, "127.0.0.1", DEADLINE_S, worker.port, source="127.0.0.8")
+        over_tls(worker, "phone.dns.example")
+        over_tls(worker, "tab.dns.example")
+        assert [line.get("device_id") for line in read_lines(data_directory, 2)] == ["tab"] * 2
+        pipe.send(worker.pair.far, msgspec.to_builtins(RunRequest(1)) | {"verb": "top"})
+        assert '"clients": {"tab": 2}' in json.dumps(worker.receive())
 
 
 def ask_from(namespace, source, server, options=()):

@@ -156,7 +156,7 @@ export const t = {
     noServers: "No queries were sent yet.",
   },
   queries: {
-    fields: { client: ["Client", "address or network"], name: ["Name", "any part of it"], since: ["From", ""], until: ["To", ""] },
+    fields: { client: ["Client", "device, address or network"], name: ["Name", "any part of it"], since: ["From", ""], until: ["To", ""] },
     result: "Result", any: "any", apply: "Filter", all: "Show all",
     results: { noerror: "answered", blocked: "blocked", nxdomain: "not found", servfail: "failed", refused: "refused" } as Record<string, string>,
     now: "Now", sample: (node = "") => `A sample of what node ${node} answers while you watch.`, held: "Paused while a query is open.",

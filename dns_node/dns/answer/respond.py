@@ -146,6 +146,11 @@ class Client(msgspec.Struct, frozen=True, gc=False):
         """The address that a listed router has named, or else the source address."""
         return self.forwarded_address or self.address
 
+    @property
+    def sender(self) -> Sender:
+        """Everything that may identify the client's device."""
+        return Sender(self.real_address, self.mac, self.device_id)
+
     def reply_size_limit(self, edns: Edns | None) -> int:
         """Return the maximum size of the reply to a query with *edns*, leaving room for its
         TSIG."""

@@ -24,7 +24,8 @@ from dns_node.service.changes.request import Edits
 from dns_node.service.changes.resources import Resource
 from dns_node.store.rows import StoreSnapshot
 
-_SETTINGS: Final = (DEVICES, VIEWS)
+_IGNORED: Final = "logging.ignored_clients"
+_SETTINGS: Final = (DEVICES, VIEWS, _IGNORED)
 """The settings that a change of a device may read or write."""
 
 
@@ -137,6 +138,8 @@ class _Draft:
                 entry.pop(key, None)
         text = parse_setting(find_setting(DEVICES), json.dumps([entry]))
         device: DeviceSection = read_shared(DEVICES, text)[0]
+        if self._device is not None and self._device.name.lower() != device.name.lower():
+            self._replace_ignored([device.name])
         if change.view is not None:
             self._move(device, change.view.lower())
         elif self._device is not None:
@@ -147,6 +150,7 @@ class _Draft:
         if self._device is None:
             raise self._missing()
         self._values[DEVICES].remove(self._entry)
+        self._replace_ignored([*self._device.addresses, *self._device.macs])
         if not is_in_file(self._settings, VIEWS):
             self._move(self._device, "")
 
@@ -183,6 +187,13 @@ class _Draft:
                 if not all(map(after.named, items)):
                     self._move(device, view.name)
                 return
+
+    def _replace_ignored(self, replacements: list[str]) -> None:
+        """Keep the device out of the query log when it loses its name."""
+        items = self._values[_IGNORED]
+        others = [each for each in items if not self._is_its_name(each)]
+        if others != items:
+            self._values[_IGNORED] = others + [each for each in replacements if each not in others]
 
     def _is_listed_by(self, item: str) -> bool:
         return self._device is not None and self._before.named(item) is self._device

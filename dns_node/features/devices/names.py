@@ -9,7 +9,7 @@ from typing import Final
 
 from twisted.internet.defer import ensureDeferred, gatherResults
 
-from dns_node.config.devices_section import Devices, Sender, parse_address
+from dns_node.config.devices_section import Devices, Sender, parse_address, parse_mac
 from dns_node.config.schema import Settings
 from dns_node.config.views_section import all_block_lists
 from dns_node.diagnostics.errors import StoreError
@@ -67,17 +67,23 @@ class DeviceNames:
         names = {sender: self._name_of(address) for sender, address in unnamed.items()}
         return found | {sender: name for sender, name in names.items() if name}
 
-    async def senders_named(self, call: Call, text: str) -> frozenset[str]:
-        """Return the addresses, MAC addresses and ids of the client called *text*; none if there
-        is no such client. A name from a reverse lookup is known once `find` has returned it."""
+    def search(self, call: Call, text: str) -> frozenset[str]:
+        """Return the addresses, MAC addresses and ids of the client called *text*, or if there is
+        none, of all clients that have *text* in their names. A name from a reverse lookup is known
+        once `find` has returned it."""
         wanted = text.strip().removesuffix(".").lower()
         if not wanted or not call.may(_READ):
             return frozenset()
-        if device := Devices(self._api.settings.devices).named(text):
+        devices = Devices(self._api.settings.devices)
+        if mac := parse_mac(wanted):
+            return frozenset((mac,))
+        if device := devices.named(text):
             return frozenset(device.identifiers)
         self._search_zones()
-        addresses = {*self._looked_up, *self._in_zones}
-        return frozenset(each for each in addresses if self._name_of(each).lower() == wanted)
+        names = {each: self._name_of(each) for each in (*self._looked_up, *self._in_zones)}
+        names |= {item: each.name for each in devices.sections for item in each.identifiers}
+        exact = frozenset(item for item, name in names.items() if name.lower() == wanted)
+        return exact or frozenset(item for item, name in names.items() if wanted in name.lower())
 
     def _name_of(self, address: str) -> str:
         return self._looked_up.get(address, ("",))[0] or self._in_zones.get(address, "")

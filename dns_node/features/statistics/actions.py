@@ -4,7 +4,9 @@ from typing import Any
 
 from msgspec import Struct
 
+from dns_node.config.devices_section import Sender
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.devices.names import DeviceNames
 from dns_node.features.statistics.cluster_statistics import NO_ANSWER, MemberReadings
 from dns_node.features.statistics.history import SpanName
 from dns_node.features.statistics.messages import Question
@@ -86,9 +88,10 @@ class AlarmList(Struct):
 class StatisticsActions:
     """API actions that collect statistics from all members."""
 
-    def __init__(self, readings: MemberReadings, traffic: TrafficStatistics):
+    def __init__(self, readings: MemberReadings, traffic: TrafficStatistics, names: DeviceNames):
         self._readings = readings
         self._traffic = traffic
+        self._names = names
 
     @action("GET /v1/stats", Statistics, right=Need("read"), is_survey=True, may_lag=True)
     async def show_statistics(self, call: Call) -> Statistics:
@@ -136,9 +139,13 @@ class StatisticsActions:
         question = Question(call.query.span, api.store.now_ms() // 1000)
         found = await self._traffic.ask(filter(members.get, members), question)
         answers = {node: found.get(node, NOT_CONNECTED) for node in members}
-        history = summarize(question.span, question.now_s, answers)
+        history = summarize(question.span, question.now_s, answers, api.settings.devices)
         if not call.may(Need("resolver")):
             history.top = None
+        clients = history.top.clients if history.top else []
+        names = await self._names.find(call, (Sender.parse(entry.key) for entry in clients))
+        for entry in clients:
+            entry.device = names.get(Sender.parse(entry.key))
         return Traffic(present.members, present.total, history)
 
 

@@ -85,6 +85,7 @@ class ClusterLog:
 
     async def _search_here(self, search: Search) -> Found | str:
         settings = self._api.settings.logging
+        ignored = Ignored(settings, self._api.settings.devices)
         try:
             paths: list[Path] | list[str]
             if settings.keep_queries:
@@ -93,7 +94,7 @@ class ClusterLog:
                 paths = rotated_files(for_node(settings.query_log, self._api.node_id))
             else:
                 return NO_LOG
-            found: Found = await deferToThread(search_log, paths, search, Ignored(settings))
+            found: Found = await deferToThread(search_log, paths, search, ignored)
         except (NoFile, OSError) as error:
             return f"it can't read its query log: {error}"
         return found

@@ -13,11 +13,14 @@ import dns.rcode
 import msgspec
 from msgspec import Meta, Struct
 
+from dns_node.config.devices_section import Devices
 from dns_node.config.views_section import all_block_lists
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.devices.names import DeviceNames
 from dns_node.features.statistics.cluster_log import NO_LOG, ClusterLog
 from dns_node.features.statistics.log_pages import Cursor, Page, SearchedNode, parse_cursor
 from dns_node.features.statistics.spreadsheet import compose_csv
+from dns_node.features.statistics.traffic import TrafficStatistics
 from dns_node.resolver.service.generated_zones import describe_zone
 from dns_node.resolver.service.policy_settings import list_name
 from dns_node.service.access.rules import Need
@@ -32,10 +35,12 @@ from dns_node.wire.names import ParseError, name_text, parse_name
 SAMPLED_S: Final = 1.0
 TIMEOUT_S: Final = 4.0
 EXPORTED_AT_ONCE: Final = 1000
+IDENTIFIERS_MAX: Final = 1000
+"""Maximum number of addresses, MAC addresses and ids that one filter for devices stands for."""
 
 _COLUMNS: Final = (
-    "time", "node", "client", "view", "transport", "name", "type", "result", "rcode", "answers",
-    "blocked_by", "reason",
+    "time", "node", "client", "device", "mac", "view", "transport", "name", "type", "result",
+    "rcode", "answers", "blocked_by", "reason",
 )  # fmt: skip
 _UNITS_S: Final = {"s": 1, "m": 60, "h": 3600, "d": 86_400}
 _RCODES: Final = [dns.rcode.to_text(dns.rcode.Rcode.make(number)) for number in range(11)]
@@ -51,7 +56,11 @@ class Query(Struct):
     """An answered query, with its time (RFC 3339) and client. *name* and *type* are null if it was
     malformed. *view* is the view that answered it, or null. *blocked_by* is the policy zone that
     replaced the answer, named as in `/v1/resolver/policy`. *reason* is a sentence that explains the
-    answer, *node* the node that gave it, and *result* is `blocked` or the rcode."""
+    answer, *node* the node that gave it, and *result* is `blocked` or the rcode.
+
+    *device* is the client's present name, and *is_named* says that it comes from the setting
+    `devices`. *mac* is the MAC address that a listed router has added, and *device_id* the listed
+    id that the client has sent."""
 
     time: str
     client: str
@@ -65,6 +74,10 @@ class Query(Struct):
     reason: str = ""
     node: str = ""
     result: str = ""
+    device: str | None = None
+    is_named: bool = False
+    mac: str | None = None
+    device_id: str | None = None
 
 
 class Queries(Struct):
@@ -83,10 +96,11 @@ class Queries(Struct):
 
 
 class Filter(Struct, frozen=True, forbid_unknown_fields=True):
-    """Filters queries by *view*, *client* (an address or a network), a substring of the *name*, or
-    *result* (`blocked`, or an rcode such as `nxdomain`). With *stored*, *since*, *until*, *node* or
-    *after*, the query log is searched instead of sampling live queries. A time is in the format of
-    RFC 3339, or an age such as `12h`."""
+    """Filters queries by *view*, *client* (an address, a network, a MAC address, or any part of a
+    device's name), a substring of the *name*, or *result* (`blocked`, or an rcode such as
+    `nxdomain`). With *stored*, *since*, *until*, *node* or *after*, the query log is searched
+    instead of sampling live queries. A time is in the format of RFC 3339, or an age such as
+    `12h`."""
 
     client: str | None = None
     name: Annotated[str, Meta(max_length=1024)] | None = None
@@ -102,8 +116,8 @@ class Filter(Struct, frozen=True, forbid_unknown_fields=True):
 class QueryActions:
     """The actions that show the queries of clients."""
 
-    def __init__(self, log: ClusterLog):
-        self._log = log
+    def __init__(self, log: ClusterLog, names: DeviceNames, traffic: TrafficStatistics):
+        self._log, self._names, self._traffic = log, names, traffic
 
     @action(
         "GET /v1/queries", Queries, right=Need("read"), query=Filter, is_survey=True, may_lag=True
@@ -127,7 +141,7 @@ class QueryActions:
         ]
         rows.sort(key=lambda row: row.time, reverse=True)
         is_kept = call.api.settings.logging.keep_queries
-        return Queries(await self._describe(call, rows), call.api.node_id, is_kept=is_kept)
+        return Queries(await self._describe(call, wanted, rows), call.api.node_id, is_kept=is_kept)
 
     @action(
         "GET /v1/queries/csv",
@@ -160,7 +174,7 @@ class QueryActions:
             if found.next is None:
                 break
             page = await self._log.search(search, parse_cursor(found.next, call.api.node_id))
-            found = await self._present(call, page)
+            found = await self._present(call, search, page)
         for node, problem in missing.items():
             row = {"node": node, "result": "MISSING", "reason": missing_text(node, problem)}
             yield compose_csv([[row.get(column) for column in _COLUMNS]])
@@ -168,7 +182,25 @@ class QueryActions:
     async def _read_filter(self, call: Call) -> QueryFilter:
         given: Filter = call.query
         name = _name_part(given.name or "") or None
-        return QueryFilter(_network(given.client), name, _result(given.result), given.view)
+        result, client = _result(given.result), (given.client or "").strip()
+        network = _network(client)
+        identifiers = await self._find_identifiers(call, client) if client and not network else None
+        return QueryFilter(network, name, result, given.view, identifiers)
+
+    async def _find_identifiers(self, call: Call, text: str) -> frozenset[str]:
+        """Return the identifiers of the devices that *text* names. Raises ActionError."""
+        if not Devices(call.api.settings.devices).named(text) and call.may(Need("resolver")):
+            # The name of a client is known only once its address has been looked up.
+            await self._names.find(call, await self._traffic.frequent_clients())
+        found = self._names.search(call, text)
+        if not found:
+            what = f'"{text[:64]}" is not an address, a network or the name of a known device.'
+            hint = "Enter an address like 192.0.2.7, a network like 192.0.2.0/24, or a name."
+            raise ActionError.of(Code.INVALID, what, hint)
+        if len(found) > IDENTIFIERS_MAX:
+            what = f'Too many devices have "{text[:64]}" in their names.'
+            raise ActionError.of(Code.INVALID, what, "Enter more of the name.")
+        return found
 
     async def _read_search(self, call: Call) -> Search:
         now_s = call.api.store.now_ms() / 1000
@@ -188,17 +220,22 @@ class QueryActions:
             what = " ".join(missing_text(*problem) for problem in problems.items())
             hint = "To turn the query log on, set logging.keep_queries to true."
             raise ActionError.of(Code.CONFLICT, what, hint if problems[own] == NO_LOG else "")
-        return await self._present(call, page)
+        return await self._present(call, search, page)
 
-    async def _present(self, call: Call, page: Page) -> Queries:
+    async def _present(self, call: Call, search: Search, page: Page) -> Queries:
         return Queries(
-            await self._describe(call, page.queries), call.api.node_id,
+            await self._describe(call, search.wanted, page.queries), call.api.node_id,
             min((node.oldest for node in page.nodes if node.oldest), default=None), page.reached,
             page.next, page.nodes, call.api.settings.logging.keep_queries,
         )  # fmt: skip
 
-    async def _describe(self, call: Call, rows: list[LoggedQuery]) -> list[Query]:
+    async def _describe(
+        self, call: Call, wanted: QueryFilter, rows: list[LoggedQuery]
+    ) -> list[Query]:
         settings = call.api.settings
+        devices = Devices(settings.devices)
+        rows = [row for row in rows if not _is_of_other_device(row, wanted, devices)]
+        names = await self._names.find(call, (row.sender for row in rows))
         may_see_lists = call.may(Need("resolver"))
         urls = all_block_lists(settings.recursion, settings.views) if may_see_lists else ()
         lists = {list_name(url): url for url in urls}
@@ -206,9 +243,20 @@ class QueryActions:
             Query(
                 row.time, row.client, row.transport, row.name, row.type, row.rcode, row.answers,
                 row.view, row.blocked_by, _reason(row, lists), row.node, row.result,
+                names.get(row.sender), bool(devices.find(row.sender)), row.mac or None,
+                row.device_id or None,
             )
             for row in rows
         ]  # fmt: skip
+
+
+def _is_of_other_device(row: LoggedQuery, wanted: QueryFilter, devices: Devices) -> bool:
+    """Return whether *row* has the address of a wanted device, but the MAC address or id of
+    another. That happens behind a router, and when an address is given to a new device."""
+    if wanted.identifiers is None or not wanted.identifiers.isdisjoint((row.mac, row.device_id)):
+        return False
+    listed = devices.listed_identifier(row.sender)
+    return bool(listed) and listed not in wanted.identifiers
 
 
 def missing_text(node: str, problem: str) -> str:
@@ -244,14 +292,11 @@ def _reason(row: LoggedQuery, lists: dict[str, str]) -> str:
     return f"{what}, according to the resolver." if is_resolved else f"{what}."
 
 
-def _network(text: str | None) -> str | None:
+def _network(text: str) -> str | None:
     try:
-        return str(ipaddress.ip_network(text.strip(), strict=False)) if text else None
+        return str(ipaddress.ip_network(text, strict=False))
     except ValueError:
-        hint = "Enter an address like 192.0.2.7, or a network like 192.0.2.0/24."
-        raise ActionError.of(
-            Code.INVALID, "The client is not an address or a network.", hint
-        ) from None
+        return None
 
 
 def _result(text: str | None) -> str | None:

@@ -1,11 +1,12 @@
 """Merges the traffic histories of several nodes into one time series, totals and top lists."""
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 from msgspec import Struct
 
+from dns_node.config.devices_section import Devices, DeviceSection, Sender
 from dns_node.diagnostics.metrics import LATENCY_BOUNDS_US, latency_quantile_us
 from dns_node.features.statistics.history import (
     ENTRIES,
@@ -68,10 +69,13 @@ class Point(Struct):
 
 
 class TopEntry(Struct):
-    """A client or a name, and its number of *queries*, estimated from a sample."""
+    """A client or a name, and its number of *queries*, estimated from a sample. The *key* of a
+    client is its address, or the MAC address or id by which the setting `devices` lists it.
+    *device* is the client's name, or null."""
 
     key: str
     queries: int
+    device: str | None = None
 
 
 class SlowServer(Struct):
@@ -115,8 +119,14 @@ class History(Struct):
     top: TopLists | None
 
 
-def summarize(span: SpanName, now_s: int, answers: Mapping[str, Report | str]) -> History:
-    """Merge *answers*, a report or an error message for each node, into one history."""
+def summarize(
+    span: SpanName,
+    now_s: int,
+    answers: Mapping[str, Report | str],
+    devices: Iterable[DeviceSection] = (),
+) -> History:
+    """Merge *answers*, a report or an error message for each node, into one history. Each of the
+    *devices* counts as one client."""
     reports = [answer for answer in answers.values() if isinstance(answer, Report)]
     step_s, points, total = SPANS[span].step_s, [], Counter[str]()
     for at_s in find_starts(span, now_s):
@@ -137,7 +147,17 @@ def summarize(span: SpanName, now_s: int, answers: Mapping[str, Report | str]) -
         for node, answer in answers.items()
     ]
     top = add_tops((report.top for report in reports), ENTRIES)
+    top.clients = _add_by_device(top.clients, Devices(devices))
     return History(span, step_s, nodes, _counts(total), points, _top_lists(top))
+
+
+def _add_by_device(clients: Mapping[str, int], devices: Devices) -> dict[str, int]:
+    """Return *clients* with the queries of each device under its most frequent key."""
+    keys: dict[DeviceSection | str, str] = {}
+    sums = Counter[str]()
+    for key, queries in Counter(clients).most_common():
+        sums[keys.setdefault(devices.find(Sender.parse(key)) or key, key)] += queries
+    return sums
 
 
 def _is_missing(answer: Report | str, start_s: int, end_s: int) -> bool:

@@ -12,6 +12,7 @@ from twisted.internet.defer import ensureDeferred
 from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.members.local_member import LocalMember
+from dns_node.config.devices_section import Sender
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.statistics.cluster_statistics import MemberStatistics
 from dns_node.features.statistics.files import TrafficFiles
@@ -86,7 +87,8 @@ class TrafficStatistics:
     def _report(self, question: Question, *, shows_names: bool) -> Report:
         self._follow_switch()
         report = self._recorder.report(question.span, question.now_s, shows_names=shows_names)
-        report.top = report.top.without(Ignored(self._api.settings.logging))
+        settings = self._api.settings
+        report.top = report.top.without(Ignored(settings.logging, settings.devices))
         return report
 
     def _answer(self, node: str, octets: bytes) -> bytes:
@@ -95,6 +97,14 @@ class TrafficStatistics:
         is_trusted = any(one.node == node and one.role != "edge" for one in self._api.members())
         question = parse_message(Question, octets)
         return msgspec.json.encode(self._report(question, shows_names=is_trusted))
+
+    async def frequent_clients(self) -> list[Sender]:
+        """Return the clients in the top lists of all connected nodes, of the last 30 days."""
+        api = self._api
+        nodes = {api.node_id, *(member.node for member in api.members() if member.is_connected)}
+        answers = await self.ask(nodes, Question("30d", api.store.now_ms() // 1000))
+        reports = [each for each in answers.values() if isinstance(each, Report)]
+        return [Sender.parse(key) for report in reports for key in report.top.clients]
 
     async def ask(self, nodes: Iterable[str], question: Question) -> dict[str, Report | str]:
         """Return a report or an error message for each of *nodes*, which may include this node."""

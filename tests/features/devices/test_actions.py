@@ -127,4 +127,37 @@ def test_a_given_name_goes_before_a_reverse_lookup_and_that_before_a_zone(node):
     assert find() == ["Kim's TV", "storage.lan"]
     now_s, node.workers.replies = now_s + KEPT_S, {}
     assert find() == ["Kim's TV", "storage.lan"]
-    assert asyncio.run(names.senders_named(call, "Storage.lan")) == {"10.0.0.8"}
+    assert names.search(call, "Storage.lan") == {"10.0.0.8"}
+    assert names.search(call, "tv") == {"10.0.0.7"}
+
+
+@pytest.mark.parametrize(
+    "rules", ["allow all zone=a.example", "allow all\ndeny read zone=home.example"]
+)
+def test_an_account_that_may_not_read_every_zone_gets_no_names(node, rules):
+    do(node, "ADD: nas.home.example A 10.0.0.8 force")
+    client = Client(node, *rules.splitlines())
+    for path in ("devices", "queries?client=nas", "queries/csv", "statistics"):
+        assert client.ask("GET", f"/v1/{path}")[0] == 403
+
+
+def test_a_device_stays_out_of_the_log_when_it_is_renamed_or_removed(node):
+    def ignored():
+        with node.store.snapshot() as snapshot:
+            return json.loads(snapshot.setting("logging.ignored_clients"))
+
+    do(node, """SETTINGS logging.ignored_clients ["10.1.0.0/16", "kim's tv"]""")
+    do(node, 'DEVICE rename "Kim\'s TV" Screen')
+    assert ignored() == ["10.1.0.0/16", "Screen"]
+    do(node, "DEVICE remove Screen")
+    assert ignored() == ["10.1.0.0/16", "10.0.0.7/32"]
+
+
+def test_an_ignored_client_that_matches_nothing_is_refused_or_reported(node):
+    def add(item):
+        return ask(session_at(node), f"SETTINGS logging.ignored_clients add {item}")
+
+    for mistyped in ("10.0.0.300", "10.0.0.7/8", "10.0.0.*", "fd00:::1"):
+        assert add(mistyped).exit_status == 1
+    assert "WARNING" in str(add("printer"))
+    assert "WARNING" not in str(add(MAC.upper()))

@@ -10,10 +10,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from dns_node.config.devices_section import DeviceSection
 from dns_node.diagnostics.errors import InputError, WireError
 from dns_node.diagnostics.metrics import NAMES
 from dns_node.features.statistics.files import COUNTERS_FILE, TOP_FILE, TrafficFiles
-from dns_node.features.statistics.history import GROWING_ENTRIES, SPANS, Counted, Report
+from dns_node.features.statistics.history import GROWING_ENTRIES, SPANS, Counted, Report, Top
 from dns_node.features.statistics.messages import parse_message
 from dns_node.features.statistics.recorder import IDLE_SAVE_S, Recorder
 from dns_node.features.statistics.summary import History, summarize
@@ -191,3 +192,11 @@ def test_servers_are_ranked_by_what_they_did_in_the_span(tmp_path):
 def test_a_malformed_report_is_an_error(octets):
     with pytest.raises(WireError):
         parse_message(Report, octets)
+
+
+def test_all_addresses_and_ids_of_a_device_count_as_one_client(node):
+    report = node.recorder.report("1h", node.now_s)
+    report.top = Top({"192.0.2.7": 4, "192.0.2.8": 3, "2001:db8::8": 2, "tv": 1})
+    devices = [DeviceSection("TV", ("192.0.2.8", "2001:db8::8"), (), ("tv",), roaming=False)]
+    clients = summarize("1h", node.now_s, {"0": report}, devices).top.clients
+    assert [(each.key, each.queries) for each in clients] == [("192.0.2.8", 6), ("192.0.2.7", 4)]

@@ -1,6 +1,6 @@
 // Devices: their list, and the dialog that names one and chooses its view.
 import { useState } from "preact/hooks";
-import { ask, type Device, get, may, ONLY_NEW } from "../api";
+import { ask, type Device, get, may, ONLY_NEW, type Query } from "../api";
 import { t } from "../texts";
 import { texts } from "../texts/devices";
 import { knownViews } from "../views";
@@ -65,35 +65,47 @@ export function Devices({ views, onChanged }: { views: unknown; onChanged: () =>
   );
 }
 
-type Known = string | null | undefined;
-type ButtonProps = { address: string; mac?: Known; deviceId?: Known; name?: Known; onChanged?: () => void };
+/** The names of all devices, as suggestions for a field whose `list` is *id*. */
+export function DeviceChoices({ id }: { id: string }) {
+  const found = useLoad(listDevices, []);
+  return (
+    <datalist id={id}>
+      {found.value?.map(({ name }) => (
+        <option key={name} value={name} />
+      ))}
+    </datalist>
+  );
+}
 
-/** Opens the dialog for the client of a query. *name* is the name under which the client is shown, if any. */
-export function DeviceButton({ address, mac, deviceId, name, onChanged }: ButtonProps) {
+/** Return a new device for the client of *query*. */
+function newDevice({ client, mac, device_id: id, device }: Query): Device {
+  // Where there is an id or a MAC address, the address may be that of a router or change soon.
+  const identifier = id ? { ids: [id] } : mac ? { macs: [mac] } : { addresses: [client] };
+  return { ...NEW, ...identifier, name: device ?? "" };
+}
+
+/** Opens the dialog for the client of *query*. *onSaved* gets the device's name. */
+export function DeviceButton({ query, onSaved }: { query: Query; onSaved: (name: string) => void }) {
   const [edited, setEdited] = useState<{ device: Device; isNew: boolean }>();
   const { problems, isBusy, run } = useAction();
   if (!may("settings")) return null;
   const open = () =>
     run(async () => {
-      const devices = await listDevices();
-      const withItem = (key: (typeof IDENTIFIERS)[number], item: Known) => devices.find((each) => item && each[key].includes(item));
-      const known = withItem("ids", deviceId) ?? withItem("macs", mac) ?? withItem("addresses", address);
-      // Where there is an id or a MAC address, the address may be that of a router or change soon.
-      const identifier = deviceId ? { ids: [deviceId] } : mac ? { macs: [mac] } : { addresses: [address] };
-      setEdited({ device: known ?? { ...NEW, ...identifier, name: name ?? "" }, isNew: !known });
+      const known = query.is_named && (await listDevices()).find(({ name }) => name === query.device);
+      setEdited({ device: known || newDevice(query), isNew: !known });
     });
   return (
     <>
       <button type="button" disabled={isBusy} onClick={open}>
-        {name ? texts.edit(name) : texts.name}
+        {query.is_named ? texts.editThis : texts.name}
       </button>
       <Problems of={problems} />
-      {edited && <DeviceEditor {...edited} onChanged={() => onChanged?.()} onClose={() => setEdited(undefined)} />}
+      {edited && <DeviceEditor {...edited} onChanged={onSaved} onClose={() => setEdited(undefined)} />}
     </>
   );
 }
 
-type EditorProps = { device: Device; isNew: boolean; onChanged: () => void; onClose: () => void };
+type EditorProps = { device: Device; isNew: boolean; onChanged: (name: string) => void; onClose: () => void };
 
 function DeviceEditor({ device, isNew, onChanged, onClose }: EditorProps) {
   const { problems, isBusy, run } = useAction();
@@ -108,7 +120,7 @@ function DeviceEditor({ device, isNew, onChanged, onClose }: EditorProps) {
     void run(async () => {
       await ask("PUT", pathOf(isNew ? name : device.name), body, isNew ? ONLY_NEW : undefined);
       onClose();
-      onChanged();
+      onChanged(name);
     });
   };
   const field = (key: keyof typeof texts.fields, value: string) => (

@@ -15,11 +15,12 @@ const BY_RESOLVER = /^cost: /;
 /** This line has words for what is not a list, such as a bedtime. */
 const BLOCKED_BY = "blocked by ";
 
-/** *client* is an address, or the name of a view.  *view* is the one that its query had. */
-type Asked = { name: string; type?: string; client?: string; view?: string | null | undefined };
+/** *client* is an address, or the name of a view.  *device* goes before it.  *view* is the one that its query had. */
+type Asked = { name: string; type?: string; client?: string; device?: string | null | undefined; view?: string | null | undefined };
 
-async function explain({ name, type, client = "", view }: Asked): Promise<Explained> {
-  const found = await get<Explained>("/v1/resolver/explain", { name, type, [/[.:]/.test(client) ? "from" : "view"]: client });
+async function explain({ name, type, client = "", device, view }: Asked): Promise<Explained> {
+  const who = device ? { device } : { [/[.:]/.test(client) ? "from" : "view"]: client };
+  const found = await get<Explained>("/v1/resolver/explain", { name, type, ...who });
   // A key or a Client Subnet option has chosen another view than the address does.
   return view && view !== found.view && !found.blocked_by ? explain({ name, type, client: view }) : found;
 }

@@ -6,6 +6,7 @@ import { t } from "../texts";
 import { texts } from "../texts/home";
 import { texts as log } from "../texts/query_log";
 import { flushCaches } from "./cache";
+import { DeviceButton, DeviceChoices } from "./device";
 import { Explanation } from "./explanation";
 import { Problems, problemsOf, useAction } from "./loading";
 import { LogSwitch } from "./log_switch";
@@ -17,6 +18,7 @@ const KEPT = 200;
 /** Rows stay in their place for so long after the pointer has moved over them. */
 const AIMING_MS = 1500;
 const FOLLOW_MS = 2000;
+const SETTINGS_MS = 1000;
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 const moment = (time: string) => new Date(time).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "medium" });
@@ -64,12 +66,13 @@ function FilterFields({ of: filters }: { of: Filters }) {
   const field = (name: keyof typeof t.queries.fields, type = "text") => (
     <label>
       {t.queries.fields[name][0]}
-      <input name={name} type={type as "text"} placeholder={t.queries.fields[name][1]} autocapitalize="none" />
+      <input name={name} type={type as "text"} placeholder={t.queries.fields[name][1]} list={name === "client" ? "devices" : undefined} autocapitalize="none" />
     </label>
   );
   return (
     <form ref={form} class="filters" onSubmit={apply}>
       {field("client")}
+      <DeviceChoices id="devices" />
       {field("name")}
       <label>
         {t.queries.result}
@@ -96,6 +99,7 @@ function Log({ filters }: { filters: Filters }) {
   const [hasNoLog, setNoLog] = useState(false);
   const [isPaused, setPaused] = useState(false);
   const [opened, setOpened] = useState<Query>();
+  const [renamed, setRenamed] = useState(0);
   const aimedAt = useRef(0);
   const { problems, isBusy, run } = useAction();
 
@@ -169,10 +173,19 @@ function Log({ filters }: { filters: Filters }) {
     };
   }, [isWatching, isSampled]);
 
+  /** Show the new name of a device in all rows of the *sender*, without losing the place in the list. */
+  const rename = (sender: Query, name: string) => {
+    for (const query of [...(live?.queries ?? []), ...(stored?.queries ?? [])]) {
+      const isSame = query.client === sender.client && query.mac === sender.mac && query.device_id === sender.device_id;
+      if (query !== sender && (isSame || (sender.is_named && query.device === sender.device))) Object.assign(query, { device: name, is_named: true });
+    }
+    Object.assign(sender, { device: name, is_named: true });
+    setRenamed(renamed + 1);
+  };
   const rows = (queries: Query[]) => (
     <div class="rows" onPointerMove={() => (aimedAt.current = Date.now())}>
       {queries.map((query) => (
-        <Row key={keyOf(query)} query={query} isOpen={query === opened} onClick={() => setOpened(query === opened ? undefined : query)} />
+        <Row key={keyOf(query)} query={query} isOpen={query === opened} onClick={() => setOpened(query === opened ? undefined : query)} onNamed={(name) => rename(query, name)} />
       ))}
     </div>
   );
@@ -239,7 +252,9 @@ function Log({ filters }: { filters: Filters }) {
   );
 }
 
-function Row({ query, isOpen, onClick }: { query: Query; isOpen: boolean; onClick: () => void }) {
+type RowProps = { query: Query; onNamed: (name: string) => void };
+
+function Row({ query, isOpen, onClick, onNamed }: RowProps & { isOpen: boolean; onClick: () => void }) {
   const result = (query.result || query.rcode).toLowerCase();
   const time = new Date(query.time);
   return (
@@ -249,7 +264,7 @@ function Row({ query, isOpen, onClick }: { query: Query; isOpen: boolean; onClic
           {time.toDateString() !== new Date().toDateString() && <small>{time.toLocaleDateString("en-GB", { day: "numeric", month: "short" })} </small>}
           {time.toLocaleTimeString("en-GB")}
         </time>
-        <span>{query.client}</span>
+        <span class="client" title={query.client}>{query.device ?? query.client}</span>
         <span class="data">
           <span>
             {query.name} <span class="type">{query.type}</span>
@@ -258,23 +273,33 @@ function Row({ query, isOpen, onClick }: { query: Query; isOpen: boolean; onClic
         </span>
         <span class={["noerror", "nxdomain"].includes(result) ? "dim" : "warning"}>{t.queries.results[result] ?? query.rcode}</span>
       </button>
-      {isOpen && <Opened query={query} />}
+      {isOpen && <Opened query={query} onNamed={onNamed} />}
     </div>
   );
 }
 
 /** Why a query was answered like this, and what can be done about it. */
-function Opened({ query: { name, type, client, view, reason, time, transport, node } }: { query: Query }) {
+function Opened({ query, onNamed }: RowProps) {
+  const { name, type, client, view, reason, time, transport, node, device, mac, device_id: id } = query;
+  const [changes, setChanges] = useState(0);
+  const onSaved = (name: string) => {
+    onNamed(name);
+    // The workers need a moment to learn the device's new view.
+    setTimeout(() => setChanges((before) => before + 1), SETTINGS_MS);
+  };
+  // Behind a router or on the road, the address does not say which device has asked.
+  const asDevice = id ?? (query.is_named && mac ? device : undefined);
   const [told, setTold] = useState("");
   const { problems, isBusy, run } = useAction();
   const flush = () => run(async () => setTold(await flushCaches({ what: "name", name })));
   return (
     <div class="opened">
       <p><b>{reason}</b></p>
-      <p class="dim">{t.queries.asked(client, name ?? "", transport.toUpperCase(), moment(time))} {node && log.answeredBy(node)}</p>
+      <p class="dim">{t.queries.asked(log.client(client, device, mac), name ?? "", transport.toUpperCase(), moment(time))} {node && log.answeredBy(node)}</p>
       <div class="tools">
-        <a href={queriesLink({ client })}>{t.queries.ofClient}</a>
+        <a href={queriesLink({ client: device ?? mac ?? client })}>{t.queries.ofClient}</a>
         {name && <a href={queriesLink({ name })}>{t.queries.ofName}</a>}
+        <DeviceButton query={query} onSaved={onSaved} />
         {name && may("resolver") && <button disabled={isBusy} onClick={flush}>{t.activity.flush}</button>}
         {told && <span role="status">{told}</span>}
       </div>
@@ -282,7 +307,7 @@ function Opened({ query: { name, type, client, view, reason, time, transport, no
       {name && may("resolver") && (
         <>
           <h3>{t.queries.today}</h3>
-          <Explanation name={name} type={type ?? "A"} client={client} view={view} />
+          <Explanation key={changes} name={name} type={type ?? "A"} client={client} device={asDevice} view={changes ? null : view} />
         </>
       )}
     </div>

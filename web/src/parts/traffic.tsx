@@ -139,8 +139,8 @@ function TopLists({ of: { top, nodes, sum }, reload }: { of: History; reload: ()
   if (!top) return null;
   const keeps = nodes.some(({ has_names }) => has_names);
   const queries = (entries: typeof top.names, filter: string, more = {}): Entry[] =>
-    entries.map(({ key, queries }) => {
-      const text = key.replace(/(?<=.)\.$/, "");
+    entries.map(({ key, queries, device }) => {
+      const text = device ?? key.replace(/(?<=.)\.$/, "");
       return { text, href: queriesLink({ [filter]: text, ...more }), value: queries, shown: short(queries) };
     });
   const servers = top.upstreams.map(({ server, rtt_ms, queries, unanswered }): Entry => ({

@@ -5,6 +5,7 @@ export const texts = {
   help: "A device with a name appears under that name in the query log, and can be put into a view.",
   new: "New device",
   edit: (name: string) => `Edit the device ${name}`,
+  editThis: "Edit this device",
   name: "Name this device",
   fields: {
     name: ["Name", "Living room TV"],
@@ -13,7 +14,7 @@ export const texts = {
     ids: ["Ids for encrypted DNS", "as in /dns-query/ID"],
   },
   view: "View",
-  byNetwork: "as its network says",
+  byNetwork: "the view of its network",
   inView: (view: string) => `view ${view}`,
   roaming: "Its ids let it use the resolver from anywhere",
   removeSure: (name: string) => `Remove the device ${name}?`,

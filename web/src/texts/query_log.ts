@@ -20,5 +20,9 @@ export const texts = {
   missing: (node: string, problem: string) =>
     `The queries of node ${node} are missing: ${problem.replace(/\.$/, "")}.`,
   export: "Export as CSV",
+  client: (address: string, device?: string | null, mac?: string | null) => {
+    const details = [device && address, mac].filter(Boolean).join(", ");
+    return `${device ?? address}${details && ` (${details})`}`;
+  },
   answeredBy: (node: string) => `Node ${node} answered.`,
 };
