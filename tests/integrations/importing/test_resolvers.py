@@ -59,6 +59,7 @@ def test_pi_hole_5_and_6_give_the_same_result(tmp_path: Path) -> None:
     new = Imported(tmp_path, "teleporter.zip", teleporter_6(gravity()))
     assert (old.settings, old.views, old.zones) == (new.settings, new.views, new.zones)
     assert new.settings["recursion.upstreams"] == ["127.0.0.1:5335"]
+    assert new.settings["logging.query_log_days"] == 30
     suffixes = {route["suffix"] for route in new.settings["recursion.routes"]}
     assert suffixes == {"7.168.192.in-addr.arpa.", "office.internal."}
     assert new.views["unfiltered"] == {"devices": ["laptop"], "block_lists": []}
@@ -75,6 +76,8 @@ def test_adguard_home_brings_upstreams_lists_rules_and_clients(tmp_path: Path) -
         "recursion.policy.block_lists": ["adguard-home-rules.rpz", "https://lists.example/ads"],
         "recursion.policy.allow_lists": ["https://lists.example/allowed"],
         "devices": [{"name": "Tablet", "addresses": ["192.168.1.23"], "ids": ["tablet"]}],
+        "logging.query_log_days": 90,
+        "logging.ignored_names": ["private.example"],
     }
     assert {name: done.settings[name] for name in expected} == expected
     assert done.views == {"tablet": {"devices": ["Tablet"], "safe_search": True}}
@@ -102,7 +105,7 @@ def test_a_rule_that_means_less_here_is_reported(tmp_path: Path, rule: str) -> N
     ("AdGuardHome.yaml", f"{ADGUARD_HOME}new_key: a-secret", "new_key"),
     ("AdGuardHome.yaml", ADGUARD_HOME.replace("tls://dns.example", "sdns://a-secret"), "sdns"),
     ("AdGuardHome.yaml", ADGUARD_HOME.replace("ids: []", "ids: [tiktok]"), "tiktok"),
-    ("AdGuardHome.yaml", ADGUARD_HOME, "querylog.enabled"),
+    ("AdGuardHome.yaml", ADGUARD_HOME.replace("2160h", "9999h"), "365"),
     ("pihole.toml", '[dns]\nnewKey = "a-secret"', "dns.newKey"),
     ("pihole.toml", "[misc]\nprivacylevel = 2", "logging.top_lists"),
     ("AdGuardHome.yaml", "schema_version: 29\ndns: {anonymize_client_ip: true}", "top_lists"),

@@ -1,7 +1,7 @@
 """Reads ``AdGuardHome.yaml``."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from ipaddress import ip_address
 from typing import Any, Final
@@ -10,6 +10,7 @@ from dns_node.config.devices_section import parse_id, parse_mac
 from dns_node.diagnostics.errors import InputError
 from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses
 from dns_node.integrations.importing.model.configuration import ReadFiles
+from dns_node.integrations.importing.model.keyed_values import seconds
 from dns_node.integrations.importing.resolvers.adguard_home_keys import CLIENT_KEYS, KEYS
 from dns_node.integrations.importing.resolvers.other_resolver import (
     WILDCARD,
@@ -30,6 +31,7 @@ from dns_node.wire.names import name_text, parse_name
 
 _REWRITE: Final = re.compile(r"(\|\|?)([\w.-]+)\^?\|?\$dnsrewrite=(?:NOERROR;(\w+);)?([^,;]+)")
 _DOMAIN_RULE: Final = re.compile(r"(@@)?\|\|([\w.-]+)\^")
+_IGNORED: Final = re.compile(r"(?:\|\|?|\*\.)?([\w-]+(?:\.[\w-]+)*)\.?\^?")
 _PRIVATE: Final = ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fd00::/8")
 _BUILT_IN: Final = ("version.bind", "id.server", "hostname.bind")
 
@@ -152,6 +154,23 @@ class _Reader:
             case "dns.use_dns64" if value:
                 prefixes = keys.get("dns.dns64_prefixes", ["64:ff9b::/96"])
                 settings["recursion.policy.dns64"] = prefixes[:1]
+            case "querylog.enabled":
+                is_anonymous = keys.get("dns.anonymize_client_ip") is True
+                settings["logging.keep_queries"] = value is True and not is_anonymous
+                if value and is_anonymous:
+                    found.leave(self._path, "addresses can't be masked, so the query log is off.")
+            case "querylog.interval":
+                found.keep_log_for(self._path, value if isinstance(value, int) else _days(value))
+            case "querylog.ignored" if keys.get("querylog.ignored_enabled", True):
+                settings["logging.ignored_names"] = list(self._ignored_names(value))
+
+    def _ignored_names(self, rules: list[str]) -> Iterator[str]:
+        for rule in rules:
+            # The root is left out, since an entry here includes all names below it.
+            if name := _IGNORED.fullmatch(rule):
+                yield name[1]
+            else:
+                self._found.leave(self._path, f"queries that match {rule[:200]} are logged.")
 
     def _convert_filtering(self, key: str, value: Any) -> None:
         found = self._found
@@ -304,6 +323,9 @@ class _Reader:
             group.settings["upstreams"] = upstreams
         if not client.get("use_global_blocked_services"):
             self._report_services(name, client.get("blocked_services"))
+        if client.get("ignore_querylog"):
+            ignored = found.settings.setdefault("logging.ignored_clients", [])
+            ignored += [*group.networks, *(each.name for each in group.devices)]
 
 
 def _parse_server(text: str) -> str:
@@ -315,3 +337,8 @@ def _parse_server(text: str) -> str:
 
 def _is_sink(text: str) -> bool:
     return text in ("0.0.0.0", "::", "127.0.0.1", "::1")
+
+
+def _days(text: str) -> int:
+    """Return a duration such as ``2160h`` or ``90d`` in days, rounded up."""
+    return int(text[:-1]) if text.endswith("d") else -(-seconds(text) // 86_400)

@@ -7,7 +7,6 @@ from dns_node.integrations.importing.model.statements import Reported
 from dns_node.integrations.importing.resolvers.other_resolver import (
     ENCRYPTED_DNS,
     NO_DHCP,
-    NO_LOG,
     NO_PRIVACY,
     OWN_ADDRESSES,
     compose_table,
@@ -27,7 +26,8 @@ _IMPORTED: Final = """
     filters whitelist_filters user_rules clients.persistent
     filtering.rewrites filtering.rewrites_enabled filtering.filtering_enabled
     filtering.filters_update_interval filtering.safe_search filtering.safesearch_enabled
-    filtering.blocked_services dhcp.dhcpv4"""
+    filtering.blocked_services querylog.enabled querylog.interval querylog.ignored
+    querylog.ignored_enabled dhcp.dhcpv4"""
 _IRRELEVANT: Final = """
     http bind_host bind_port beta_bind_port users auth_attempts block_auth_min http_proxy language
     theme debug_pprof web_session_ttl log log_file log_max_backups log_max_size log_max_age
@@ -47,14 +47,12 @@ _IRRELEVANT: Final = """
     filtering.blocking_ipv6 filtering.protection_disabled_until filtering.parental_block_host
     filtering.safebrowsing_block_host filtering.safe_fs_patterns filtering.max_http_size
     filtering.safebrowsing_cache_size filtering.safesearch_cache_size filtering.parental_cache_size
-    filtering.cache_time filtering.blocked_response_ttl clients.runtime_sources
-    querylog.interval querylog.ignored querylog.ignored_enabled"""
+    filtering.cache_time filtering.blocked_response_ttl clients.runtime_sources"""
 
 KEYS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
     ("dns.port", OWN_ADDRESSES),
     ("tls.enabled", ENCRYPTED_DNS),
     ("dhcp.enabled", NO_DHCP),
-    ("querylog.enabled", NO_LOG),
     ("dns.anonymize_client_ip statistics.ignored", NO_PRIVACY),
     ("statistics.enabled", replace(NO_PRIVACY, equivalent=("true",))),
     ("filtering.parental_enabled filtering.safebrowsing_enabled", _NO_SERVICE),
@@ -79,7 +77,7 @@ KEYS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
 
 CLIENT_KEYS: Final = compose_table(
     """name ids use_global_settings filtering_enabled safe_search safesearch_enabled upstreams
-    use_global_blocked_services blocked_services""",
-    "uid tags upstreams_cache_enabled upstreams_cache_size ignore_querylog",
+    use_global_blocked_services blocked_services ignore_querylog""",
+    "uid tags upstreams_cache_enabled upstreams_cache_size",
     (("parental_enabled safebrowsing_enabled", _NO_SERVICE), ("ignore_statistics", NO_PRIVACY)),
 )

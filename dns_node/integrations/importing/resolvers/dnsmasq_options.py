@@ -57,7 +57,7 @@ OPTIONS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
     ("filter-A filter-AAAA filter-rr filterwin2k", Reported("all record types are answered.")),
     ("ignore-address", Reported("answers with this address are passed on.")),
     ("localise-queries", Reported("a name with several addresses is answered with all of them.")),
-    ("log-queries", Reported("queries are not logged.", "See logging.query_log.")),
+    ("log-queries", Reported("queries are not logged.", "See logging.keep_queries.")),
     ("max-ttl neg-ttl no-negcache", Reported("the usual TTLs apply.", "See recursion.cache.")),
     ("proxy-dnssec", Reported("the AD flag of upstreams is not passed on.")),
     ("rebind-localhost-ok", Reported(

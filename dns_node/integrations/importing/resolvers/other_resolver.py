@@ -30,6 +30,7 @@ from dns_node.wire.rrtypes import AAAA, PTR, A
 
 TTL_S: Final = 60
 """The TTL of local records for which the old server names none."""
+LOG_DAYS_MAX: Final = 365
 WILDCARD: Final = b"\1*"
 NO_DHCP: Final = Reported(
     "dns-node is not a DHCP server, so devices get no addresses from it, and their names are "
@@ -40,7 +41,6 @@ NO_DHCP: Final = Reported(
 OWN_ADDRESSES: Final = Reported(
     "the node listens on its own addresses and ports.", "See nodes.ID.query_loc.", ("53",)
 )
-NO_LOG: Final = Reported("queries are not logged.", "See logging.query_log.", ("false",))
 NO_PRIVACY: Final = Reported(
     "the statistics show the most frequent clients and names.",
     "To keep none, set logging.top_lists to false.",
@@ -219,6 +219,13 @@ class OtherResolver:
             return [url]
         self.leave(where, f"the list {shown_url(url)} is not used: {why}.", hint)
         return []
+
+    def keep_log_for(self, where: str, days: int) -> None:
+        """Have the query log keep queries for *days*, or as long as it can if that is negative."""
+        if not 0 <= days <= LOG_DAYS_MAX:
+            self.leave(where, f"the query log keeps queries for only {LOG_DAYS_MAX} days.")
+            days = LOG_DAYS_MAX
+        self.settings["logging.query_log_days"] = max(days, 1)
 
     def find_addresses(self, mac_or_name: str) -> list[str]:
         """Return the addresses that the leases have for a MAC address or host name: the best one

@@ -151,6 +151,8 @@ def _convert(
         else:
             found.leave(name, "it is skipped, as in Pi-hole: misc.etc_dnsmasq_d is false.")
     DnsmasqReader(found, read_files).read(lines, hosts)
+    with found.reading(path, "the query log"):
+        _convert_logging(found, path, keys)
     canaries = {
         keys.get(f"dns.specialDomains.{name}", True)
         is not False for name in ("mozillaCanary", "iCloudPrivateRelay")
@@ -197,6 +199,19 @@ def _strings(value: Any) -> list[str]:
     if not isinstance(value, list):
         raise TypeError(value)
     return [each.strip() for each in value if each.strip()]
+
+
+def _convert_logging(found: OtherResolver, path: str, keys: Mapping[str, Any]) -> None:
+    days = int(keys.get("database.maxDBdays", 91))
+    is_private = int(keys.get("misc.privacylevel", 0)) > 0
+    is_kept = keys.get("dns.queryLogging", True) is True and days != 0 and not is_private
+    found.settings["logging.keep_queries"] = is_kept
+    if is_private:
+        found.leave(path, "there are no privacy levels, so the query log stays off.")
+    if is_kept:
+        found.keep_log_for(path, days)
+    if keys.get("dns.ignoreLocalhost"):
+        found.settings["logging.ignored_clients"] = ["127.0.0.1", "::1"]
 
 
 def _list_leases(files: Mapping[str, bytes]) -> Iterator[Device]:

@@ -6,7 +6,6 @@ from typing import Final
 from dns_node.integrations.importing.model.statements import Reported
 from dns_node.integrations.importing.resolvers.other_resolver import (
     ENCRYPTED_DNS,
-    NO_LOG,
     NO_PRIVACY,
     OWN_ADDRESSES,
     compose_table,
@@ -14,9 +13,9 @@ from dns_node.integrations.importing.resolvers.other_resolver import (
 
 _IMPORTED: Final = """
     dns.upstreams dns.hosts dns.expandHosts dns.domain dns.domain.name dns.domain.local dns.dnssec
-    dns.hostRecord dns.cnameRecords dns.revServers
+    dns.hostRecord dns.cnameRecords dns.revServers dns.queryLogging dns.ignoreLocalhost
     dns.blocking.active dns.specialDomains.mozillaCanary dns.specialDomains.iCloudPrivateRelay
-    dns.cache.optimizer dhcp.active dhcp.start dhcp.end dhcp.netmask dhcp.hosts
+    dns.cache.optimizer dhcp.active dhcp.start dhcp.end dhcp.netmask dhcp.hosts database.maxDBdays
     misc.etc_dnsmasq_d misc.dnsmasq_lines"""
 _IRRELEVANT: Final = """
     dns.blockESNI dns.showDNSSEC dns.analyzeOnlyAandAAAA dns.replyWhenBusy dns.blockTTL
@@ -26,12 +25,10 @@ _IRRELEVANT: Final = """
     dhcp.ignoreUnknownClients ntp.ipv4.address ntp.ipv6 ntp.sync resolver database.DBimport
     database.DBinterval database.useWAL database.forceDisk database.network webserver files debug
     misc.nice misc.delay_startup misc.addr2line misc.extraLogging misc.readOnly misc.normalizeCPU
-    misc.hide_dnsmasq_warn misc.hide_connection_error misc.check
-    dns.ignoreLocalhost database.maxDBdays"""
+    misc.hide_dnsmasq_warn misc.hide_connection_error misc.check"""
 
 KEYS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
     ("dns.port", OWN_ADDRESSES),
-    ("dns.queryLogging", NO_LOG),
     ("misc.privacylevel", NO_PRIVACY),
     ("dns.doh dns.dot dns.dohReverseProxy", ENCRYPTED_DNS),
     ("dns.upstreamCA", Reported("upstreams need a certificate that the system trusts.", "", ("",))),

@@ -90,7 +90,7 @@ SERVER: Final = compose_table(" ".join((_IMPORTED, *SWITCHES, *NUMBERS)), _IRREL
     ("do-tcp do-udp", Reported("both UDP and TCP are used.", "", _YES)),
     ("tcp-upstream", Reported("servers are asked over UDP first.", "", _NO)),
     ("log-queries log-replies", Reported(
-        "queries are not logged.", "See logging.query_log.", _NO)),
+        "queries are not logged.", "See logging.keep_queries.", _NO)),
     ("unblock-lan-zones", Reported(
         "reverse lookups of private addresses are answered locally.",
         "Add a route for your network.", _NO)),
