@@ -29,9 +29,7 @@ PROBLEMS_MAX: Final = 20
 
 _ID: Final = re.compile("[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?")
 _MAC: Final = re.compile(r"(?:[0-9a-f]{2}[:-]){5}[0-9a-f]{2}|(?:[0-9a-f]{4}\.){2}[0-9a-f]{4}")
-_NETWORK_LIKE: Final = re.compile(
-    r"any|[0-9*]+\.[0-9.*/ -]*|[0-9a-f]*:[0-9a-f:.]*(?:[%/].*)?", re.I
-)
+_NETWORK_LIKE: Final = re.compile(r"[0-9*]+\.[0-9.*/ -]*|[0-9a-f]*:[0-9a-f:.]*(?:[%/].*)?", re.I)
 
 
 @lru_cache(4096)
@@ -82,7 +80,7 @@ def device_reference() -> Shape:
 
 def is_network(text: str) -> bool:
     """Return whether *text*, an item of `logging.ignored_clients`, is meant as a network."""
-    return bool(_NETWORK_LIKE.fullmatch(text.strip())) and not parse_mac(text)
+    return text == "any" or bool(_NETWORK_LIKE.fullmatch(text.strip()) and not parse_mac(text))
 
 
 def network_or_device() -> Shape:

@@ -127,7 +127,7 @@ def test_clients_are_shown_and_found_by_their_names(home: Home) -> None:
 
     home.cluster.done(0, "DEVICE", "set", '"=Kim\'s TV"', TV)
     home.cluster.done(0, "DEVICE", "set", "Tablet", MAC)
-    home.cluster.done(0, "ADD:", "2.0.192.in-addr.arpa", "SOA", "ns.example.com. . 1 2 3 4 5")
+    home.cluster.done(0, "ADD:", "2.0.192.in-addr.arpa", "SOA", "ns.example.", ".", *"12345")
     home.cluster.done(0, "ADD:", "8.2.0.192.in-addr.arpa", "PTR", "printer.example.com.")
     home.ask(1, "named.example.com")
     from_router(2, TV, dns.edns.GenericOption(65001, bytes.fromhex(MAC.replace(":", ""))))

@@ -132,7 +132,7 @@ def test_a_given_name_goes_before_a_reverse_lookup_and_that_before_a_zone(node):
 
 
 @pytest.mark.parametrize(
-    "rules", ["allow all zone=a.example", "allow all\ndeny read zone=home.example"]
+    "rules", ["allow all on a.example", "deny read on home.example\nallow all"]
 )
 def test_an_account_that_may_not_read_every_zone_gets_no_names(node, rules):
     do(node, "ADD: nas.home.example A 10.0.0.8 force")
@@ -150,7 +150,7 @@ def test_a_device_stays_out_of_the_log_when_it_is_renamed_or_removed(node):
     do(node, 'DEVICE rename "Kim\'s TV" Screen')
     assert ignored() == ["10.1.0.0/16", "Screen"]
     do(node, "DEVICE remove Screen")
-    assert ignored() == ["10.1.0.0/16", "10.0.0.7/32"]
+    assert ignored() == ["10.1.0.0/16", "10.0.0.7"]
 
 
 def test_an_ignored_client_that_matches_nothing_is_refused_or_reported(node):
@@ -159,5 +159,5 @@ def test_an_ignored_client_that_matches_nothing_is_refused_or_reported(node):
 
     for mistyped in ("10.0.0.300", "10.0.0.7/8", "10.0.0.*", "fd00:::1"):
         assert add(mistyped).exit_status == 1
-    assert "WARNING" in str(add("printer"))
-    assert "WARNING" not in str(add(MAC.upper()))
+    assert "warning" in str(add("printer"))
+    assert "warning" not in str(add(MAC.upper()))

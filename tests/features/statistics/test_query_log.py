@@ -21,7 +21,7 @@ ROW = {"time": "2027-01-31T18:00:00.000+00:00", "client": "192.0.2.7", "transpor
 def test_the_workers_filter_and_the_reason_names_the_list(client):
     client.node.workers.replies = {0: {"queries": [ROW]}}
     _, found = client.ask("GET", "/v1/queries?client=192.0.2.7&name=ADS&result=nxdomain")
-    asked = client.node.workers.asked[-1]
+    asked = client.node.workers.asked[0]
     assert (asked["client"], asked["name"], asked["result"]) == ("192.0.2.7/32", "ads", "NXDOMAIN")
     assert found["node"] == "0" and "ads.rpz" in found["queries"][0]["reason"]
 

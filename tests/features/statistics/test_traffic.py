@@ -194,7 +194,8 @@ def test_a_malformed_report_is_an_error(octets):
         parse_message(Report, octets)
 
 
-def test_all_addresses_and_ids_of_a_device_count_as_one_client(node):
+def test_all_addresses_and_ids_of_a_device_count_as_one_client(tmp_path):
+    node = Node(tmp_path)
     report = node.recorder.report("1h", node.now_s)
     report.top = Top({"192.0.2.7": 4, "192.0.2.8": 3, "2001:db8::8": 2, "tv": 1})
     devices = [DeviceSection("TV", ("192.0.2.8", "2001:db8::8"), (), ("tv",), roaming=False)]

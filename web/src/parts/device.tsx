@@ -43,15 +43,26 @@ export function Devices({ views, onChanged }: { views: unknown; onChanged: () =>
           devices.map((device) => (
             <div class="device" key={device.name}>
               <div>
-                <strong>{device.name}</strong> {device.view && <span class="badge">{texts.inView(device.view)}</span>}
+                <strong>{device.name}</strong>{" "}
+                {device.view && <span class="badge">{texts.inView(device.view)}</span>}
                 <div class="dim">{IDENTIFIERS.flatMap((key) => device[key]).join(", ")}</div>
               </div>
               {may("settings") && (
                 <>
-                  <button type="button" class="quiet" aria-label={`${t.edit} ${device.name}`} onClick={() => setEdited(device)}>
+                  <button
+                    type="button"
+                    class="quiet"
+                    aria-label={`${t.edit} ${device.name}`}
+                    onClick={() => setEdited(device)}
+                  >
                     {t.edit}
                   </button>
-                  <button type="button" class="quiet" aria-label={`${t.remove} ${device.name}`} onClick={() => remove(device.name)}>
+                  <button
+                    type="button"
+                    class="quiet"
+                    aria-label={`${t.remove} ${device.name}`}
+                    onClick={() => remove(device.name)}
+                  >
                     {t.remove}
                   </button>
                 </>
@@ -60,7 +71,14 @@ export function Devices({ views, onChanged }: { views: unknown; onChanged: () =>
           ))
         }
       </Contents>
-      {edited && <DeviceEditor device={edited} isNew={edited === NEW} onChanged={onChanged} onClose={() => setEdited(undefined)} />}
+      {edited && (
+        <DeviceEditor
+          device={edited}
+          isNew={edited === NEW}
+          onChanged={onChanged}
+          onClose={() => setEdited(undefined)}
+        />
+      )}
     </section>
   );
 }
@@ -85,13 +103,20 @@ function newDevice({ client, mac, device_id: id, device }: Query): Device {
 }
 
 /** Opens the dialog for the client of *query*. *onSaved* gets the device's name. */
-export function DeviceButton({ query, onSaved }: { query: Query; onSaved: (name: string) => void }) {
+export function DeviceButton({
+  query,
+  onSaved,
+}: {
+  query: Query;
+  onSaved: (name: string) => void;
+}) {
   const [edited, setEdited] = useState<{ device: Device; isNew: boolean }>();
   const { problems, isBusy, run } = useAction();
   if (!may("settings")) return null;
   const open = () =>
     run(async () => {
-      const known = query.is_named && (await listDevices()).find(({ name }) => name === query.device);
+      const known =
+        query.is_named && (await listDevices()).find(({ name }) => name === query.device);
       setEdited({ device: known || newDevice(query), isNew: !known });
     });
   return (
@@ -100,12 +125,19 @@ export function DeviceButton({ query, onSaved }: { query: Query; onSaved: (name:
         {query.is_named ? texts.editThis : texts.name}
       </button>
       <Problems of={problems} />
-      {edited && <DeviceEditor {...edited} onChanged={onSaved} onClose={() => setEdited(undefined)} />}
+      {edited && (
+        <DeviceEditor {...edited} onChanged={onSaved} onClose={() => setEdited(undefined)} />
+      )}
     </>
   );
 }
 
-type EditorProps = { device: Device; isNew: boolean; onChanged: (name: string) => void; onClose: () => void };
+type EditorProps = {
+  device: Device;
+  isNew: boolean;
+  onChanged: (name: string) => void;
+  onClose: () => void;
+};
 
 function DeviceEditor({ device, isNew, onChanged, onClose }: EditorProps) {
   const { problems, isBusy, run } = useAction();
@@ -115,8 +147,15 @@ function DeviceEditor({ device, isNew, onChanged, onClose }: EditorProps) {
     event.preventDefault();
     const form = new FormData(event.target as HTMLFormElement);
     const name = String(form.get("name")).trim();
-    const identifiers = Object.fromEntries(IDENTIFIERS.map((key) => [key, wordsOf(String(form.get(key)))]));
-    const body = { name, ...identifiers, roaming: form.has("roaming"), view: view === (device.view ?? "") ? null : view };
+    const identifiers = Object.fromEntries(
+      IDENTIFIERS.map((key) => [key, wordsOf(String(form.get(key)))]),
+    );
+    const body = {
+      name,
+      ...identifiers,
+      roaming: form.has("roaming"),
+      view: view === (device.view ?? "") ? null : view,
+    };
     void run(async () => {
       await ask("PUT", pathOf(isNew ? name : device.name), body, isNew ? ONLY_NEW : undefined);
       onClose();
@@ -126,7 +165,13 @@ function DeviceEditor({ device, isNew, onChanged, onClose }: EditorProps) {
   const field = (key: keyof typeof texts.fields, value: string) => (
     <label key={key}>
       {texts.fields[key][0]}
-      <input name={key} placeholder={texts.fields[key][1]} defaultValue={value} required={key === "name"} autocapitalize="none" />
+      <input
+        name={key}
+        placeholder={texts.fields[key][1]}
+        defaultValue={value}
+        required={key === "name"}
+        autocapitalize="none"
+      />
     </label>
   );
   return (
@@ -150,7 +195,12 @@ function DeviceEditor({ device, isNew, onChanged, onClose }: EditorProps) {
           </label>
         </div>
         <div class="whole">
-          <Problems of={problems.map((problem) => ({ ...problem, detail: problem.detail.replace(/^devices\.\d+\S*: /, "") }))} />
+          <Problems
+            of={problems.map((problem) => ({
+              ...problem,
+              detail: problem.detail.replace(/^devices\.\d+\S*: /, ""),
+            }))}
+          />
           <button type="submit" class="main" disabled={isBusy}>
             {t.save}
           </button>
