@@ -49,12 +49,6 @@ _CHUNK_NAMES: Final = 4000
 _QNAME: Final = bytes((Trigger.QNAME,))
 
 
-def read_list(text: str, left_out: SkippedRules) -> dict[RuleKey, Action]:
-    """Parse the list *text* into rules. Lines that can't be enforced are recorded in *left_out*."""
-    rules = ListRules([text.removeprefix("\ufeff")], left_out)
-    return rules.others | {key: BLOCK for keys in rules.take_keys() for key in keys}
-
-
 def compose_list(
     apex: WireName, text: str | Iterable[str], left_out: SkippedRules
 ) -> Iterator[str]:
@@ -64,11 +58,13 @@ def compose_list(
     yield from compose_rules(apex, rules.others.items())
     rest = f".{name_text(apex).removeprefix('.')} {TTL_S} CNAME .\n"
     characters_max = NAME_OCTETS_MAX - 1 - len(apex)
-    for names in rules.take_names():
-        for name in names if max(map(len, names)) > characters_max else ():
-            if len(name) > characters_max:
-                left_out.add(name[:EXAMPLE_MAX], "the name is too long for this policy zone")
-        yield rest.join([name for name in names if len(name) <= characters_max] + [""])
+    for names in map(str.split, rules.take_names()):
+        if max(map(len, names)) > characters_max:
+            for name in names:
+                if len(name) > characters_max:
+                    left_out.add(name[:EXAMPLE_MAX], "the name is too long for this policy zone")
+            names = [name for name in names if len(name) <= characters_max]
+        yield rest.join([*names, ""])
 
 
 class _Kind(NamedTuple):
@@ -108,32 +104,35 @@ class ListRules:
                 else:
                     self._read_lines(parser, run, left_out)
         self._add_filters()
-        self._chunks += [(kind, " ".join(names)) for kind, names in self._waiting.items()]
+        for kind in [*self._waiting]:
+            self._close_chunk(kind)
 
-    def take_names(self) -> Iterator[list[str]]:
-        """Yield the names that get `action`, in batches, as text without the final dot. A name may
-        occur in several batches. This can be done only once."""
+    def take_names(self) -> Iterator[str]:
+        """Yield the names that get `action`, in batches. A batch is a text with the names, without
+        their final dots and separated by spaces. A name may occur in several batches. This can be
+        done only once."""
         ruled = {_text_of(key) for key in self.others}
         ends = {tuple(parent.split(".")[-2:]) for parent in self._excepted}
         self._chunks.reverse()
         while self._chunks:
             kind, text = self._chunks.pop()
-            names = text.split()
             if kind.is_filter and self._cancelled:
-                names = [name for name in names if f"||{name}^" not in self._cancelled]
+                text = " ".join(
+                    name for name in text.split() if f"||{name}^" not in self._cancelled
+                )
             if self._excepted:
-                names = _without_subdomains(names, self._excepted, ends)
-            if kind.has_below:
-                names += ["*." + name for name in names]
-            if not ruled.isdisjoint(names):
-                names = [name for name in names if name not in ruled]
-            if names:
-                yield list(dict.fromkeys(names))
+                text = " ".join(_without_subdomains(text.split(), self._excepted, ends))
+            if kind.has_below and text:
+                text += f" {text}".replace(" ", " *.")
+            if ruled and not ruled.isdisjoint(text.split()):
+                text = " ".join(name for name in text.split() if name not in ruled)
+            if text:
+                yield text
 
     def take_keys(self) -> Iterator[list[RuleKey]]:
         """Like `take_names`, but yield rule keys."""
-        for names in self.take_names():
-            yield plain_names("..".join([*names, ""]).encode().split(b".")[:-1], _QNAME)
+        for text in self.take_names():
+            yield plain_names(f"{text}.".replace(" ", "..").encode().split(b"."), _QNAME)
 
     def _read_lines(self, parser: "_LineParser", run: str, left_out: SkippedRules) -> None:
         for line in run.splitlines():
@@ -150,7 +149,10 @@ class ListRules:
         waiting = self._waiting.setdefault(kind, [])
         waiting += names
         if len(waiting) >= _CHUNK_NAMES:
-            self._chunks.append((kind, " ".join(self._waiting.pop(kind))))
+            self._close_chunk(kind)
+
+    def _close_chunk(self, kind: _Kind) -> None:
+        self._chunks.append((kind, " ".join(dict.fromkeys(self._waiting.pop(kind)))))
 
     def _put(self, found: Found) -> None:
         """Add a rule. For one key, any other action goes before blocking, and otherwise the first
@@ -230,7 +232,7 @@ class _LineParser:
     def read_run(self, form: Form, run: str, left_out: SkippedRules) -> list[str]:
         """Return the names, without the final dot, that are listed in *run*, consecutive lines in
         the format *form*."""
-        names: list[str] = form.name.findall(run.lower())
+        names = form.names(run.lower())
         if form is ZONE:
             self._zone.note_owner(names[-1])
         if wide := find_too_wide(names):

@@ -1,7 +1,7 @@
 """Builds the binary table of a policy zone (see `rpz_table`) as a stream.
 
 Entries go to a scratch file as they arrive. Only their hashes and offsets stay in memory: 8 octets
-for a rule, and 8 to 16 more for the hash table at the end.
+for a rule, and 10 to 20 more for the hash table at the end.
 """
 
 import io
@@ -11,8 +11,8 @@ import zlib
 from array import array
 from collections import Counter
 from collections.abc import Iterable, Sequence
-from itertools import accumulate, groupby, islice, repeat
-from operator import add, itemgetter
+from itertools import accumulate, groupby, islice
+from operator import itemgetter
 from typing import BinaryIO, Final
 
 import msgspec
@@ -68,8 +68,8 @@ class TableWriter:
     ):
         self._apex, self._left_out, self._may_repeat = apex, left_out, may_repeat
         self._entries = scratch
-        self._size = scratch.write(bytes(4))  # No entry has the offset 0, or the index 0.
-        self._hashes, self._offsets = array("I", [0]), array("I", [0])
+        self._size = scratch.write(bytes(4))  # No entry has the offset 0.
+        self._hashes, self._offsets = array("I"), array("I")
         self._actions = bytearray()
         self._offset_of: dict[bytes, int] = {}
         self._lengths: dict[str, set[int]] = {}
@@ -165,35 +165,36 @@ class TableWriter:
         at = self._offset_of.setdefault(octets, len(self._actions))
         if at == len(self._actions):
             self._actions += U32.pack(len(octets)) + octets
-        entries = list(map(add, map(PAIR.pack, map(len, keys), repeat(at)), keys))
-        self._hashes.extend(map(zlib.crc32, keys))
-        self._offsets.extend(accumulate(map(len, entries), initial=self._size))
-        self._size = self._offsets.pop()
-        self._entries.write(b"".join(entries))
+        sizes = list(map(len, keys))
+        heads = {size: PAIR.pack(size, at) for size in set(sizes)}
+        parts = [b""] * (2 * len(keys))
+        parts[::2], parts[1::2] = [heads[size] for size in sizes], keys
+        self._entries.write(b"".join(parts))
+        self._hashes.fromlist(list(map(zlib.crc32, keys)))
+        *offsets, self._size = accumulate([PAIR.size + size for size in sizes], initial=self._size)
+        self._offsets.fromlist(offsets)
 
     def _compose_slots(self) -> "array[int]":
         """Return the hash table, in little-endian order. Repeated keys get no slot."""
-        hashes = self._hashes
-        mask = (1 << max(4, (2 * len(hashes) - 2).bit_length())) - 1
-        slots = array("I", [0]) * (mask + 1)
-        for index, digest in islice(enumerate(hashes), 1, None):
-            slot = digest & mask
+        mask = (1 << max(4, (2 * len(self._hashes)).bit_length())) - 1
+        table = array("I", [0]) * (mask + 1)
+        # One octet of the hash in each slot avoids nearly all reads of keys from the scratch file.
+        slots, tags = memoryview(table), bytearray(mask + 1)
+        for digest, offset in zip(self._hashes, self._offsets, strict=True):
+            slot, tag = digest & mask, digest >> 24
             while other := slots[slot]:
-                if hashes[other] == digest and self._drop_if_repeated(index, other):
+                if tags[slot] == tag and self._drop_if_repeated(offset, other):
                     break
                 slot = slot + 1 & mask
             else:
-                slots[slot] = index
-        for at in range(0, len(slots), _BATCH_SIZE):
-            part = slice(at, at + _BATCH_SIZE)
-            slots[part] = array("I", itemgetter(*slots[part])(self._offsets))
+                slots[slot], tags[slot] = offset, tag
         if sys.byteorder == "big":
-            slots.byteswap()
-        return slots
+            table.byteswap()
+        return table
 
-    def _drop_if_repeated(self, index: int, other: int) -> bool:
-        """Return whether the entries *index* and *other* have one key; if so, count it once."""
-        key = self._key(index)
+    def _drop_if_repeated(self, offset: int, other: int) -> bool:
+        """Return whether the entries at *offset* and *other* have one key; if so, count it once."""
+        key = self._key(offset)
         if key != self._key(other):
             return False
         self._counts[key[0]] -= 1
@@ -201,7 +202,7 @@ class TableWriter:
             self._left_out.add(rule_text(self._apex, key), "another rule has the same trigger")
         return True
 
-    def _key(self, index: int) -> RuleKey:
-        self._entries.seek(self._offsets[index])
+    def _key(self, offset: int) -> RuleKey:
+        self._entries.seek(offset)
         size, _ = PAIR.unpack(self._entries.read(PAIR.size))
         return self._entries.read(size)

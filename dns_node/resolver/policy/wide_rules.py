@@ -5,7 +5,8 @@ One such line in a third-party list, whether accidental or malicious, would bloc
 the DNS for all clients.
 """
 
-from collections.abc import Iterable
+import re
+from collections.abc import Sequence
 from functools import cache
 from typing import Final, NamedTuple
 
@@ -13,7 +14,7 @@ from publicsuffixlist import PSLFILE, PublicSuffixList, encode_idn
 
 from dns_node.resolver.policy.name_patterns import NamePatterns, PatternError, TooCostlyError
 from dns_node.resolver.policy.rpz_rules import RuleKey, Trigger
-from dns_node.wire.names import ROOT, labels, name_text, parse_name
+from dns_node.wire.names import ROOT, labels, parse_name
 from dns_node.wire.rrset import WireName
 
 TOO_WIDE: Final = (
@@ -48,14 +49,19 @@ _CANARY_NAMES: Final = tuple(
 
 
 class _Registries(NamedTuple):
-    """The ICANN section of the Public Suffix List. *top* holds the top-level domains, *above* the
-    parents of all multi-label suffixes, and *above_texts* those parents as text without the final
-    dot."""
+    """The ICANN section of the Public Suffix List.
+
+    - *top*: the top-level domains.
+    - *above*: the parents of all multi-label suffixes.
+    - *texts*: the suffixes as text without the final dot, each also with a wildcard label.
+    - *wildcard_end*: matches the end of a name below a wildcard rule, such as ``*.ck``.
+    """
 
     suffixes: PublicSuffixList
     top: frozenset[WireName]
     above: frozenset[WireName]
-    above_texts: frozenset[str]
+    texts: frozenset[str]
+    wildcard_end: re.Pattern[str]
 
 
 def is_too_wide(name: WireName) -> bool:
@@ -77,16 +83,15 @@ def is_too_wide(name: WireName) -> bool:
     return known.suffixes.is_public(text)
 
 
-def find_too_wide(names: Iterable[str]) -> set[str]:
+def find_too_wide(names: Sequence[str]) -> set[str]:
     """Return the *names* that a block list may not block because they are public suffixes. The
     names must be in lower case, without escapes or a final dot, and have at least two labels, not
     counting a wildcard label."""
-    above = _registries().above_texts
-    return {
-        name
-        for name in names
-        if name.removeprefix("*.").partition(".")[2] in above and is_too_wide(parse_name(name))
-    }
+    known = _registries()
+    suspects = known.texts.intersection(names)
+    if known.wildcard_end.search("\n".join(names)):
+        suspects = suspects.union(filter(known.wildcard_end.search, names))
+    return {name for name in suspects if is_too_wide(parse_name(name))}
 
 
 def is_pattern_too_wide(pattern: str, *, is_inverted: bool = False) -> bool:
@@ -120,8 +125,14 @@ def _registries() -> _Registries:
     with open(PSLFILE, encoding="utf-8") as file:
         text = file.read().partition("===END ICANN DOMAINS===")[0]
     lines = [line.split()[0] for line in text.splitlines() if line.strip() and line[:2] != "//"]
-    rules = [encode_idn(line.removeprefix("!")) for line in lines]
-    above = frozenset(parse_name(rule.partition(".")[2]) for rule in rules if "." in rule)
-    top = (parse_name(rule.rpartition(".")[2]) for rule in rules)
-    texts = frozenset(name_text(name)[:-1] for name in above)
-    return _Registries(PublicSuffixList(only_icann=True), frozenset(top), above, texts)
+    encoded = [line if line.isascii() else encode_idn(line) for line in lines]
+    rules = [line.removeprefix("!") for line in encoded]
+    plain = {rule.removeprefix("*.") for rule in rules}
+    wildcards = "|".join(re.escape(rule[2:]) for rule in rules if rule.startswith("*."))
+    return _Registries(
+        PublicSuffixList({*lines, *encoded}, accept_encoded_idn=False),
+        frozenset(map(parse_name, {rule.rpartition(".")[2] for rule in rules})),
+        frozenset(map(parse_name, {rule.partition(".")[2] for rule in rules if "." in rule})),
+        frozenset((*plain, *(f"*.{rule}" for rule in plain))),
+        re.compile(rf"\.(?:{wildcards})$", re.MULTILINE),
+    )

@@ -1,7 +1,11 @@
 """Policy zones, written as in a master file, and rulings played against given outcomes."""
 
+import io
+
 from dns_node.dns.answer.respond import Client
 from dns_node.resolver.policy.decision import Answered, PolicyRequest, Resolve, ZoneServers
+from dns_node.resolver.policy.list_text import read_pieces
+from dns_node.resolver.policy.name_lists import ListRules
 from dns_node.resolver.policy.policy import Policy
 from dns_node.resolver.policy.rpz_match import PolicyZone
 from dns_node.resolver.policy.rpz_rules import SkippedRules, read_rules
@@ -28,6 +32,12 @@ def nodes_of(*records, apex=APEX):
         rdatas = node[number].rdatas if number in node else ()
         node[number] = RRset(number, int(ttl_s), (*rdatas, parse_rdata(number, data, apex)))
     return list(found.items())
+
+
+def read_list(text, left_out):
+    """The rules of the block list *text*, by key."""
+    rules = ListRules(read_pieces(io.BytesIO(text.encode())), left_out)
+    return rules.others | {key: rules.action for keys in rules.take_keys() for key in keys}
 
 
 def rules_of(*records, apex=APEX):

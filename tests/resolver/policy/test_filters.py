@@ -15,7 +15,7 @@ from pathlib import Path
 
 from dns_node.dns.answer.respond import Client
 from dns_node.resolver.policy.decision import PolicyRequest
-from dns_node.resolver.policy.name_lists import compose_list, make_soa, read_list
+from dns_node.resolver.policy.name_lists import compose_list, make_soa
 from dns_node.resolver.policy.rpz_match import PolicyZone, matches_of_question
 from dns_node.resolver.policy.rpz_rules import ActionKind, SkippedRules
 from dns_node.resolver.policy.rpz_table import Table
@@ -24,7 +24,7 @@ from dns_node.wire.names import parse_name
 from dns_node.wire.rdata import parse_type, rdata_text
 from dns_node.wire.rrtypes import CNAME
 from tests.resolver.policy.outcomes import question
-from tests.resolver.policy.policy_zones import APEX, BAD, REAL, play, policy_of, zone_of
+from tests.resolver.policy.policy_zones import APEX, BAD, REAL, play, policy_of, read_list, zone_of
 
 URLFILTER = Path(__file__).with_name("urlfilter")
 RECORDED = URLFILTER / "recorded.json"

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from dns_node.resolver.policy.decision import PolicyRequest
 from dns_node.resolver.policy.list_text import read_pieces
-from dns_node.resolver.policy.name_lists import compose_list, make_soa, read_list
+from dns_node.resolver.policy.name_lists import compose_list, make_soa
 from dns_node.resolver.policy.rpz_match import PolicyZone, matches_of_question
 from dns_node.resolver.policy.rpz_rules import (
     ActionKind,
@@ -21,7 +21,7 @@ from dns_node.resolver.policy.rpz_table import Table
 from dns_node.resolver.policy.table_writer import make_table
 from dns_node.wire.names import parse_name
 from tests.resolver.policy.outcomes import question
-from tests.resolver.policy.policy_zones import APEX, nodes_of
+from tests.resolver.policy.policy_zones import APEX, nodes_of, read_list
 
 NAMES = ("ads.example", "www.ads.example", "example", "loads.example")
 
@@ -206,6 +206,12 @@ def test_a_list_can_not_block_everything_or_a_public_suffix(line):
     assert left_out.count == 1 and left_out.example
 
 
+def test_comments_in_a_run_of_hosts_lines_block_nothing():
+    text = "0.0.0.0 a.example # b.example c.example\n0.0.0.0\td.example\t#\n0.0.0.0 e.example\n"
+    names = [f"{letter}.example" for letter in "abcde"]
+    assert blocked_by(text, *names) == ["a.example", "d.example", "e.example"]
+
+
 def test_a_list_can_block_a_top_level_domain_that_few_need():
     names = "a.bid", "good.bid", "a.example"
     assert blocked_by("||*.bid^$denyallow=good.bid\n", *names) == ["a.bid"]
@@ -233,15 +239,16 @@ def test_a_name_that_is_too_long_for_the_policy_zone_stops_no_other():
 FORMS = (
     "0.0.0.0 {}", "{}", "||{}^", "{} CNAME .", "*.{} 60 IN CNAME .", "address=/{}/#",
     'local-zone: "{}." static', "@@||{}^", "||{}^$important", "||{}^$badfilter", "{} A 192.0.2.1",
-    "{} CNAME rpz-passthru.",
+    "{} CNAME rpz-passthru.", "127.0.0.1\t{}", "*.{}", 'local-zone: "{}" refuse',
 )  # fmt: skip
 LINES = st.builds(
     str.format,
     st.sampled_from(FORMS),
     st.sampled_from(
-        ("a.com", "b.A.com", "ba.com", "co.uk", "ads.example.org", "w.ads.example.org")
+        ("a.com", "b.A.com", "ba.com", "co.uk", "ads.example.org", "w.ads.example.org", "a.ck",
+         "www.ck", "b.a.ck", "kobe.jp", "a.kobe.jp", "xn--55qx5d.cn")
     ),
-)
+)  # fmt: skip
 
 
 @given(st.lists(LINES, max_size=12))
