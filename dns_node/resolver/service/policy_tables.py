@@ -12,13 +12,15 @@ import os
 import re
 from collections.abc import Callable, Collection
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from dns_node.resolver.policy.rpz_match import PolicyZone
 from dns_node.resolver.policy.rpz_rules import Trigger
 from dns_node.resolver.policy.rpz_table import Table
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
+
+if TYPE_CHECKING:  # Slow to load, and the feed process does not need it.
+    from dns_node.resolver.policy.rpz_match import PolicyZone
 
 _log = logging.getLogger("dns_node.policy")
 
@@ -73,7 +75,7 @@ class PolicyTables:
     after a table was replaced, because cached answers may then be wrong."""
 
     def __init__(
-        self, directory: Path, zones: tuple[PolicyZone, ...], on_change: Callable[[], object]
+        self, directory: Path, zones: tuple["PolicyZone", ...], on_change: Callable[[], object]
     ):
         self._on_change = on_change
         self._zones = [(zone, table_path(directory, zone.apex)) for zone in zones]
@@ -100,7 +102,7 @@ class PolicyTables:
             self._on_change()
 
 
-def zone_row(zone: PolicyZone, hits: dict[str, int]) -> dict[str, Any]:
+def zone_row(zone: "PolicyZone", hits: dict[str, int]) -> dict[str, Any]:
     """Return the status of *zone* for the `POLICY` command: its name, serial, rule counts by
     trigger, skipped rules, *hits* by action, and whether it is applied. The serial is None if the
     zone was never loaded."""

@@ -7,8 +7,8 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
 
+from dns_node.resolver.service.list_feed import ListFeed
 from dns_node.resolver.service.list_sources import ListTooLargeError, unpacked
-from dns_node.resolver.service.policy_feed import ListFeed
 from dns_node.resolver.service.policy_settings import list_name
 from dns_node.resolver.service.policy_tables import open_table, read_state, table_path
 from dns_node.system.launch import passed_start

@@ -17,15 +17,10 @@ from dns_node.resolver.policy.rpz_match import PolicyZone
 from dns_node.resolver.policy.rpz_rules import Action, ActionKind
 from dns_node.resolver.policy.rpz_table import Table
 from dns_node.resolver.policy.table_writer import make_table
-from dns_node.resolver.service.policy_feed import (
-    LIST_RETRY_S,
-    FileFeed,
-    ListFeed,
-    StoreFeed,
-    TransferFeed,
-)
+from dns_node.resolver.service.list_feed import LIST_RETRY_S, ListFeed
 from dns_node.resolver.service.policy_settings import list_name
 from dns_node.resolver.service.policy_tables import PolicyTables, problem_path, table_path
+from dns_node.resolver.service.zone_feeds import FileFeed, StoreFeed, TransferFeed
 from dns_node.store.reader import LmdbReader
 from dns_node.store.writer import StoreWriter
 from dns_node.system.launch import START_VARIABLE
