@@ -42,12 +42,16 @@ ZONE: Final = Form(
 _FORMS: Final = (_HOSTS, DOMAINS, ADBLOCK, ZONE, _WILDCARDS, _DNSMASQ, _UNBOUND)
 # The lookahead limits the line length, so that no name can be too long.
 _RUN: Final = re.compile(
-    "|".join(rf"((?:(?=.{{,253}}+\n){form.line}\n)+)" for form in _FORMS) + r"|.*\n", re.ASCII
+    "|".join(rf"((?>(?=.{{,253}}+\n){form.line}\n)+)" for form in _FORMS) + r"|.*\n", re.ASCII
 )
+_LINE_ENDS: Final = "\r\v\f\x1c\x1d\x1e"
+"""The ASCII characters besides the line feed at which `str.splitlines` splits."""
 
 
 def find_runs(text: str) -> Iterator[tuple[Form | None, str]]:
     """Split *text* into runs of lines in the same format, and yield each run with its `Form`. A
     line in no known format is yielded alone, with None. Every line ends with a line feed."""
-    for run in _RUN.finditer("\n".join([*text.splitlines(), ""])):
+    if not text.isascii() or not text.endswith("\n") or any(map(text.__contains__, _LINE_ENDS)):
+        text = "\n".join([*text.splitlines(), ""])
+    for run in _RUN.finditer(text):
         yield _FORMS[run.lastindex - 1] if run.lastindex else None, run[0]
