@@ -20,14 +20,8 @@ from dns_node.resolver.policy.name_lists import ListRules, make_soa
 from dns_node.resolver.policy.rpz_rules import Action, RuleKey, SkippedRules
 from dns_node.resolver.policy.rpz_table import Table
 from dns_node.resolver.policy.table_writer import TableWriter
-from dns_node.resolver.service.list_sources import (
-    temporary_file,
-)
-from dns_node.resolver.service.policy_tables import (
-    open_table,
-    problem_path,
-    table_path,
-)
+from dns_node.resolver.service.list_sources import temporary_file
+from dns_node.resolver.service.policy_tables import open_table, problem_path, table_path
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.soa import soa_serial

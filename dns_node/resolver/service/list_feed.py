@@ -21,10 +21,7 @@ from dns_node.resolver.service.list_sources import (
     temporary_file,
     unpacked,
 )
-from dns_node.resolver.service.policy_tables import (
-    check_path,
-    table_path,
-)
+from dns_node.resolver.service.policy_tables import check_path, table_path
 
 LIST_RETRY_S: Final = 300.0
 

@@ -22,14 +22,8 @@ from dns_node.resolver.policy.list_text import read_pieces
 from dns_node.resolver.policy.rpz_rules import SkippedRules, read_rules
 from dns_node.resolver.policy.stored_rules import read_stored_rules
 from dns_node.resolver.service.feeds import FILE_CHECK_S, READING, Feed, last_table, new_table
-from dns_node.resolver.service.list_sources import (
-    is_packed,
-    temporary_file,
-    unpacked,
-)
-from dns_node.resolver.service.policy_tables import (
-    table_path,
-)
+from dns_node.resolver.service.list_sources import is_packed, temporary_file, unpacked
+from dns_node.resolver.service.policy_tables import table_path
 from dns_node.resolver.validator.whole_zone import verify_zone
 from dns_node.store.reader import LmdbReader
 from dns_node.store.shared_store import SharedStore
