@@ -109,7 +109,9 @@ def test_a_past_query_is_found_blocked_and_allowed_again(person: Person, api: As
     person.open("blocking")
     person.page.get_by_role("button", name="Remove shop.example.net").wait_for()
     open_newest("since=2020-01-01T00:00Z&result=blocked")
-    assert "blocked-names" in person.page.locator(".opened b").first.inner_text()
+    newest = api("GET", "/v1/queries?stored=true&result=blocked")["queries"][0]
+    assert newest["blocked_by"] == "blocked-names."
+    assert person.page.locator(".opened b").first.inner_text() == newest["reason"]
     person.click("Always allow")
     wait_answer(person, "shop.example.net", "127.0.0.1")
 

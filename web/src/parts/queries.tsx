@@ -33,6 +33,8 @@ export function Queries() {
   const filters = { client, name, result, view, since, until };
   const [showsFilters, setShowsFilters] = useState(false);
   const [switched, setSwitched] = useState(0);
+  // On a phone, the open filters would push the result off the screen.
+  useEffect(() => setShowsFilters(false), [queriesLink(filters)]);
   return (
     <div class="scroll queries">
       {may("settings") && <LogSwitch onChanged={() => setSwitched(switched + 1)} />}
@@ -51,6 +53,12 @@ function localTime(text = ""): string {
   return isNaN(+time) ? "" : new Date(+time - time.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
 }
 
+/** Return the filters for the time from 18:00 yesterday to 06:00 today. */
+function lastNight(): Filters {
+  const at = (hours: number) => new Date(new Date().setHours(hours, 0, 0, 0)).toJSON();
+  return { since: at(-6), until: at(6) };
+}
+
 function FilterFields({ of: filters }: { of: Filters }) {
   const form = useRef<HTMLFormElement>(null);
   const inputs = () => [...form.current!.querySelectorAll<HTMLInputElement>("[name]")];
@@ -58,10 +66,10 @@ function FilterFields({ of: filters }: { of: Filters }) {
   useEffect(() => {
     for (const input of inputs()) input.value = isTime(input) ? localTime(filters[input.name]) : (filters[input.name] ?? "");
   }, [queriesLink(filters)]);
-  const apply = (event: Event) => {
+  const apply = (event: Event, more: Filters = {}) => {
     event.preventDefault();
     const given = inputs().map((input) => [input.name, isTime(input) ? input.value && new Date(input.value).toJSON() : input.value.trim()]);
-    location.hash = queriesLink({ ...filters, ...Object.fromEntries(given) });
+    location.hash = queriesLink({ ...filters, ...Object.fromEntries(given), ...more });
   };
   const field = (name: keyof typeof t.queries.fields, type = "text") => (
     <label>
@@ -85,6 +93,7 @@ function FilterFields({ of: filters }: { of: Filters }) {
       </label>
       {may("resolver") && [field("since", "datetime-local"), field("until", "datetime-local")]}
       <button>{t.queries.apply}</button>
+      {may("resolver") && <button type="button" onClick={(event) => apply(event, lastNight())}>{log.lastNight}</button>}
       {Object.values(filters).some(Boolean) && <a href={queriesLink({})}>{t.queries.all}</a>}
     </form>
   );
@@ -281,6 +290,8 @@ function Row({ query, isOpen, onClick, onNamed }: RowProps & { isOpen: boolean; 
 /** Why a query was answered like this, and what can be done about it. */
 function Opened({ query, onNamed }: RowProps) {
   const { name, type, client, view, reason, time, transport, node, device, mac, device_id: id } = query;
+  const box = useRef<HTMLDivElement>(null);
+  useEffect(() => void box.current?.parentElement?.scrollIntoView({ block: "nearest" }), []);
   const [changes, setChanges] = useState(0);
   const onSaved = (name: string) => {
     onNamed(name);
@@ -293,7 +304,7 @@ function Opened({ query, onNamed }: RowProps) {
   const { problems, isBusy, run } = useAction();
   const flush = () => run(async () => setTold(await flushCaches({ what: "name", name })));
   return (
-    <div class="opened">
+    <div ref={box} class="opened">
       <p><b>{reason}</b></p>
       <p class="dim">{t.queries.asked(log.client(client, device, mac), name ?? "", transport.toUpperCase(), moment(time))} {node && log.answeredBy(node)}</p>
       <div class="tools">

@@ -19,6 +19,7 @@ export const texts = {
     `The log of ${nodes.length === 1 ? "node" : "nodes"} ${nodes.join(", ")} ${oldest ? `goes back to ${oldest}` : "is empty"}.`,
   missing: (node: string, problem: string) =>
     `The queries of node ${node} are missing: ${problem.replace(/\.$/, "")}.`,
+  lastNight: "Last night",
   export: "Export as CSV",
   client: (address: string, device?: string | null, mac?: string | null) => {
     const details = [device && address, mac].filter(Boolean).join(", ");
