@@ -471,6 +471,8 @@ class Answering:
         resolving_s: float | None = None,
     ) -> bytes:
         """Pad, count and log *reply*; return what is sent."""
+        if client.is_own:
+            return reply.octets
         if client.transport.is_padded:
             padded = pad(octets, reply.octets, client.signature_octets)
             reply = msgspec.structs.replace(reply, octets=padded)

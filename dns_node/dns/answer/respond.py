@@ -119,6 +119,7 @@ class Client(msgspec.Struct, frozen=True, gc=False):
     - *may_update*: the key may update the queried zone, so it reads the same records that it writes
       (`Views.records_for`).
     - *claimed_id*: the device id in the DoH path or the TLS server name. Anybody can send any id.
+    - *is_own*: the node asks for itself, so the reply is neither counted nor logged.
 
     `respond` and `identify` also set these fields, which are '' if they don't apply:
 
@@ -140,6 +141,7 @@ class Client(msgspec.Struct, frozen=True, gc=False):
     mac: str = ""
     device_id: str = ""
     device: str = ""
+    is_own: bool = False
 
     @property
     def real_address(self) -> str:

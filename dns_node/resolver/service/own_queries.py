@@ -67,7 +67,7 @@ def _ask(
     """Call *send* once with the unfiltered reply that the view *view_name* gets to *octets*."""
     answering = resolving.answering
     asking, reader = simulate_client_in(answering.settings, view_name), answering.reader
-    client = replace(asking.client, transport=TCP)
+    client = replace(asking.client, transport=TCP, is_own=True)
     has_resolver = answering.recursion is not None
     settings = replace(asking.settings, recursion=ANYONE, has_resolver=has_resolver)
     if reader is None:
