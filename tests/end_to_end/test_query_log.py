@@ -2,6 +2,7 @@
 
 import csv
 import json
+import re
 import urllib.request
 from collections.abc import Iterator
 from contextlib import ExitStack
@@ -109,6 +110,9 @@ def test_pages_and_the_export_have_every_query_of_every_node(home: Home) -> None
     assert sorted((query["name"], query["node"]) for query in seen) == sorted(
         (name, str(number % 3)) for number, name in enumerate(names)
     )
+    own = home.search("name=paged&node=0")
+    assert re.fullmatch("[0-9]+-[0-9]+", own["next"])
+    assert len(own["queries"] + home.search(f"name=paged&after={own['next']}")["queries"]) == 367
 
 
 def test_a_name_that_is_ignored_later_is_hidden(home: Home) -> None:
@@ -129,6 +133,8 @@ def test_clients_are_shown_and_found_by_their_names(home: Home) -> None:
     home.cluster.done(0, "DEVICE", "set", "Tablet", MAC)
     home.cluster.done(0, "ADD:", "2.0.192.in-addr.arpa", "SOA", "ns.example.", ".", *"12345")
     home.cluster.done(0, "ADD:", "8.2.0.192.in-addr.arpa", "PTR", "printer.example.com.")
+    route = {"suffix": "100.51.198.in-addr.arpa", "servers": [f"127.0.0.1:{home.upstream.port}"]}
+    home.cluster.done(0, "SETTINGS", "recursion.routes", "add", json.dumps(route))
     home.ask(1, "named.example.com")
     from_router(2, TV, dns.edns.GenericOption(65001, bytes.fromhex(MAC.replace(":", ""))))
     from_router(1, "192.0.2.8")
@@ -136,6 +142,9 @@ def test_clients_are_shown_and_found_by_their_names(home: Home) -> None:
     tv, tablet, printer = (TV, "'=Kim's TV"), (TV, "Tablet"), ("192.0.2.8", "printer.example.com")
     eventually(lambda: names() == [tv, tablet, printer, ("192.88.99.1", "")], 20, "the names")
     assert not [question for question in home.upstream.asked if "in-addr" in str(question)]
+    home.ask(0, "routed.example.com", ROUTER, [dns.edns.ECSOption("198.51.100.9", 32)])
+    eventually(lambda: home.export("name=routed"), 20, "the query")
+    eventually(lambda: "9.100.51.198" in str(home.upstream.asked), 20, "the reverse lookup")
     found = [names(f"&client={text}") for text in ("tv", "TABLET", MAC, "printer")]
     assert found == [[tv], [tablet], [tablet], [printer]]
     (line,) = home.cluster.done(2, "QUERIES", "client=Kim's", "name=named").lines
@@ -144,6 +153,7 @@ def test_clients_are_shown_and_found_by_their_names(home: Home) -> None:
     home.cluster.done(0, "SETTINGS", "logging.ignored_clients", "add", "Tablet")
     eventually(lambda: tablet not in names(), 20, "the tablet to be hidden")
     assert tv in names()
+    assert not home.export("name=in-addr")
 
 
 def test_a_node_that_is_down_is_named_on_every_interface(home: Home) -> None:

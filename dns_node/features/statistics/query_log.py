@@ -212,9 +212,13 @@ class QueryActions:
         cursor: Cursor = dict.fromkeys([own, *(member.node for member in call.api.members())])
         if node is not None and node not in cursor:
             raise ActionError.of(Code.NOT_FOUND, f"There is no node {node[:64]!r} in this cluster.")
+        is_local = node == own or len(cursor) == 1
         if after:
-            cursor = parse_cursor(after, own)
+            cursor = parse_cursor(after, node or own)
         page = await self._log.search(search, {node: cursor.get(node)} if node else cursor)
+        if is_local and page.next:
+            # Programs that were written for the log of a single node may check this form.
+            page.next = page.next.removeprefix(f"{own}:")
         problems = {one.id: one.problem for one in page.nodes}
         if not after and own in problems and all(problems.values()):
             what = " ".join(missing_text(*problem) for problem in problems.items())
