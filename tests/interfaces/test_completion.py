@@ -45,5 +45,5 @@ def test_a_word_is_completed_by_its_place(
 
 
 def test_verbs_that_a_door_has_not_are_not_offered_there(node: FakeNode) -> None:
-    assert complete(VERBS, node, "QU", "console") == ["QUIT "]
-    assert complete(VERBS, node, "QU", "ctl") == []
+    assert complete(VERBS, node, "QUI", "console") == ["QUIT "]
+    assert complete(VERBS, node, "QUI", "ctl") == []
