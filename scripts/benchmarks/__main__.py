@@ -11,6 +11,7 @@ BENCHMARKS = {
     "changes": "changes per second, beside etcd",
     "cluster": "changes, import, restart and failover on three nodes",
     "encrypted": "DNS over TLS and HTTPS, beside Unbound, BIND and dnsdist",
+    "filtering": "blocked and cached answers in a view with the query log, beside Unbound",
     "idle": "processor time of idle nodes, beside etcd",
     "join": "how a new or lagging node gets a large store under load",
     "page": "the web page in a browser",

@@ -58,6 +58,9 @@ class Run:
     lost: int
     wrong: int
     with_answer: float
+    nxdomain: float
+    replies: int
+    """The number of replies, including those of the generator's warm-up."""
     busy: float
     """Processor time of the resolver per second."""
     cpu_us: float
@@ -106,6 +109,7 @@ class Bench:
         one = Run(
             server.name, load, number, got["qps"], got["p50_us"], got["p90_us"], got["p99_us"],
             got["p999_us"], got["sent"], got["lost"], got["wrong"], got["with_answer"] / received,
+            got["nxdomain"] / received, got["all_received"],
             spent.all_s / (got["seconds"] + (0 if count else 0.3)),  # 0.3 s of warm-up
             spent.all_s / max(1, got["all_received"]) * 1e6,
             f"host {steal_s:.1f} s, others {others_s:.1f} s"
@@ -237,7 +241,7 @@ def tables(bench: Bench) -> str:
             rows.append([
                 load, name, f"{middle('qps'):,.0f}",
                 f"{min(one.qps for one in found):,.0f}..{max(one.qps for one in found):,.0f}",
-                _ratio(bench.runs, name, load), f"{middle('cpu_us'):.1f}",
+                ratio(bench.runs, name, load), f"{middle('cpu_us'):.1f}",
                 f"{middle('p50_us'):,.0f}",
                 f"{middle('p90_us'):,.0f}", f"{middle('p99_us'):,.0f}", f"{middle('p999_us'):,.0f}",
                 f"{middle('with_answer'):.1%}", f"{sum(one.lost for one in found)}",
@@ -249,8 +253,8 @@ def tables(bench: Bench) -> str:
     )  # fmt: skip
 
 
-def _ratio(runs: list[Run], name: str, load: str, reference: str = "unbound") -> str:
-    """The median ratio to *reference* in the same round."""
+def ratio(runs: list[Run], name: str, load: str, reference: str = "unbound") -> str:
+    """Return the median ratio of the rate of *name* to that of *reference* in the same round."""
     theirs = {one.round: one.qps for one in runs if (one.server, one.load) == (reference, load)}
     found = [one.qps / theirs[one.round] for one in runs
              if (one.server, one.load) == (name, load) and theirs.get(one.round)]  # fmt: skip
