@@ -15,6 +15,7 @@ BENCHMARKS = {
     "idle": "processor time of idle nodes, beside etcd",
     "join": "how a new or lagging node gets a large store under load",
     "page": "the web page in a browser",
+    "recursion": "recursion from the root with validation, beside Unbound",
     "resolve": "resolving, beside Unbound, Knot Resolver, PowerDNS Recursor and BIND",
     "serve": "answers from zones, beside NSD, Knot DNS, BIND and PowerDNS",
     "shared-cache": "a new worker with and without a shared cache",

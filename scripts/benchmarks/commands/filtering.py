@@ -22,7 +22,7 @@ import dns.rcode
 
 from dns_node.transports import kept_queries
 from scripts.benchmarks import machine, peers, report, resolvers, zones
-from scripts.benchmarks.commands.resolve import Bench, Run, ratio, take_part, version
+from scripts.benchmarks.commands.resolve import Run, Runner, ratio, take_part, version
 from scripts.benchmarks.measure import build
 from scripts.benchmarks.questions import HOT_NAMES, Questions
 from scripts.benchmarks.real_cluster import until
@@ -133,20 +133,20 @@ def _check_answers(one: Run, load: Load) -> None:
         )
 
 
-def _measure(bench: Bench, load: Load, seconds: float) -> list[list[str]]:
+def _measure(runner: Runner, zone: BenchZone, load: Load, seconds: float) -> list[list[str]]:
     """Run all rounds of *load*, and return a row of the table for each resolver."""
-    zone, lines = bench.questions.zone, Counter[str]()
-    for server in bench.servers:
+    lines = Counter[str]()
+    for server in runner.servers:
         if load.is_repeated:
-            bench.run(server, "warm-up", 0, load.files[0], count=REPEATED_NAMES, window=64)
+            runner.run(server, "warm-up", 0, load.files[0], count=REPEATED_NAMES, window=64)
         _take_log(server, zone)
     count = 0 if load.is_repeated else NEW_NAMES
     for number, file in enumerate(load.files):
-        for server in bench.servers:
-            one = bench.run(server, load.name, number, file, count=count, seconds=seconds)
+        for server in runner.servers:
+            one = runner.run(server, load.name, number, file, count=count, seconds=seconds)
             _check_answers(one, load)
             lines[server.name] += _take_log(server, zone)
-    return [_row(bench.runs, name, load.name, lines[name]) for name in NAMES]
+    return [_row(runner.runs, name, load.name, lines[name]) for name in NAMES]
 
 
 def _row(runs: list[Run], name: str, load: str, line_count: int) -> list[str]:
@@ -170,19 +170,19 @@ def run(options: argparse.Namespace, directory: Path) -> None:
     os.sched_setaffinity(0, {processors[1]})
     # Twice the names that are needed, because not all of the zone's names have an address.
     needed = HOT_NAMES + REPEATED_NAMES + 2 * options.rounds * NEW_NAMES
-    questions = Questions(zones.make(directory, "filter", 2 * needed), directory)
-    loads = _make_loads(questions, options.rounds)
+    zone = zones.make(directory, "filter", 2 * needed)
+    loads = _make_loads(Questions(zone, directory), options.rounds)
     blocked = _make_list(loads, options.names)
     with contextlib.ExitStack() as stack:
-        upstream = peers.start("nsd", questions.zone, directory, str(processors[:3][-1]))
+        upstream = peers.start("nsd", zone, directory, str(processors[:3][-1]))
         stack.callback(upstream.stop)
-        bench = Bench(directory, questions, processors, [], upstream, options.rounds, 1.0, [])
+        runner = Runner(directory, processors, [upstream], [], [])
         for name in NAMES:
-            server = _start(name, questions.zone, upstream, blocked, processors[0])
+            server = _start(name, zone, upstream, blocked, processors[0])
             stack.callback(server.stop)
-            bench.servers.append(server)
+            runner.servers.append(server)
             _wait_until_blocked(server, blocked[0])
-        rows = [row for load in loads for row in _measure(bench, load, options.seconds)]
+        rows = [row for load in loads for row in _measure(runner, zone, load, options.seconds)]
     head = ["load", "resolver", "questions/s", "to unbound", "to unbound-log", "CPU us each",
             "replies", "lines logged", "lost", "clean runs"]  # fmt: skip
     print(f"{machine.describe()}\nunbound: {version('unbound')}")

@@ -69,16 +69,14 @@ class Run:
 
 
 @dataclass
-class Bench:
-    """What the loads share."""
+class Runner:
+    """Runs the load generator against resolvers, and keeps the figures. The processor time of
+    *upstreams* and *servers* does not count as a disturbance."""
 
     tools: Path
-    questions: Questions
     processors: list[int]
+    upstreams: list[Server]
     servers: list[Server]
-    upstream: Server
-    rounds: int
-    scale: float
     runs: list[Run]
 
     def run(self, server: Server, load: str, number: int, file: Path, *, count: int = 0,
@@ -89,7 +87,9 @@ class Bench:
         words += ["-n", str(count), "-l", "120"] if count else ["-l", str(seconds)]
         words += ["-r", str(rate)] if rate else []
         pids = server.processes()
-        ours = {os.getpid()}.union(*(one.processes() for one in [*self.servers, self.upstream]))
+        ours = {os.getpid(), *pids}.union(
+            *(one.processes() for one in self.servers + self.upstreams)
+        )
         before, spent = machine.Moment.now(ours), machine.processor_time(pids)
         began_s = time.perf_counter()
         process = subprocess.Popen(
@@ -123,6 +123,15 @@ class Bench:
             + (f" [disturbed: {one.disturbed}]" if one.disturbed else "")
         )
         return one
+
+
+@dataclass
+class Bench(Runner):
+    """What the loads share."""
+
+    questions: Questions
+    rounds: int
+    scale: float
 
     @property
     def resolvers(self) -> list[Server]:
@@ -202,8 +211,8 @@ def play_trace(bench: Bench, trace: zipf_trace.Trace, directory: Path) -> str:
     with contextlib.ExitStack() as twins:
         for server in bench.resolvers:
             is_on = server.name == "dns-node"  # their defaults
-            twin = resolvers.start(server.name, bench.questions.zone, bench.upstream, directory,
-                                   server.processors, not is_on)  # fmt: skip
+            twin = resolvers.start(server.name, bench.questions.zone, bench.upstreams[0],
+                                   directory, server.processors, not is_on)  # fmt: skip
             twins.callback(twin.stop)
             servers |= {twin: False, server: True} if is_on else {server: False, twin: True}
         return hit_rates.measure(trace, servers)
@@ -225,7 +234,7 @@ def memory(bench: Bench) -> list[list[str]]:
     return rows
 
 
-def tables(bench: Bench) -> str:
+def tables(bench: Runner) -> str:
     """Return the table of all runs but the warm-up."""
     rows = []
     for load in dict.fromkeys(one.load for one in bench.runs if one.load != "warm-up"):
@@ -337,8 +346,8 @@ def run(options: argparse.Namespace, directory: Path) -> None:
                 )  # fmt: skip
             except StartError as error:
                 groups.complain(f"{name}: {error}")
-        bench = Bench(tools, Questions(zone, directory), processors, servers, upstream,
-                      options.rounds, 0.1 if options.quick else 1.0, [])  # fmt: skip
+        bench = Bench(tools, processors, [upstream], servers, [], Questions(zone, directory),
+                      options.rounds, 0.1 if options.quick else 1.0)  # fmt: skip
         if trace:
             traced = play_trace(bench, trace, directory / "other")
             half_load(bench)
