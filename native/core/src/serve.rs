@@ -14,7 +14,6 @@ use crate::cookies::CookieSecrets;
 use crate::counters::{Counter, Places, Tally};
 use crate::decision::{Decision, Facts};
 use crate::message_cache::MessageCache;
-use crate::outbox::Outbox;
 use crate::recursion::Misses;
 use crate::respond::respond;
 use crate::sampler::Samples;
@@ -92,7 +91,6 @@ pub struct Server {
     store: Option<Store>,
     stored_views: StoredViews,
     datagrams: Datagrams,
-    outbox: Outbox,
     stream: Box<[u8]>,
     scratch: Scratch,
     places: Places,
@@ -120,7 +118,6 @@ impl Server {
             misses: None,
             samples: Samples::default(),
             datagrams: Datagrams::new(),
-            outbox: Outbox::default(),
             stream: vec![0; STREAM_ROOM_OCTETS].into_boxed_slice(),
             scratch: Scratch::default(),
             places,

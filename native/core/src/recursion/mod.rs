@@ -31,6 +31,7 @@ use crate::clock::Now;
 use crate::config::RecursionSection;
 use crate::decision::Facts;
 use crate::name::label_starts;
+use crate::outbox::Outbox;
 use crate::recursion::admission::{admit, note_fruitless, release, Asker, Excess};
 use crate::recursion::asks::{Asks, Place, QUERY_OCTETS_MAX};
 use crate::recursion::chance::Chance;
@@ -95,6 +96,8 @@ pub struct Misses {
     pub asks: Asks,
     /// The sockets that are watched.
     pub watch: Watch,
+    /// Replies to waiting clients that have not been sent yet.
+    pub outbox: Outbox,
     config: RecursionSection,
     /// Types that are handed up though they are plain (AAAA, where it is made of A).
     pub types_handed_up: Vec<u16>,
@@ -112,6 +115,7 @@ impl Misses {
             cuts: Cuts::default(),
             asks: Asks::default(),
             watch: Watch::new()?,
+            outbox: Outbox::default(),
             config: RecursionSection::default(),
             types_handed_up: Vec::new(),
             chance: Chance::default(),

@@ -57,10 +57,10 @@ impl Server {
         if misses.asks.is_empty() {
             misses.watch.wind_up(None);
         }
-        self.misses = Some(misses);
         // Counted before a client can know that it was answered.
         self.write_tally();
-        let sent = self.outbox.flush();
+        let sent = misses.outbox.flush();
+        self.misses = Some(misses);
         self.tally.add(Counter::RepliesUdp, sent.replies);
         self.tally.add(Counter::SendFailures, sent.failures);
         self.tally.add(Counter::NativePunts, punts);
@@ -154,7 +154,6 @@ impl Server {
         let ask = misses.asks.get(number);
         let (took, near_misses) = (ask.sent.elapsed(), ask.near_misses);
         let (mut place, mut answered, mut punts) = (None, 0, 0);
-        let mut outbox = std::mem::take(&mut self.outbox);
         let (mut turn, _, _) = self.turn(now, false);
         while let Some(next) = misses.asks.next_waiter(number, place) {
             place = Some(next);
@@ -166,7 +165,7 @@ impl Server {
             let sender = waiter.back.sender();
             let client =
                 Client { address: sender.address, port: sender.port, transport: Transport::Udp };
-            let room = outbox.room();
+            let room = misses.outbox.room();
             let back = &waiter.back;
             match turn.answer_pending(&waiter.query, &client, waiter.facts, room) {
                 Some(Decision::Reply(size)) => {
@@ -177,7 +176,7 @@ impl Server {
                     if wants_answers {
                         witness.answered_pending(back.socket, took, &waiter.query, reply, &sender);
                     }
-                    outbox.queue(size, back);
+                    misses.outbox.queue(size, back);
                     answered += 1;
                 }
                 Some(_) => turn.count_query(&waiter.query, &client), // the limits let nothing out
@@ -191,7 +190,6 @@ impl Server {
         turn.tally.add_resolved(answered, took);
         turn.tally.add(Counter::RecursionSecure, if misses.is_secure() { answered } else { 0 });
         turn.tally.add(Counter::UpstreamNearMisses, near_misses as usize);
-        self.outbox = outbox;
         self.places.write_latency(took, answered, self.numbers);
         misses.asks.release(number);
         punts
