@@ -1,11 +1,12 @@
 //! A question on its way to a server: its socket, its octets, and what is its reply.
 
 use std::io::ErrorKind;
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::net::{SocketAddr, UdpSocket};
 
 use crate::cached_reply::Key;
 use crate::recursion::chance::Chance;
 use crate::recursion::known::Manner;
+use crate::recursion::watch::bind_udp;
 use crate::transport::UDP_SIZE_OCTETS;
 
 /// Ports that are tried for one question.
@@ -17,14 +18,8 @@ const COOKIE: u8 = 10;
 /// A fresh socket that talks with *address* alone, from a port by chance (RFC 5452 section 9.2).
 pub fn open(chance: &mut Chance, address: SocketAddr) -> Option<UdpSocket> {
     for _ in 0..PORTS_MAX {
-        let port = chance.port()?;
-        let any = match address {
-            SocketAddr::V4(_) => SocketAddr::from((Ipv4Addr::UNSPECIFIED, port)),
-            SocketAddr::V6(_) => SocketAddr::from((Ipv6Addr::UNSPECIFIED, port)),
-        };
-        match UdpSocket::bind(any) {
+        match bind_udp(address.is_ipv6(), chance.port()?) {
             Ok(socket) => {
-                socket.set_nonblocking(true).ok()?;
                 socket.connect(address).ok()?;
                 return Some(socket);
             }

@@ -4,6 +4,8 @@
 
 use std::fs::File;
 use std::io::{self, Read};
+use std::mem::{size_of_val, zeroed};
+use std::net::UdpSocket;
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
 use std::ptr;
 use std::time::Duration;
@@ -91,6 +93,35 @@ impl Watch {
     pub fn hear_clock(&mut self) {
         // Nothing is to be read where two looks told of one tick.
         let _ = (&self.clock).read(&mut [0; 8]);
+    }
+}
+
+/// Return a non-blocking UDP socket on *port* of the wildcard address.
+///
+/// Like those of `dns_node.resolver.service.datagrams`, it ignores the path MTU in ICMP messages,
+/// which anyone can forge.
+pub fn bind_udp(is_ipv6: bool, port: u16) -> io::Result<UdpSocket> {
+    let (family, level, option, omit) = if is_ipv6 {
+        (libc::AF_INET6, libc::IPPROTO_IPV6, libc::IPV6_MTU_DISCOVER, libc::IPV6_PMTUDISC_OMIT)
+    } else {
+        (libc::AF_INET, libc::IPPROTO_IP, libc::IP_MTU_DISCOVER, libc::IP_PMTUDISC_OMIT)
+    };
+    let kind = libc::SOCK_DGRAM | libc::SOCK_CLOEXEC | libc::SOCK_NONBLOCK;
+    // SAFETY: `socket` gives a descriptor that nobody else has, or -1. Zeros are a valid address.
+    // The kernel reads the option and the address during the calls, within the given sizes.
+    unsafe {
+        let socket = owned(libc::socket(family, kind, 0))?;
+        // A kernel without this option is no reason to fail.
+        let size = size_of_val(&omit) as libc::socklen_t;
+        libc::setsockopt(socket.as_raw_fd(), level, option, ptr::from_ref(&omit).cast(), size);
+        // The wildcard address of both families is the family and the port, followed by zeros.
+        let mut any: libc::sockaddr_in6 = zeroed();
+        (any.sin6_family, any.sin6_port) = (family as libc::sa_family_t, port.to_be());
+        let size = size_of_val(&any) as libc::socklen_t;
+        if libc::bind(socket.as_raw_fd(), ptr::from_ref(&any).cast(), size) != 0 {
+            return Err(io::Error::last_os_error());
+        }
+        Ok(socket.into())
     }
 }
 
