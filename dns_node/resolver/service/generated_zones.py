@@ -34,7 +34,7 @@ CANARY_DOMAINS: Final = ("use-application-dns.net", "mask.icloud.com", "mask-h2.
 two don't, Apple's devices tell the user that iCloud Private Relay is not available."""
 
 _DESCRIPTIONS: Final = {
-    BLOCKED: "the names that are blocked by hand",
+    BLOCKED: "an entry in blocked_names",
     BEDTIME: "the bedtime in the view's schedule",
     CANARY: "the setting canary_domains, which keeps browsers from bypassing the block lists",
     SAFE_SEARCH: "safe search",
