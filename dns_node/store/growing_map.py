@@ -49,22 +49,26 @@ class GrowingMap:
         self._expected_octets = 0
         # A file that never changes keeps its first map. It may have no table of readers.
         self._checked_id = environment.info()["last_txnid"]
-        self._is_crowded = False
 
     def read(self, table: Any = None, *, buffers: bool = False) -> Any:
         """Return a read transaction whose default table is *table*. Raises lmdb.Error."""
         with self._replacing:
-            if self._is_crowded:
-                self._grow()
             try:
                 transaction = self._environment.begin(table, None, False, buffers)
             except lmdb.MapResizedError:  # The writer's process has outgrown this map.
                 self._grow()
-                transaction = self._environment.begin(table, None, False, buffers)
+                return self._environment.begin(table, None, False, buffers)
             # In the writer's process only `write` grows the map, as no write may be under way.
-            if not self._may_write and transaction.id() != self._checked_id:
-                self._checked_id, self._is_crowded = transaction.id(), self._needs_room()
-            return transaction
+            if self._may_write or (newest_id := transaction.id()) == self._checked_id:
+                return transaction
+            if not self._needs_room():
+                self._checked_id = newest_id
+                return transaction
+            # Grow first: this transaction may stay open while the rest of the map fills up.
+            transaction.abort()
+            if self._grow():
+                self._checked_id = newest_id
+            return self._environment.begin(table, None, False, buffers)
 
     def write(self, table: Any = None) -> Any:
         """Return a write transaction whose default table is *table*. Raises lmdb.Error."""
@@ -96,17 +100,19 @@ class GrowingMap:
         map_octets, used_octets = self._sizes()
         return map_octets < 2 * max(used_octets, self._expected_octets) + self._headroom_octets
 
-    def _grow(self) -> None:
-        """Enlarge the map, unless that would end a transaction or there is no address space."""
+    def _grow(self) -> bool:
+        """Enlarge the map as far as the address space allows. Return False, and leave the map as it
+        is, if this process has a transaction open."""
         if any(pid == os.getpid() for pid, _ in active_readers(self._environment)):
-            return
+            return False
         map_octets, used_octets = self._sizes()
         least_octets = max(map_octets, used_octets)
         wanted_octets = _wanted_octets(max(used_octets, self._expected_octets))
         size_octets = _affordable_octets(least_octets, wanted_octets)
         if size_octets > least_octets:
             self._environment.set_mapsize(size_octets)
-        self._expected_octets, self._is_crowded = 0, False
+        self._expected_octets = 0
+        return True
 
 
 def active_readers(environment: Any) -> set[tuple[int, int]]:

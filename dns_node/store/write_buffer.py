@@ -133,8 +133,13 @@ def failure(tables: Tables, error: lmdb.Error) -> StoreError:
     hint. If the map was full, the next transaction gets a larger one."""
     tables.map.note_failure(error)
     text = str(error)
+    hint = "Free some space so that it can accept changes again."
     if isinstance(error, lmdb.MapFullError):
         what = "its address space is full"
+        hint = (
+            "It reserves more and tries again; if this goes on, raise the limit of address space "
+            "(ulimit -v, LimitAS=)."
+        )
     elif isinstance(error, lmdb.DiskError) or "No space" in text or "File too large" in text:
         what = "the disk is full"
     elif "Input/output error" in text:
@@ -144,5 +149,5 @@ def failure(tables: Tables, error: lmdb.Error) -> StoreError:
         what = text
     return StoreError(
         f"cannot write the store {tables.path}: {what}. Nothing was changed; the node keeps "
-        "answering DNS queries. Free some space so that it can accept changes again."
+        f"answering DNS queries. {hint}"
     )

@@ -133,13 +133,17 @@ def test_a_reader_follows_a_store_that_has_outgrown_its_map(tmp_path):
         assert reader.value("k99") == VALUE
 
 
-def test_a_shared_reader_grows_early_so_that_a_long_snapshot_is_not_in_the_way(tmp_path):
+@pytest.mark.parametrize("was_reading", [False, True])
+def test_a_shared_reader_grows_early_so_that_a_long_snapshot_is_not_in_the_way(
+    tmp_path, was_reading
+):
     StoreWriter(tmp_path).close()
     store = SharedStore(tmp_path)
     with store.snapshot():
         write_in_another_process(tmp_path, 0, 25)
-    with store.snapshot():
-        pass
+        if was_reading:  # This one finds the map nearly full, but can't replace it.
+            with store.snapshot():
+                pass
     with store.snapshot() as long:
         write_in_another_process(tmp_path, 25, 60)
         with store.snapshot() as newer:
