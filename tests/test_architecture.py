@@ -29,7 +29,7 @@ RANDOM = {"random", "secrets", "uuid"}
 SHELLS = {
     "resolver/service": "*",
     "transfers": "certificate client",
-    "store": "audit backup_file cut_file garbage generation geo_copy lmdb_snapshot "
+    "store": "audit backup_file cut_file garbage generation geo_copy growing_map lmdb_snapshot "
     "outcomes private_files reader reseed rewind schema shared_store space tallies transaction "
     "write_buffer writer",
     "cluster/replication": "applier cluster_log executor journal journal_disk leader_calls "
