@@ -102,11 +102,17 @@ def test_a_node_waits_for_its_only_address_and_is_not_healthy_without_it(network
 @pytest.mark.needs("keepalived")
 def test_keepalived_moves_the_address_when_a_node_stops_and_when_a_machine_fails(network):
     cluster = network.start_nodes(*([f"{FLOATING}:53", f"{own}:53"] for own in OWN))
+    # While its file exists, the check of a machine fails, and counts its runs there.
+    failures = [network.folder / f"failures{n}" for n in range(2)]
     for n, machine in enumerate(network.machines):
         text = (FILES / "keepalived.conf").read_text()
         shipped = "/opt/dns-node/bin/dns-node health -c /etc/dns-node/dns-config.json -n 0"
-        # keepalived follows links, which would take Python out of its virtual environment.
-        text = text.replace(shipped, f"/usr/bin/env {health_command(cluster, n)}")
+        check = network.folder / f"check{n}"
+        check.write_text(
+            f"#!/bin/sh\n[ -e {failures[n]} ] || exec {health_command(cluster, n)}\n"
+            f"printf x >>{failures[n]}\nexit 1\n"
+        )
+        text = text.replace(shipped, f"/bin/sh {check}")
         file = network.folder / f"keepalived{n}.conf"
         file.write_text(text.replace("script_user dns-node", "script_user root"))
         pids = f"--pid={file}.pid", f"--vrrp_pid={file}.vrrp"
@@ -120,6 +126,11 @@ def test_keepalived_moves_the_address_when_a_node_stops_and_when_a_machine_fails
     cluster.restart(first)
     network.router.run("ip", "link", "set", f"port{other}", "nomaster")
     eventually(lambda: network.who_answers(FLOATING) == str(first), 60, "the address to return")
+    network.router.run("ip", "link", "set", f"port{other}", "master", "switch")
+    for file in failures:
+        file.touch()
+    eventually(lambda: all(len(file.read_text()) > 2 for file in failures), 60, "failed checks")
+    eventually(lambda: network.who_answers(FLOATING), 20, "one machine to keep the address")
 
 
 @pytest.mark.needs("bird")
