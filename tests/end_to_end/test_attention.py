@@ -34,7 +34,7 @@ def test_the_loss_of_the_majority_is_logged_once_and_status_says_what_to_do(
     assert answer.status == 1
     assert answer.lines[0] == (
         "NO MAJORITY: 1 of 3 voters is connected. No changes are accepted; DNS is answered from "
-        "this node's store. Start the missing nodes (1, 2) or repair the network."
+        "this node's store. Start node 1 and node 2, or repair the network."
     )
     assert "leader: none" in answer.lines
     cluster.wait_answer(0, "example.com", "SOA", None)

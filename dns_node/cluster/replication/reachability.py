@@ -28,8 +28,8 @@ class Reachability:
         count = f"{self.voters - len(self.missing)} of {self.voters} voters reachable"
         hint = "Try again."
         if not self.has_majority:
-            nodes = ", ".join(self.missing)
-            hint = f"Start the missing nodes ({nodes}) or repair the network, then try again."
+            nodes = " and node ".join(self.missing)
+            hint = f"Start node {nodes}, or repair the network, then try again."
             if not refusal:
                 return f"no majority: {count}.", hint
         if leader is None:

@@ -88,7 +88,7 @@ def find_conditions(state: ClusterState) -> dict[str, str]:
         voters = [node for node in state.missing if state.members.get(node) not in FOLLOWING]
         facts = f"NO MAJORITY: {state.count}. No changes are accepted; {ANSWERS}"
         if voters:
-            hint = f"Start the missing nodes ({', '.join(voters)}) or repair the network."
+            hint = f"Start node {' and node '.join(voters)}, or repair the network."
             found["majority"] = f"{facts} {hint}"
         else:  # Their connections have not ended yet.
             facts += " The other voters or the network are not responding"

@@ -116,7 +116,7 @@ def test_a_follower_forwards_and_hands_on_to_the_next_leader(desk):
     assert answers == [Applied(1, True)]
 
 
-START = "Start the missing nodes (1, 2) or repair the network, then try again."
+START = "Start node 1 and node 2, or repair the network, then try again."
 
 
 def test_without_a_leader_the_change_is_certainly_not_made(desk):

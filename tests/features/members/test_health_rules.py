@@ -53,7 +53,7 @@ def test_a_lost_majority_is_said_with_what_it_means_for_changes_and_answers():
     found = find_conditions(state)
     assert found["majority"] == (
         "NO MAJORITY: 1 of 3 voters is connected. No changes are accepted; DNS is answered from "
-        "this node's store. Start the missing nodes (1, 2) or repair the network."
+        "this node's store. Start node 1 and node 2, or repair the network."
     )
     assert found.keys() == {"majority", "member 1", "member 2", "member e"}
 
