@@ -185,7 +185,10 @@ def change_lists(draft: Draft, view_name: str | None, wanted: requests.ListChang
         _add_list(draft, view_name, keys, entry, shape)
     names = _names_of(view for view in draft.views if view.block_lists is not None)
     if names and wanted.add and view_name is None and not wanted.is_allow_list:
-        draft.notes.append(f"these views have lists of their own, and don't use it: {names}")
+        draft.notes.append(
+            f"warning: these views have lists of their own, and don't use it: {names}. "
+            "Repeat this for each view that should."
+        )
 
 
 def _add_list(

@@ -210,7 +210,8 @@ def _render_policy(report: actions.PolicyReport, call: Call) -> list[str]:
     return [
         f"{row['name']}  {_rules(row)}; {_followed(row['hits'], row['is_applied'])}{_users(row)}"
         + (f"; allow list {url}" if (url := report.allow_lists.get(row["name"])) else "")
-        for row in report.zones
+        + (f"; can't be updated: {zone.problem}" if zone.problem else "")
+        for row, zone in zip(report.zones, report.document().zones, strict=True)
     ] or ["there are no policy zones"]
 
 

@@ -2,6 +2,7 @@
 
 import gzip
 import os
+import socket
 import stat
 import tempfile
 import zlib
@@ -18,6 +19,7 @@ TIMEOUT_S: Final = 30.0
 SECONDS_MAX: Final = 300.0
 OCTETS_MAX: Final = 256 << 20
 CUT_OFF: Final = "the connection ended before the download was complete"
+NO_ADDRESS: Final = "the resolver in this machine's /etc/resolv.conf gave no address for the server"
 
 _GZIP_MAGIC: Final = b"\x1f\x8b"
 _LAYERS_MAX: Final = 2
@@ -82,7 +84,8 @@ def download(url: str, password: str, known: Validators, target: BinaryIO) -> Va
 
     Raises OSError if the download fails, and ListTooLargeError.
     """
-    from dns_node.transports.http.client import fetch  # Slow to load, and uploads don't need it.
+    # Slow to load, and uploads don't need it.
+    from dns_node.transports.http.client import FetchError, fetch
 
     conditions = {"If-None-Match": known.etag, "If-Modified-Since": known.last_modified}
     conditions = {name: value for name, value in conditions.items() if value}
@@ -90,11 +93,16 @@ def download(url: str, password: str, known: Validators, target: BinaryIO) -> Va
     if parts.username is not None:
         login = f"{parts.username}:{password}"
         url = parts._replace(netloc=parts.netloc.rpartition("@")[2]).geturl()
-    reply = fetch(
-        url, {"User-Agent": "dns-node", "Accept-Encoding": "gzip", **conditions},
-        timeout_s=TIMEOUT_S, total_s=SECONDS_MAX, size_octets_max=OCTETS_MAX, uses_proxy=True,
-        follows_redirects=True, login=login, target=target,
-    )  # fmt: skip
+    try:
+        reply = fetch(
+            url, {"User-Agent": "dns-node", "Accept-Encoding": "gzip", **conditions},
+            timeout_s=TIMEOUT_S, total_s=SECONDS_MAX, size_octets_max=OCTETS_MAX, uses_proxy=True,
+            follows_redirects=True, login=login, target=target,
+        )  # fmt: skip
+    except FetchError as error:
+        if isinstance(error.cause, socket.gaierror):
+            raise OSError(f"{NO_ADDRESS} ({error.cause.strerror})") from None
+        raise
     if reply.status == HTTPStatus.NOT_MODIFIED and conditions:
         return None
     if not 200 <= reply.status < 300:

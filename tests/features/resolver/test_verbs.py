@@ -2,10 +2,14 @@
 
 import asyncio
 import time
+from pathlib import Path
 
 import pytest
 
 from dns_node.interfaces.console.session import Session
+from dns_node.resolver.service.list_feed import ListFeed
+from dns_node.resolver.service.list_sources import NO_ADDRESS
+from dns_node.resolver.service.policy_tables import policy_directory
 from dns_node.service.actions.replies import REFUSED, UNKNOWN
 from tests.interfaces.fake_node import FakeNode
 
@@ -102,6 +106,16 @@ def test_who_can_not_do_it_says_why(node: FakeNode, console: Session) -> None:
     assert status == REFUSED and "access.recursion" in said
     node.workers.replies = {0: {"error": "validation is off"}}
     assert say(console, "NTA")[1] == ["REFUSED NTA: validation is off."]
+
+
+def test_policy_says_why_a_list_is_not_loaded(node, console):
+    zone = {"name": "new.", "serial": None, "is_applied": True, "rules": {}, "hits": {}}
+    node.workers.replies = {0: {"zones": [zone]}}
+    directory = policy_directory(Path(node.launch.node.data_dir))
+    directory.parent.mkdir(parents=True, exist_ok=True)
+    # An unknown interface makes the lookup fail without a query.
+    ListFeed(directory, "new.", "http://[fe80::1%25nowhere]/hosts.txt", 60).turn()
+    assert NO_ADDRESS in say(console, "POLICY")[1][0]
 
 
 def test_policy_zones_are_shown_with_what_all_workers_followed(
