@@ -176,7 +176,7 @@ def _find_mistakes(devices: Sequence[DeviceSection], path: str) -> Iterator[Prob
 
 
 class Sender(NamedTuple):
-    """What is known about the origin of a query; the unknown parts are ''."""
+    """The address, MAC address and id of a query's sender; unknown fields are empty."""
 
     address: str
     mac: str = ""

@@ -13,7 +13,7 @@ MINUTES = float(os.environ.get("CHAOS_MINUTES", "2.2"))
 """Minutes under faults, of three nodes and of five together."""
 SEED = os.environ.get("CHAOS_SEED")
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(LIMITS_S["slow"] + MINUTES * 60)]
+pytestmark = [pytest.mark.soak, pytest.mark.timeout(LIMITS_S["soak"] + MINUTES * 60)]
 
 
 @pytest.mark.needs(*NEEDS)

@@ -17,7 +17,7 @@ from tests.end_to_end.processes import ProcessId, identify
 from tests.end_to_end.waiting import eventually
 from tests.needs import need
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.soak
 
 Run = subprocess.Popen[str]
 

@@ -7,7 +7,7 @@ import pytest
 from tests.chaos.linearizability.run import Plan, check_linearizability
 from tests.chaos.network import NEEDS
 
-pytestmark = [pytest.mark.slow, pytest.mark.needs("go", *NEEDS)]
+pytestmark = [pytest.mark.soak, pytest.mark.needs("go", *NEEDS)]
 
 MINUTES = 5.0
 """Added to the time limit of a test: a busy machine starts nodes and builds the checker slowly."""

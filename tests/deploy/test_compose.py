@@ -51,7 +51,7 @@ def members(data_dir):
     return out.getvalue()
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 @pytest.mark.needs("dnsdist")
 def test_voters_and_edges_find_each_other_without_preparation(cleanup, tmp_path):
     workers = [f"dns-worker.{number}" for number in range(1, 4)]
@@ -95,7 +95,7 @@ def test_voters_and_edges_find_each_other_without_preparation(cleanup, tmp_path)
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 @pytest.mark.parametrize(("names", "volume"), [(["paris", "rome", "witness"], "sites")])
 def test_two_sites_and_a_witness_form_a_cluster(cleanup, tmp_path, names, volume):
     containers = Containers(read_project(FILE), names, tmp_path, cleanup)

@@ -88,7 +88,7 @@ def test_the_chart_is_valid_with_other_values(values):
     check(helm("template", "my-dns", str(CHART), "--kube-version=1.34.0", *options))
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 def test_the_pods_form_a_cluster_and_a_voter_without_its_volume_comes_back(cleanup, tmp_path):
     objects = read_manifests(PLAIN / "cluster.yaml")
     containers = start_pods(objects, tmp_path, cleanup)
@@ -113,7 +113,7 @@ def _wait_for_answer(containers, name):
     )  # fmt: skip
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 @pytest.mark.needs("native")  # without it, a new worker pauses while it loads the resolver
 def test_no_query_is_lost_while_all_pods_are_replaced(cleanup, tmp_path):
     objects = read_manifests(PLAIN / "cluster.yaml")

@@ -12,7 +12,7 @@ from tests.deploy.api_server import start_server
 from tests.end_to_end import dns_client
 from tests.end_to_end.waiting import eventually
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.soak
 
 SITES = ("paris", "rome", "oslo")
 

@@ -5,7 +5,7 @@ import pytest
 from tests.end_to_end import dns_client
 from tests.end_to_end.waiting import eventually
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.soak
 
 
 def make_service(operated):

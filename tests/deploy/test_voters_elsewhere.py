@@ -14,7 +14,7 @@ from tests.end_to_end.dns_client import NOT_YET
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
 
-pytestmark = [pytest.mark.slow, pytest.mark.needs("root", "mounts", "etcd", "kube-apiserver")]
+pytestmark = [pytest.mark.soak, pytest.mark.needs("root", "mounts", "etcd", "kube-apiserver")]
 
 OTHERS = ("paris", "rome")
 CLUSTER = {

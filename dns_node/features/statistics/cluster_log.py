@@ -29,7 +29,7 @@ DELETING: Final = "deleting old queries"
 
 
 class _Answer(msgspec.Struct):
-    """A member's reply to a `Search`: what it has found, or why it could not search."""
+    """A member's reply to a `Search`: the results, or an error message."""
 
     found: Found | str
 
