@@ -138,9 +138,10 @@ class Home(Newcomer):
         assert done.returncode == status, done.stdout + done.stderr
         return done.stdout
 
-    def revision(self) -> str:
-        """Return the number of the latest change."""
-        return self.cluster.status(0)["revision"]
+    def contents(self) -> list[str]:
+        """Return the settings, and the zones with their serials.  The revision would also count
+        the secrets that a new cluster makes for itself."""
+        return [self.cluster.done(0, verb).out for verb in ("SETTINGS", "ZONES")]
 
     def wait_for(self, expected: dict[tuple[str, str], Any]) -> None:
         """Wait until each pair of a name and a client gets the *expected* answer."""
@@ -195,10 +196,10 @@ def test_the_node_answers_like_the_old_resolver(
 
 
 def test_a_household_moves_from_pi_hole_and_adds_a_hosts_file(home: Home, lists: str) -> None:
-    tables, before = gravity(lists), home.revision()
+    tables, before = gravity(lists), home.contents()
     archive = teleporter_6(tables, home.upstream.port)
     home.take("teleporter.zip", archive, "--dry-run")
-    assert home.revision() == before
+    assert home.contents() == before
     home.take("teleporter.zip", archive)
     for_all = {"photos.lan": ("NOERROR", ["192.168.1.10"]), "cdn.shop.example": RESOLVED}
     for_all["ad7.shop.example"] = RESOLVED
@@ -218,9 +219,9 @@ def test_a_household_moves_from_pi_hole_and_adds_a_hosts_file(home: Home, lists:
 
     # A second import brings what has changed there, and keeps what was changed here.
     home.cluster.done(0, "SETTINGS", "recursion.policy.block_lists", "remove", f"{lists}/ads")
-    before = home.revision()
+    before = home.contents()
     home.take("teleporter.zip", archive)
-    assert home.revision() == before
+    assert home.contents() == before
     del tables["domainlist"][1]
     home.take("teleporter.zip", teleporter_6(tables, home.upstream.port))
 
