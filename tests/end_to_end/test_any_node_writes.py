@@ -27,7 +27,7 @@ def test_the_line_of_the_readme_with_tabs_and_blanks_is_answered_by_all(three: C
         three.wait_rcode(n, "newdomain.com", "REFUSED", 1.0)
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 def test_after_wait_all_no_source_port_of_any_node_gets_the_old_answer(
     three_by_two: Cluster,
 ) -> None:
@@ -56,7 +56,7 @@ def test_the_node_that_acknowledged_serves_the_change_without_any_option(three: 
             assert tally.others_than("NOERROR", ("192.0.2.9",)) == []
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 def test_with_one_node_down_writes_go_on_and_the_reply_names_it(cluster_of: ClusterOf) -> None:
     cluster = cluster_of()
     cluster.start_all()
@@ -78,7 +78,7 @@ def test_with_one_node_down_writes_go_on_and_the_reply_names_it(cluster_of: Clus
     cluster.wait_equal()
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 def test_with_two_down_a_write_is_not_acknowledged_reads_go_on_and_then_it_writes_again(
     cluster_of: ClusterOf,
 ) -> None:
@@ -108,7 +108,7 @@ def _ok(cluster: Cluster, n: int, line: str) -> str:
     return said if said.startswith("OK") else ""
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 def test_reads_never_pause_while_the_leader_is_gone(cluster_of: ClusterOf) -> None:
     cluster = cluster_of()
     cluster.start_all()

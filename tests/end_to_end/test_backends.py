@@ -30,7 +30,7 @@ ftp CNAME www
 """
 
 pytestmark = [
-    pytest.mark.slow,
+    pytest.mark.soak,
     pytest.mark.needs("mariadb-install-db", "mariadbd", "named", "rndc", "nsd", "nsd-control"),
 ]  # fmt: skip
 

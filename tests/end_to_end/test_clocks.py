@@ -7,7 +7,7 @@ from tests.end_to_end.cluster import ROOT
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.waiting import eventually
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.soak
 
 DAY_S = 86_400
 SOON_S = 20.0

@@ -202,7 +202,7 @@ def test_strangers_get_in_neither_with_a_wrong_token_nor_with_a_large_body(
     hosting.cluster.wait_answer(0, "h9999.big.test", "A", ["192.0.2.249"])
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 def test_acknowledged_zones_outlive_nodes_that_are_killed_in_turn(tmp_path: Path) -> None:
     hosting = Hosting(tmp_path / "killed")
     cluster = hosting.cluster

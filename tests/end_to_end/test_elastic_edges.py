@@ -16,7 +16,7 @@ from tests.end_to_end.ports import free_ports
 from tests.end_to_end.processes import NodeProcess, children
 from tests.end_to_end.waiting import eventually
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.soak
 
 ABSENCE_S_MAX = 10
 

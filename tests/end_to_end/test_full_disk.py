@@ -15,7 +15,7 @@ from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import always, eventually
 
-pytestmark = [pytest.mark.slow, pytest.mark.needs("root", "mounts", "nsenter")]
+pytestmark = [pytest.mark.soak, pytest.mark.needs("root", "mounts", "nsenter")]
 
 DISK_MIB = 64
 FULL_S = 8.0

@@ -17,7 +17,7 @@ from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.waiting import eventually
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.soak
 
 CLIENT_COOKIE = b"clientck"
 STRICT = {

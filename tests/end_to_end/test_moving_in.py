@@ -119,6 +119,7 @@ def newcomer(tmp_path):
 
 
 @pytest.mark.needs("named")
+@pytest.mark.soak
 def test_500_zones_of_bind_move_in_and_are_answered_the_same(newcomer, tmp_path):
     folder = tmp_path / "bind"
     zones = write_zones(folder / "customers", 500, "monitoring.inc")

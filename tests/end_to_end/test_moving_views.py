@@ -180,6 +180,7 @@ class Validator(Server):
 
 
 @pytest.mark.needs("named", "unbound")
+@pytest.mark.soak
 def test_two_views_with_50_zones_are_answered_as_by_bind_and_validate(newcomer, tmp_path):
     old, cluster = write_bind(tmp_path / "bind"), newcomer.cluster
     assert "51 zones imported" in bring(newcomer, str(old.file), "--dry-run")

@@ -11,7 +11,7 @@ from tests.end_to_end.cluster import Cluster, environment
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.waiting import eventually
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.soak
 
 DISK = "the disk of node 2 went back in time"
 LOST = "CHANGES LOST"

@@ -14,7 +14,7 @@ from tests.end_to_end.load import Load, check_nothing_lost, has_caught_up, is_st
 from tests.end_to_end.waiting import eventually
 from tests.simulation.noise import noise
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.soak
 
 RECORDS = 30_000
 REPLY_S = 2.0

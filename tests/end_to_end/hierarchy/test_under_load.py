@@ -18,7 +18,7 @@ from tests.end_to_end.hierarchy.odd import Entry
 from tests.end_to_end.hierarchy.resolvers import ask, seen
 from tests.end_to_end.waiting import eventually
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.soak
 
 EDE_STALE = 3
 STALE = Expected("www.mutable.south.", values=("192.0.2.60",))

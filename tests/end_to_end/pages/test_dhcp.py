@@ -37,7 +37,7 @@ def test_dhcpd_registers_a_client_and_removes_it() -> None:
     come_and_go(start_dhcpd)
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 @pytest.mark.needs("kea-dhcp-ddns", "named")
 def test_leases_that_come_and_go_leave_the_same_records_as_in_bind() -> None:
     with Reader("updates.md") as reader:

@@ -424,9 +424,16 @@ def test_every_example_is_run_or_the_plan_says_why_not(page: str) -> None:
     assert find_unexplained(PLANS[page], examples) == []
 
 
+SOAK_PAGES = ("backup.md", "chaos.md", "kubernetes.md")
+"""The pages whose examples take too long for CI."""
+
+
 @pytest.mark.long
 @pytest.mark.needs(*NEEDS, "curl", "delv", "dig", "dnssec-verify", "ldns-verify-zone", "nsupdate")
-@pytest.mark.parametrize("page", [page for page in PLANS if page in PAGES and has_work(page)])
+@pytest.mark.parametrize("page", [
+    pytest.param(page, marks=[pytest.mark.soak] if page in SOAK_PAGES else [])
+    for page in PLANS if page in PAGES and has_work(page)
+])  # fmt: skip
 def test_what_a_page_says_works(page: str) -> None:
     need(*PLANS[page].needs)
     with Reader(page) as reader:
