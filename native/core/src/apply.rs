@@ -1,5 +1,5 @@
 //! Usual commands of the log, applied without Python: a shortcut to
-//! `dns_node.cluster.operations.apply_entry` at schemas 4 to 7.
+//! `dns_node.cluster.operations.apply_entry` at schemas 4 to 8.
 //!
 //! A command is usual if it changes keys, or records of zones that exist, and there is nothing to
 //! say about it: no refusal, no note.  The rows that come of it equal those of the definition, octet
