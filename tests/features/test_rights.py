@@ -127,6 +127,7 @@ REFUSED = {
     "PUT /v1/leader": Case([MEMBERS], {}),
     "POST /v1/join-tokens": Case([MEMBERS], {"networks": ["no network"]}),
     "DELETE /v1/join-tokens": Case([MEMBERS]),
+    "POST /v1/cluster-key/rotate": Case([ADMINISTRATOR]),
     "GET /v1/debug/profile": Case([ADMINISTRATOR]),
     "GET /v1/events": Case([anywhere("read")]),
     "GET /metrics": Case([READ_ALL]),

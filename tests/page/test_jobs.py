@@ -9,6 +9,7 @@ import pytest
 from tests.end_to_end.cluster import environment
 from tests.end_to_end.processes import NodeProcess
 from tests.end_to_end.waiting import eventually
+from tests.features.backups.places import reading
 from tests.page.browser import Person
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
@@ -320,3 +321,13 @@ def test_make_a_backup(person, finish):
     assert (
         download.value.suggested_filename in person.page.locator("dialog pre").nth(2).inner_text()
     )
+
+
+def test_rotate_the_cluster_key(person):
+    person.open("cluster")
+    person.click("Rotate the key")
+    person.page.locator("dialog button.danger").click()
+    said = person.page.locator(".cluster-key [role=status]", has_text=" key export ")
+    said.wait_for()
+    with reading(person.cluster.data_dir(0)) as snapshot:
+        assert snapshot.keyring().voters in said.inner_text()

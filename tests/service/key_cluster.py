@@ -9,7 +9,7 @@ from dns_node.cluster.members.side_channel import ChannelClosedError
 from dns_node.cluster.operations.command import Unknown
 from dns_node.cluster.operations.members import FormCluster, PutMember
 from dns_node.features.members.cluster_keys import ClusterKeyManager
-from dns_node.features.serving.cookie_secrets import NAME, CookieSecretManager, replaced
+from dns_node.features.serving.cookie_secrets import CookieSecretManager, rewrites
 from dns_node.service.changes.answer import answer_to
 from dns_node.store.rows import Member
 from tests.cluster.operations.commands import Store
@@ -64,8 +64,9 @@ class Node:
         self.exchange = KeyExchange(
             self.directory, self._others, self._open, self._role_of, self._keyring
         )
-        rewrites = {NAME: lambda plain: replaced(plain, self.now_ms() // 1000)}
-        self.keys = ClusterKeyManager(self.node_id, self, self.exchange, self._is_leading, rewrites)
+        self.keys = ClusterKeyManager(
+            self.node_id, self, self.exchange, self._is_leading, rewrites(self.now_ms)
+        )
         self.cookies = CookieSecretManager(
             self.node_id, self, self.exchange, self.put.append, self._is_leading, lambda: 30
         )

@@ -8,6 +8,7 @@ from functools import partial
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec
 
+from dns_node.cluster.operations.keyring import renew_keyring
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.cluster.operations.zones import DropZone
@@ -23,7 +24,7 @@ from dns_node.service.signing.signing_messages import Signed
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import NS, SOA, TXT, A
-from tests.cluster.operations.keyrings import first_keyring
+from tests.cluster.operations.keyrings import first_keyring, fresh
 from tests.interfaces.fake_node import ME, FakeNode
 from tests.service.signed_node import are_done, compete
 
@@ -210,6 +211,20 @@ def test_a_zone_that_is_replaced_while_it_is_signed_is_signed_anew(large, monkey
     found = contents(large)
     assert {owner for owner, *_ in found} == {APEX, name("other")}
     assert all(signers for *_, signers in found)
+
+
+def test_signing_goes_on_if_the_cluster_keys_are_replaced_meanwhile(large, monkeypatch):
+    (ring, keys), new = first_keyring(), fresh(1, True)
+
+    async def replace_keys():
+        with large.store.snapshot() as snapshot:
+            change = renew_keyring(ring, dict(snapshot.secrets()), keys, new)
+        large.store.keys = lambda: keys | {change.after.voters: new.voters}
+        assert isinstance(await large.store.change(ME, Edits((change,))), Done)
+
+    meanwhile(large, monkeypatch, replace_keys)
+    answer = asyncio.run(change_signing(large, ME, APEX, "nsec3", ANY_KEYS, FORCE))
+    assert isinstance(answer, Done), answer
 
 
 def test_nothing_changes_if_a_process_is_killed(large, monkeypatch):

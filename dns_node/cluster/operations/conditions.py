@@ -1,6 +1,8 @@
 """Preconditions: checks on the store that must pass before a command is applied."""
 
-from typing import ClassVar
+from collections.abc import Iterable
+from hashlib import sha256
+from typing import ClassVar, Self
 
 import msgspec
 
@@ -250,6 +252,26 @@ class SecretIs(Condition, frozen=True, tag="secret"):
         return "" if is_same else f"the secret {self.name} has changed meanwhile"
 
 
+class SecretsAre(Condition, frozen=True, tag="secrets"):
+    """Holds when no secret was set or deleted since *digest* was computed.
+
+    A `SecretIs` for each secret would copy them into the log once more, encrypted with a key that
+    may have leaked.
+    """
+
+    digest: bytes
+
+    since = 8
+
+    @classmethod
+    def of(cls, secrets: Iterable[tuple[str, str]]) -> Self:
+        """Return the condition that the store has exactly *secrets*, as (name, sealed text)."""
+        return cls(sha256(msgspec.msgpack.encode(sorted(secrets))).digest())
+
+    def rejection_reason(self, snapshot: StoreSnapshot) -> str:
+        return "" if self == self.of(snapshot.secrets()) else "a secret has changed meanwhile"
+
+
 class AccountIs(Condition, frozen=True, tag="account"):
     """Holds when the stored row of the account *name* equals *account* (None: it is absent)."""
 
@@ -308,6 +330,7 @@ Precondition = (
     | KeyIs
     | SettingIs
     | SecretIs
+    | SecretsAre
     | AccountIs
     | RightsAre
     | IsInZone

@@ -65,8 +65,9 @@ class PutKeyring(LogOperation, frozen=True, tag="keyring"):
     secrets.
 
     *secrets* holds (name, value encrypted with the new keys); the value is None for a secret that
-    was lost because no key could decrypt it. The command is refused if the keyring or a secret has
-    changed meanwhile.
+    was lost because no key could decrypt it. The command is refused if the keyring has changed
+    meanwhile, or if a secret would keep an earlier key. The precondition `SecretsAre` keeps it from
+    overwriting a secret that has changed meanwhile.
     """
 
     before: Keyring | None
@@ -92,7 +93,10 @@ class PutKeyring(LogOperation, frozen=True, tag="keyring"):
         draft.effects.keyring = self.after
         draft.effects.secrets.update(self.secrets)
         removed = ", ".join(node for node, _ in self.before.stale) if self.before else ""
-        why = f"renewed after the removal of {removed}" if removed else "created"
+        is_replaced = self.before is not None and draft.meta.schema >= 8
+        why = "replaced" if is_replaced else "created"
+        if removed:
+            why = f"renewed after the removal of {removed}"
         draft.others.append(f"cluster keys {why}")
         lost = [name for name, sealed in self.secrets if sealed is None]
         if lost:

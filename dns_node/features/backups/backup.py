@@ -122,8 +122,8 @@ def authenticate_backup(file: str, tail: Tail, keys: Mapping[str, bytes]) -> tup
         raise InputError([Problem(file, what, "Use another backup.")])
     if key_id != list(keys)[-1]:
         return (
-            f"authentic, but by an earlier key, {key_id}, which former members also had: "
-            "make sure that you know where the file comes from",
+            f"authentic, but by an earlier key, {key_id}, which former members may have, or which "
+            "may have leaked: make sure that you know where the file comes from",
         )
     return (f"authentic: made by a voter with key {key_id}",)
 

@@ -12,6 +12,7 @@ from collections.abc import Callable
 
 from dns_node.cluster.members.key_exchange import KeyExchange
 from dns_node.cluster.operations.conditions import SecretIs
+from dns_node.cluster.operations.keyring import Rewrite
 from dns_node.cluster.operations.sealing import NONCE_SIZE_OCTETS, seal, unseal
 from dns_node.cluster.operations.secrets import PutSecret
 from dns_node.diagnostics.refusal_codes import Code
@@ -88,12 +89,16 @@ def _is_misdated(secret: TimedSecret, now_s: int) -> bool:
     return secret.used_from_s > now_s + 2 * STAGED_S
 
 
-def replaced(plain: bytes, now_s: int) -> bytes:
-    """Return a serialized list with only a new secret, to replace the compromised secrets in
-    *plain*."""
-    following = rolled((), now_s, os.urandom(SECRET_SIZE_OCTETS), is_at_once=True)
-    assert following is not None
-    return compose_secrets(following)
+def rewrites(now_ms: Callable[[], int]) -> dict[str, Rewrite]:
+    """Return the rewrite with which a renewal of the cluster keys replaces all cookie secrets by a
+    new one, because whoever has the old keys may know them."""
+
+    def replaced(plain: bytes) -> bytes:
+        following = rolled((), now_ms() // 1000, os.urandom(SECRET_SIZE_OCTETS), is_at_once=True)
+        assert following is not None
+        return compose_secrets(following)
+
+    return {NAME: replaced}
 
 
 class CookieSecretManager:

@@ -3,6 +3,7 @@
 from dns_node.features.serving.actions import CookieActions
 from dns_node.features.serving.dns_certificate import DnsCertificate
 from dns_node.features.serving.hanging_workers import HangingWorkers
+from dns_node.features.serving.key_rotation import KeyRotation
 from dns_node.features.serving.missing_addresses import MissingAddresses
 from dns_node.features.serving.protection import Protection
 from dns_node.features.serving.worker_keeper import WorkerManager
@@ -10,5 +11,13 @@ from dns_node.service.features import Feature
 
 FEATURE = Feature(
     "serving",
-    (Protection, WorkerManager, HangingWorkers, MissingAddresses, DnsCertificate, CookieActions),
+    (
+        Protection,
+        WorkerManager,
+        HangingWorkers,
+        MissingAddresses,
+        DnsCertificate,
+        CookieActions,
+        KeyRotation,
+    ),
 )

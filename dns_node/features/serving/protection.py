@@ -9,7 +9,7 @@ from dns_node.cluster.members.local_member import LocalMember
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.features.members.cluster_keys import ClusterKeyManager
-from dns_node.features.serving.cookie_secrets import NAME, CookieSecretManager, replaced
+from dns_node.features.serving.cookie_secrets import CookieSecretManager, rewrites
 from dns_node.features.serving.rate_notices import NoticeLog
 from dns_node.service.alarms import KEYS_LOST, alarm_check
 from dns_node.service.changes.answer import Answer
@@ -41,7 +41,7 @@ class Protection:
             api.store,
             member.keys,
             member.log.is_leading,
-            {NAME: lambda plain: replaced(plain, api.store.now_ms() // 1000)},
+            rewrites(api.store.now_ms),
         )
         self._is_busy = self._is_settled = False
         self._keeper = CookieSecretManager(

@@ -76,7 +76,7 @@ class TransferServer:
         self._api, self._member, self._workers = api, member, workers
         self._processes = ChannelProcesses(reactor, _MODULE, "exchanges", self._take)
         self._keys: dict[tuple[str, str], TsigKey | None] = {}
-        self._revision = (-1, 0)
+        self._revision: tuple[int, tuple[str, ...]] = (-1, ())
         self._sent_state: Any = None
         self._notices, self._zones = notices, zones
         self._notice_orders: Any = None
@@ -151,7 +151,7 @@ class TransferServer:
     def _load_keys(self) -> None:
         with self._api.store.snapshot() as snapshot:
             known = self._member.keys.keys
-            if (state := (snapshot.revision(), len(known))) == self._revision:
+            if (state := (snapshot.revision(), tuple(known))) == self._revision:
                 return
             self._revision = state
             # Opening a sealed key takes time, and keys rarely change.

@@ -13,6 +13,7 @@ import msgspec
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import Precondition, SecretIs, ZoneIs
 from dns_node.cluster.operations.needs import secret_name
+from dns_node.cluster.operations.sealing import unseal
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zones import PutSigned, RestoreZone
 from dns_node.diagnostics.errors import InputError, Problem
@@ -229,8 +230,18 @@ def find_remainder(
         postponed = _postpone(zone.keys, now_ms - zone.planned_at_ms)
         operations = (put_keys(snapshot, apex, postponed, keys), *operations)
     is_now = ZoneIs(apex, None) if header is None else ZoneIs(apex, header.zone_id, header.serial)
-    conditions = is_now, SecretIs(name, zone.secret)
+    conditions = is_now, _has_same_keys(snapshot, name, zone.secret, keys)
     return Remainder(snapshot.revision(), nodes, conditions, operations)
+
+
+def _has_same_keys(
+    snapshot: LmdbSnapshot, name: str, sealed: str | None, keys: Mapping[str, bytes]
+) -> SecretIs:
+    """Return the condition that the secret *name* still holds the zone keys in *sealed*. New
+    cluster keys change only their encryption, which is no reason to discard the signatures."""
+    current, plain = snapshot.secret(name), unseal(sealed or "", name, keys)
+    is_same = plain is not None and plain == unseal(current or "", name, keys)
+    return SecretIs(name, current if is_same else sealed)
 
 
 def _postpone(keys: ZoneKeys, by_ms: int) -> ZoneKeys:

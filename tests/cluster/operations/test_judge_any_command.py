@@ -93,6 +93,7 @@ CONDITION = st.one_of(
     st.builds(conditions.ZoneIs, NAME, TTL, TTL),
     st.builds(conditions.KeyIs, TEXT, st.one_of(st.none(), TEXT)),
     st.builds(conditions.SecretIs, TEXT, st.one_of(st.none(), SEALED)),
+    st.builds(conditions.SecretsAre, OCTETS),
     st.builds(conditions.AccountIs, TEXT, st.none() | ACCOUNT),
 )
 TEMPLATE = st.builds(ZoneTemplate, NAME, RRSET, RRSET)

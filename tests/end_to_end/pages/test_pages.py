@@ -225,6 +225,17 @@ PLANS = {
             "CHANGES LOST": SHOWN,
         },
     ),
+    "key-rotation.md": Plan(
+        before={
+            "$ ctl ROTATE-KEY": """
+                ctl ADD: www.example.com A 192.0.2.1
+                ctl DNSSEC example.com on
+                ctl ACCOUNT ns2 tsig allow transfer
+                export DNS_NODE_PASSPHRASE='correct horse battery staple'
+            """,
+        },
+        checked={"ctl REMOVE-MEMBER": Check("the reader's cluster has one node")},
+    ),
     "cluster.md": Plan(
         before={
             "mkdir -p /etc/dns-node": "go_to_the_second_machine",

@@ -9,8 +9,8 @@ from dns_node.cluster.members.key_exchange import read_keys, write_keys
 from dns_node.cluster.operations.command import Rejected
 from dns_node.cluster.operations.keyring import open_keyring
 from dns_node.cluster.operations.members import DropMember
-from dns_node.cluster.operations.sealing import unseal
-from dns_node.cluster.operations.secrets import NoteExport, PutKeyring
+from dns_node.cluster.operations.sealing import seal, unseal
+from dns_node.cluster.operations.secrets import NoteExport, PutKeyring, PutSecret
 from tests.service.key_cluster import Cluster, Node
 
 
@@ -168,6 +168,26 @@ def test_a_member_that_is_removed_while_keys_are_renewed_is_not_forgotten(cluste
     assert isinstance(outcome, Rejected) and "changed meanwhile" in outcome.reasons[0]
     cluster.step()
     assert ring(cluster).stale == () and ring(cluster).voters != known.voters
+
+
+def test_a_renewal_does_not_set_back_a_secret_that_changes_meanwhile(cluster):
+    leader, old, propose = cluster.leader, ring(cluster), cluster.propose
+
+    def put(plain):
+        sealed = seal(plain, "some", leader.exchange.keys[old.voters], os.urandom(12))
+        cluster.do(PutSecret("some", sealed))
+
+    def propose_after_rival(*arguments):
+        cluster.propose = propose
+        put(b"newer")
+        return propose(*arguments)
+
+    put(b"older")
+    remove(cluster, "2")
+    cluster.propose = propose_after_rival
+    cluster.step()
+    assert ring(cluster).voters != old.voters
+    assert unseal(leader.store.reader.secret("some"), "some", leader.exchange.keys) == b"newer"
 
 
 def lose_keys(cluster):

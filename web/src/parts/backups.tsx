@@ -3,6 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import { ask, askLong, download, get, may, type Backup, type BackupList, type Job } from "../api";
 import { link } from "../route";
 import { t } from "../texts";
+import { RotateKey } from "./cluster_key";
 import { Command } from "./command";
 import { Dialog } from "./dialog";
 import { Contents, Problems, useAction, useLoad } from "./loading";
@@ -84,6 +85,7 @@ export function Backups() {
           )
         }
       </Contents>
+      {may("all") && <RotateKey onRotated={found.reload} />}
       {restored && <RestoreSteps of={restored} onClose={() => setRestored(undefined)} />}
     </section>
   );

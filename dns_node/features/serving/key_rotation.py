@@ -1,0 +1,111 @@
+"""The action that replaces the cluster keys on request, and with them the secret for DNS
+cookies."""
+
+from collections import Counter
+from collections.abc import Iterator
+
+from msgspec import structs
+
+from dns_node.cluster.members.local_member import LocalMember
+from dns_node.cluster.operations.conditions import Precondition, SecretsAre
+from dns_node.cluster.operations.evaluate import too_new
+from dns_node.cluster.operations.members import DropTokens
+from dns_node.cluster.operations.secrets import PutKeyring
+from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.members.key_renewal import KeyRenewal
+from dns_node.features.serving import cookie_secrets
+from dns_node.service.access.rules import Need
+from dns_node.service.actions.action import action
+from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.messages import Changed
+from dns_node.service.actions.results import options_of
+from dns_node.service.actions.verb import Verb
+from dns_node.service.changes.answer import Answer, Done, Refused
+from dns_node.service.changes.request import Edits
+from dns_node.service.node import NodeApi
+from dns_node.service.shell_commands import export_command
+
+_ROTATE_KEY = Verb(
+    "ROTATE-KEY", "replace the cluster key, and encrypt all secrets again",
+    "Run it on a voter, and export the new key afterwards. It also replaces the secret for DNS\n"
+    "cookies, and revokes all join tokens. Zone keys, TSIG keys and passwords stay the same: if\n"
+    "the cluster key has leaked, replace them next.",
+    rank=235, is_write=True, options=("reason", "operation"),
+)  # fmt: skip
+
+_NO_KEY = "this node does not have the cluster key; rotate it on a voter (see MEMBERS)"
+_NO_MAJORITY = (
+    "a majority of the voters must store the new key first, and too few did; see MEMBERS, and try "
+    "again"
+)
+
+
+class KeyRotation:
+    """Replaces the cluster keys on request."""
+
+    def __init__(self, api: NodeApi, member: LocalMember):
+        self._api, self._member = api, member
+
+    @action("POST /v1/cluster-key/rotate", Changed, right=Need("all"), verb=_ROTATE_KEY)
+    async def rotate_key(self, call: Call) -> Answer:
+        """Replace the cluster key, encrypt all secrets again, and revoke all join tokens. Only a
+        voter can do this. Export the new key afterwards."""
+        store = self._api.store
+        # Keys of an earlier, failed request are not used: they may have leaked since.
+        renewal = KeyRenewal(store, self._member.keys, cookie_secrets.rewrites(store.now_ms))
+        notes: tuple[str, ...] = ()
+
+        async def plan() -> Edits | Refused:
+            nonlocal notes
+            if isinstance(prepared := await self._prepare(renewal), Refused):
+                return prepared
+            change, conditions = prepared
+            notes = tuple(self._describe(change))
+            # Join tokens are derived from the voters' key.
+            return Edits((change, DropTokens()), conditions)
+
+        answer = await store.change_as_planned(call.actor, (), plan, options_of(call))
+        return structs.replace(answer, notes=notes) if isinstance(answer, Done) else answer
+
+    async def _prepare(
+        self, renewal: KeyRenewal
+    ) -> tuple[PutKeyring, tuple[Precondition, ...]] | Refused:
+        await self._api.store.begin()
+        with self._api.store.snapshot() as snapshot:
+            keyring, schema = snapshot.keyring(), snapshot.meta().schema
+        if schema < SecretsAre.since:
+            return Refused.because(Code.CONFLICT, too_new(SecretsAre.since, schema))
+        if keyring is None or keyring.voters not in self._member.keys.keys:
+            return Refused.because(Code.CONFLICT, _NO_KEY)
+        try:
+            prepared = await renewal.prepare(keyring, has_new_voters_key=True)
+        except InputError as error:
+            return Refused(Code.UNAVAILABLE, error.problems)
+        return prepared or Refused.because(Code.UNAVAILABLE, _NO_MAJORITY)
+
+    def _describe(self, change: PutKeyring) -> Iterator[str]:
+        """Yield what the rotation *change* does, and what it leaves to the operator."""
+        with self._api.store.snapshot() as snapshot:
+            has_tokens, members = any(snapshot.tokens()), snapshot.members()
+        if has_tokens:
+            yield "all join tokens are revoked; JOIN-TOKEN makes new ones"
+        for member in members:
+            if member.token and not member.fingerprint:
+                yield (
+                    f"warning: node {member.node} can still join with the token that reserved its "
+                    f"place; REMOVE-MEMBER {member.node} prevents that"
+                )
+        if lost := [name for name, sealed in change.secrets if sealed is None]:
+            yield f"warning: damaged secrets were deleted: {', '.join(lost)}"
+        kinds = Counter(
+            name.partition(" ")[0]
+            for name, sealed in change.secrets
+            if sealed is not None and name != cookie_secrets.NAME
+        )
+        if kinds:
+            counts = ", ".join(f"{count} {kind}" for kind, count in kinds.items())
+            yield f"secrets encrypted again, but not replaced: {counts}"
+        key = change.after.voters
+        yield f"the cluster key is now {key}; export it, because new backups need it:"
+        yield f"  {export_command(self._api.launch, f'cluster-key-{key}.json')}"
