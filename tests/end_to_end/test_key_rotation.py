@@ -152,6 +152,8 @@ def test_no_secret_is_lost_if_nodes_crash_while_keys_are_rotated_and_secrets_are
         check_secrets_work(cluster, 1 if victim == 0 else 0, key, dnskey, f"round{number}")
         cluster.start(victim)
         eventually(lambda n=victim: cluster.say(n, "ZONES").status == 0, 120, "the node's return")
+        if victim != 2:
+            check_secrets_work(cluster, victim, key, dnskey, f"back{number}")
 
     print({status: outcomes.count(status) for status in set(outcomes)})
     assert cluster.say(3, "ROTATE-KEY").status == 1, "an edge can't rotate"

@@ -15,6 +15,8 @@ from dns_node.cluster.operations.sealing import seal, unseal
 from dns_node.cluster.operations.secrets import PutKeyring, PutSecret
 from dns_node.service.actions.replies import DONE, REFUSED, UNKNOWN
 from dns_node.store.rows import Member
+from dns_node.wire.names import parse_name
+from dns_node.wire.rrtypes import TXT
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import TOKEN
 from tests.interfaces.http.conftest import Client
@@ -88,9 +90,7 @@ def node(tmp_path, monkeypatch):
 
 def signs_new_records(node):
     node.do("ADD: new.example.com TXT new")
-    return any(
-        line.startswith("new.") and "RRSIG" in line for line in node.do("EXPORT example.com")
-    )
+    return node.nodes("example.com")[parse_name("new.example.com")][TXT].signatures
 
 
 def is_rotation(command):
