@@ -74,7 +74,7 @@ def check_nothing_opens(cluster: Cluster, n: int, keys: dict[str, bytes]) -> Non
     assert opened == [None] * 3, "the cookie secret, the zone's keys and the TSIG key"
 
 
-@pytest.mark.long
+@pytest.mark.soak
 def test_a_rotation_while_a_node_is_down_and_a_restore_afterwards(
     cluster_of: ClusterOf, tmp_path: Path
 ) -> None:
