@@ -25,6 +25,7 @@ from dns_node.config import (
     transfers_section,
 )
 from dns_node.config.cluster_settings import QUIET, SETTINGS
+from dns_node.config.reverse_records import REVERSE_RECORDS
 from dns_node.config.typed_values import REQUIRED
 from dns_node.interfaces.console.verb_table import verb_table
 from dns_node.processes.node.features import FEATURES
@@ -107,7 +108,7 @@ def _key(path: str, field: "dataclasses.Field[object]") -> tuple[str, ...]:
 def settings() -> Iterator[str]:
     """Yield the lines of the table of the settings of the cluster."""
     rows = ((f"`{each.name}`", each.document, each.shape.expected, f"`{json.dumps(each.default)}`")
-            for each in (*SETTINGS.values(), QUIET))  # fmt: skip
+            for each in (*SETTINGS.values(), QUIET, REVERSE_RECORDS))  # fmt: skip
     yield from table(("setting", "meaning", "expected", "default"), rows)
 
 

@@ -17,7 +17,7 @@ class Topic:
 
 
 TOPICS: Final = (
-    Topic("Create zones and records", "default_ttl_s auto_zones zone_templates"),
+    Topic("Create zones and records", "default_ttl_s auto_zones zone_templates reverse_records"),
     Topic("Choose who gets answers", "access views devices"),
     Topic("Resolve other names", "recursion encrypted_dns"),
     Topic("Block and filter names", "recursion.policy"),
@@ -47,6 +47,7 @@ SCREENS: Final = {
 
 TITLES: Final = {
     "default_ttl_s": "TTL of new records",
+    "reverse_records": "Zones whose addresses get PTR records",
     "auto_zones.enabled": "Create missing zones",
     "auto_zones.name_servers": "Name servers of new zones",
     "auto_zones.rname": "Contact of new zones",

@@ -12,6 +12,7 @@ from functools import cache, lru_cache
 from typing import Any
 
 from dns_node.config.cluster_settings import PRIVATE, QUIET, SETTINGS, VIEWS, ClusterSetting
+from dns_node.config.reverse_records import REVERSE_RECORDS
 from dns_node.config.schema import General, Settings
 from dns_node.config.typed_values import UNREADABLE, ParseContext, refuse_invalid_utf8
 from dns_node.diagnostics.errors import InputError, Problem
@@ -49,7 +50,7 @@ LIVE = {setting.name: setting for setting in _live_settings(General)}
 
 _HIDDEN = "the reason is not shown, because the value may be secret."
 
-ALL = SETTINGS | {QUIET.name: QUIET} | LIVE
+ALL = SETTINGS | {each.name: each for each in (QUIET, REVERSE_RECORDS)} | LIVE
 """Everything that can be set for the whole cluster."""
 
 

@@ -26,6 +26,7 @@ from dns_node.cluster.operations.command import (
     parse_outcome,
 )
 from dns_node.cluster.operations.conditions import find_unmet
+from dns_node.cluster.operations.derived import has_several_edits
 from dns_node.cluster.operations.draft import Draft
 from dns_node.cluster.operations.effects import Effects, StageChange
 from dns_node.cluster.operations.finalize import finalize
@@ -124,7 +125,7 @@ def _evaluate(store: StoreSnapshot, command: Command) -> tuple[Outcome, Effects]
             interface=command.interface,
             candidates=command.candidates,
             is_forced=command.is_forced,
-            has_several=len(command.operations) > 1,
+            has_several=has_several_edits(command.operations),
             actor=command.actor,
             proposed_at_ms=command.proposed_at_ms,
         )

@@ -16,6 +16,7 @@ from dns_node.features.monitoring.feature import FEATURE as MONITORING
 from dns_node.features.pools.feature import FEATURE as POOLS
 from dns_node.features.records.feature import FEATURE as RECORDS
 from dns_node.features.resolver.feature import FEATURE as RESOLVER
+from dns_node.features.reverse.feature import FEATURE as REVERSE
 from dns_node.features.serving.feature import FEATURE as SERVING
 from dns_node.features.settings.feature import FEATURE as SETTINGS
 from dns_node.features.statistics.feature import FEATURE as STATISTICS
@@ -45,6 +46,7 @@ FEATURES: Final = (
     POOLS,
     RECORDS,
     RESOLVER,
+    REVERSE,
     SERVING,
     SETTINGS,
     TRANSFERS,

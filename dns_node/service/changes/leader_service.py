@@ -25,6 +25,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.signing import BadSignatureError
 from dns_node.service.changes import leader_messages as messages
 from dns_node.service.changes.answer import Answer, Done, Refused, answer_to
+from dns_node.service.changes.derivation import NotQuickError
 from dns_node.service.changes.domain_guard import may_make_zones
 from dns_node.service.changes.leader_messages import Decision, Delegated, Denied, Submission
 from dns_node.service.changes.lock_table import LockTable
@@ -128,12 +129,17 @@ class LeaderService:
             return edits
         if not is_small(edits, options) or not is_quick(snapshot, edits, options):
             return Delegated()
-        locked = self._locks.locked
-        if locked and not locked.isdisjoint(resources := find_resources(snapshot, edits)):
-            return _Blocked(resources)
-        if not _may_sign(snapshot, node):
-            given = msgspec.structs.replace(given, keys={})
-        prepared = prepare(snapshot, actor, edits, options, found, given)
+        if locked := self._locks.locked:
+            changed = find_resources(snapshot, edits)
+            resources = given.validation.with_derived_lock(snapshot, changed, edits)
+            if not locked.isdisjoint(resources):
+                return _Blocked(resources)
+        keys = given.keys if _may_sign(snapshot, node) else {}
+        given = msgspec.structs.replace(given, keys=keys, must_be_quick=True, is_in_order=True)
+        try:
+            prepared = prepare(snapshot, actor, edits, options, found, given)
+        except NotQuickError:
+            return Delegated()
         if isinstance(prepared, Done | Refused | Unknown):
             return prepared
         if not isinstance(prepared, Command) or may_make_zones(prepared):
@@ -188,7 +194,7 @@ def _is_open_to_all(snapshot: LmdbSnapshot, resource: Resource) -> bool:
     """Return whether a non-voting member may change, and therefore lock, *resource*."""
     if resource.kind == "zone":
         return snapshot.secret(secret_name(resource.name)) is None
-    return resource.kind == "pool"
+    return resource.kind in ("pool", "derived")
 
 
 def _nothing(snapshot: LmdbSnapshot) -> None:

@@ -6,7 +6,7 @@ leader orders the lock among its decisions, and the node catches up to that poin
 """
 
 from collections.abc import Awaitable, Callable, Collection
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, suppress
 from dataclasses import dataclass
 from typing import Final, Protocol, TypeVar
 
@@ -21,6 +21,7 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown, answer_to
 from dns_node.service.changes.consequences import Consequence
+from dns_node.service.changes.derivation import NotQuickError
 from dns_node.service.changes.leader_client import LeaderClient
 from dns_node.service.changes.operation_ids import resolve_id, resolve_update_id
 from dns_node.service.changes.preparation import ChangeContext, is_quick, prepare
@@ -143,6 +144,8 @@ class LockedChanges:
                 with_keys=isinstance(source, Edits) and has_passwords(source.operations)
             )
             held = find_resources(store.shared_snapshot(), source)
+        with_derived = store.change_context().validation.with_derived_lock
+        held = with_derived(store.shared_snapshot(), held, None if callable(source) else source)
         await self._lock(change, locks, held)
         operation_id = self._resolve_id(change)
         if not isinstance(operation_id, bytes):
@@ -153,8 +156,10 @@ class LockedChanges:
             request = resolve_update(store.shared_snapshot(), request)
         if isinstance(request, Done | Refused | Unknown):
             return request
-        if callable(source) and (more := find_resources(store.shared_snapshot(), request) - held):
-            await self._lock(change, locks, more)
+        if callable(source):
+            planned = find_resources(store.shared_snapshot(), request)
+            if more := with_derived(store.shared_snapshot(), planned, request) - held:
+                await self._lock(change, locks, more)
         answer = await self._make(change, request, operation_id)
         if change.may_have_raced and store.shared_snapshot().revision() == revision:
             change.may_have_raced = False
@@ -218,7 +223,7 @@ class LockedChanges:
         """Validate *request* and build its log command, in another thread if that may be slow."""
         actor, options, given = change.actor, change.options, self._store.change_context()
 
-        def work(snapshot: LmdbReader) -> _Prepared:
+        def work(snapshot: LmdbReader, given: ChangeContext = given) -> _Prepared:
             prepared = prepare(snapshot, actor, request, options, operation_id, given)
             if change.was_refused and isinstance(prepared, Command):
                 # If it also fails locally, the cause was not a concurrent change.
@@ -228,7 +233,8 @@ class LockedChanges:
 
         cost = structs.replace(options, is_dry_run=True) if change.was_refused else options
         if is_quick(snapshot := self._store.shared_snapshot(), request, cost):
-            return work(snapshot)
+            with suppress(NotQuickError):
+                return work(snapshot, structs.replace(given, must_be_quick=True))
         return await self._store.plan(actor.name, work)
 
     def _timeout_s(self) -> float:

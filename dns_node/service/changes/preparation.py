@@ -11,10 +11,12 @@ from typing import Final
 import msgspec
 from msgspec import structs
 
-from dns_node.cluster.operations.command import Command, Operation
+from dns_node.cluster.operations.command import Command, Operation, Rejected
 from dns_node.cluster.operations.comments import COMMENTS_SINCE, PutComments
 from dns_node.cluster.operations.conditions import Precondition, RightsAre
 from dns_node.cluster.operations.cost import reading_octets
+from dns_node.cluster.operations.derived import Derived
+from dns_node.cluster.operations.effects import Effects
 from dns_node.cluster.operations.evaluate import evaluate
 from dns_node.cluster.operations.operation import ITEM_OCTETS
 from dns_node.cluster.operations.records import ZONE_SINCE, Add, Remove, Replace
@@ -25,6 +27,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.rules import known_rules
 from dns_node.service.changes.answer import Answer, Done, Refused, answer_to
 from dns_node.service.changes.compose import compose, suggest_zones
+from dns_node.service.changes.derivation import NotQuickError
 from dns_node.service.changes.domain_guard import find_claim
 from dns_node.service.changes.extent import compute_extent
 from dns_node.service.changes.host import Host
@@ -76,6 +79,10 @@ class ChangeContext(msgspec.Struct, frozen=True):
     keys: Mapping[str, bytes]
     host: Host
     validation: Validation
+    must_be_quick: bool = False
+    """Whether other work waits while the change is prepared."""
+    is_in_order: bool = False
+    """Whether the leader prepares the change, so that no other change can get in between."""
 
 
 def is_small(edits: Edits, options: Options) -> bool:
@@ -111,14 +118,16 @@ def prepare(
     """Return the command that carries out *request* for *actor*, or a final answer (a refusal, or
     the result of a dry run). Returns `Edits` instead if large zones must be signed first.
 
-    A mass deletion is refused unless it is forced. Raises InputError for an invalid request.
+    A mass deletion is refused unless it is forced. Raises InputError for an invalid request, and
+    NotQuickError if the change must be quick, but what follows from it takes long.
     """
     actor, assumed = _refresh_actor(snapshot, actor)
     asked, meta, validation = _edits_for(snapshot, request), snapshot.meta(), given.validation
     edits = _for_schema(snapshot, asked, meta.schema)
     change = PendingChange(
-        snapshot, actor, edits, options, given.settings, given.now_ms, given.host, given.keys
-    )
+        snapshot, actor, edits, options, given.settings, given.now_ms, given.host, given.keys,
+        given.must_be_quick,
+    )  # fmt: skip
     for rewrite in validation.rewrites:
         if (edits := rewrite(change)) is not change.edits:
             change = structs.replace(change, edits=edits)
@@ -149,7 +158,13 @@ def prepare(
         return _defer_to_signing(change)
 
     # Outside the leader's order, rights, zones or views may change before the command is applied.
-    command = _sign(change, operation_id, (*assumed, *verdict, *rights.conditions))
+    assumed += (*verdict, *rights.conditions)
+    command = _sign(change, operation_id, assumed)
+    if (extended := _derive(change, command, given)) is not None:
+        if not isinstance(extended, Edits):
+            return extended
+        change = structs.replace(change, edits=extended)
+        command = _sign(change, operation_id, assumed)
     if not isinstance(command, Command):
         return command
     for guard in validation.command_guards:
@@ -223,6 +238,39 @@ def _sign(
     if not isinstance(signed, Command):
         return answer_to(signed)
     return sign_overlays(snapshot, signed, change.keys, now_ms // 1000)
+
+
+def _derive(
+    change: PendingChange, signed: Command | Answer | Edits, given: ChangeContext
+) -> Edits | Answer | None:
+    """Return the edits of *change* with those that the features derive from them, None if there is
+    nothing to add, or the refusal of a change that fails. *signed* is the result of `_sign`. A
+    change that has to be signed in the background gets its derived edits in its last step."""
+    snapshot, edits = change.snapshot, change.edits
+    is_idle = isinstance(signed, Done) and not signed.has_changed
+    if not (is_idle or isinstance(signed, Command)):
+        return None
+    if not (derivations := given.validation.derivations(snapshot, edits)):
+        return None
+    as_evaluated = structs.replace(change.options, is_dry_run=True)
+    if change.must_be_quick and not is_quick(snapshot, edits, as_evaluated):
+        raise NotQuickError
+    effects, loss = Effects(), edits.loss
+    if isinstance(signed, Command):
+        outcome, effects = evaluate(snapshot, signed)
+        if isinstance(outcome, Rejected):
+            # If it were proposed, it might pass after another change, without its derived edits.
+            return answer_to(outcome)
+        if loss is None and may_remove_much(edits.operations):
+            loss = compute_loss(snapshot, outcome, effects)
+    operations, conditions = edits.operations, edits.preconditions
+    for found in filter(None, (derive(change, effects) for derive in derivations)):
+        if found.operations or found.remarks:
+            operations += (Derived(found.remarks), *found.operations)
+        conditions += () if given.is_in_order else found.preconditions
+    if (operations, conditions) == (edits.operations, edits.preconditions):
+        return None
+    return replace(edits, operations=operations, preconditions=conditions, loss=loss or NO_LOSS)
 
 
 def _simulate(change: PendingChange, command: Command, validation: Validation) -> Answer | None:

@@ -19,9 +19,9 @@ _ZONE_VERBS = ("update", "apex", "create", "drop")
 
 class Resource(msgspec.Struct, frozen=True, array_like=True):
     """A lockable object. *name* is the domain name of a zone or pool, or the UTF-8 name of a
-    setting or account."""
+    setting or account. The kind ``derived`` is for `derivation.DERIVED_LOCK`."""
 
-    kind: Literal["zone", "pool", "setting", "account"]
+    kind: Literal["zone", "pool", "setting", "account", "derived"]
     name: bytes
 
     @classmethod
@@ -84,3 +84,6 @@ def may_lock(actor: Actor, resource: Resource, now_ms: int) -> bool:
             return actor.may(Need("settings"), now_ms)
         case "account":
             return actor.may(Need("accounts"), now_ms)
+        case "derived":
+            may_edit = any(actor.may_in_some_zone(verb, now_ms) for verb in _ZONE_VERBS)
+            return may_edit or actor.may(Need("settings"), now_ms)

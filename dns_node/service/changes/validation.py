@@ -1,4 +1,5 @@
-"""Hooks through which features take part in every change: rewrites, guards and warnings.
+"""Hooks through which features take part in every change: rewrites, guards, derivations and
+warnings.
 
 A hook is a pure function in a module that its feature lists as a part. It may run in any thread, on
 the leader or on the node that received the request. Hooks of one kind run by ascending *order*,
@@ -6,7 +7,7 @@ then in feature order, then in source order. Set an order only where it matters 
 warning comes first.
 """
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Any, Final
@@ -15,11 +16,14 @@ import msgspec
 
 from dns_node.cluster.operations.command import Command
 from dns_node.cluster.operations.conditions import Precondition
+from dns_node.cluster.operations.effects import Effects
 from dns_node.config.schema import Settings
 from dns_node.service.changes.answer import Refused
 from dns_node.service.changes.consequences import Consequence
+from dns_node.service.changes.derivation import DERIVED_LOCK, DerivedEdits, Inputs
 from dns_node.service.changes.host import Host
-from dns_node.service.changes.request import Actor, Edits, Options
+from dns_node.service.changes.request import Actor, Edits, Options, Request
+from dns_node.service.changes.resources import Resource
 from dns_node.service.features import Feature, declarations, declare
 from dns_node.store.history import HistoryRow
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
@@ -42,6 +46,8 @@ class PendingChange(msgspec.Struct, frozen=True):
     host: Host
     keys: Mapping[str, bytes] = {}
     """The cluster keys by id."""
+    must_be_quick: bool = False
+    """Whether other work waits meanwhile; see `NotQuickError`."""
 
 
 class AcceptedChange(msgspec.Struct, frozen=True):
@@ -82,6 +88,8 @@ class Occasion(Enum):
 Rewrite = Callable[[PendingChange], Edits]
 Guard = Callable[[PendingChange], Refused | Precondition | None]
 CommandGuard = Callable[[PendingChange, Command], None]
+Derivation = Callable[[PendingChange, Effects], DerivedEdits | None]
+FindInputs = Callable[[LmdbSnapshot], Inputs]
 Warner = Callable[[AcceptedChange], Iterable[Consequence]]
 
 
@@ -89,6 +97,7 @@ Warner = Callable[[AcceptedChange], Iterable[Consequence]]
 class _Step:
     kind: Stage | Occasion | str
     order: int = LAST
+    find_inputs: FindInputs | None = None
 
 
 def rewrite(function: Rewrite) -> Rewrite:
@@ -110,6 +119,13 @@ def command_guard(function: CommandGuard) -> CommandGuard:
     return declare(_Step("command"))(function)
 
 
+def derivation(find_inputs: FindInputs) -> Callable[[Derivation], Derivation]:
+    """Declare a hook that is given a change and its effects, and returns the edits that follow from
+    them. It runs after the guards, if the change touches what *find_inputs* returns. That function
+    runs for every change, and must be fast."""
+    return declare(_Step("derivation", find_inputs=find_inputs))
+
+
 def warning(occasion: Occasion, *, order: int = LAST) -> Callable[[Warner], Warner]:
     """Declare a hook that yields warnings for the author of a change about its side effects."""
     return declare(_Step(occasion, order))
@@ -128,6 +144,9 @@ class Validation:
 
         self.rewrites: Sequence[Rewrite] = of_kind("rewrite")
         self.command_guards: Sequence[CommandGuard] = of_kind("command")
+        self._derivations: Sequence[tuple[FindInputs, Derivation]] = [
+            (step.find_inputs, function) for step, function, _ in steps if step.find_inputs
+        ]
         self._guards: dict[Stage, Sequence[Guard]] = {each: of_kind(each) for each in Stage}
         self._warners: dict[Occasion, Sequence[Warner]] = {each: of_kind(each) for each in Occasion}
 
@@ -142,6 +161,23 @@ class Validation:
                 return verdict
             assumed += (verdict,)
         return assumed
+
+    def derivations(self, snapshot: LmdbSnapshot, edits: Edits) -> list[Derivation]:
+        """Return the derivations whose inputs *edits* may change."""
+        return [
+            derive
+            for find_inputs, derive in self._derivations
+            if find_inputs(snapshot).are_changed_by(edits.operations)
+        ]
+
+    def with_derived_lock(
+        self, snapshot: LmdbSnapshot, resources: Collection[Resource], request: Request | None
+    ) -> frozenset[Resource]:
+        """Return *resources*, and `DERIVED_LOCK` if they or *request* concern a derivation."""
+        is_concerned = any(find(snapshot).has_any(resources) for find, _ in self._derivations)
+        if is_concerned or (isinstance(request, Edits) and self.derivations(snapshot, request)):
+            return frozenset((*resources, DERIVED_LOCK))
+        return frozenset(resources)
 
     def warnings(self, occasion: Occasion, change: AcceptedChange) -> list[Consequence]:
         """Return the warnings of all features about *change*."""

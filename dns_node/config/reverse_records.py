@@ -1,0 +1,93 @@
+"""`reverse_records`: the zones whose addresses get PTR records.
+
+The setting can't be in a configuration file, because every node must derive the same records from
+a change.
+"""
+
+import json
+from dataclasses import dataclass
+from functools import lru_cache
+from ipaddress import IPv4Network, IPv6Network, ip_network
+from typing import Any, Final
+
+from dns_node.config.cluster_settings import ClusterSetting
+from dns_node.config.section import section_shape
+from dns_node.config.typed_values import (
+    UNREADABLE,
+    ParseContext,
+    Shape,
+    list_of,
+    network,
+    setting,
+    shown_json,
+)
+from dns_node.wire.names import ParseError, is_wildcard, name_text, parse_name, reverse_name
+from dns_node.wire.rrset import WireName
+
+Networks = tuple[IPv4Network | IPv6Network, ...]
+
+
+def _read_zone(value: Any, path: str, reading: ParseContext) -> Any:
+    if not isinstance(value, str) or reverse_name(value):
+        return reading.refuse(path, f"expected the name of a zone, found {shown_json(value)}.")
+    try:
+        apex = parse_name(value)
+    except ParseError as error:
+        return reading.refuse(path, f"{error}.")
+    if is_wildcard(apex):
+        return reading.refuse(path, f"{shown_json(value)} is a pattern.", "List each zone.")
+    if f".{name_text(apex)}".endswith((".in-addr.arpa.", ".ip6.arpa.")):
+        hint = "Name the zone that has the A and AAAA records."
+        return reading.refuse(path, f"{shown_json(value)} is a reverse zone.", hint)
+    return apex
+
+
+@dataclass(frozen=True, slots=True)
+class FollowedZone:
+    """One of `reverse_records`."""
+
+    zone: WireName = setting(
+        Shape("the name of a zone", _read_zone), "The zone with the addresses.", is_live=True
+    )
+    networks: tuple[str, ...] = setting(
+        list_of(network()),
+        "Only addresses in these networks get PTR records. If there are none, all addresses do.",
+        [],
+        is_live=True,
+    )
+
+
+def _zone_list() -> Shape:
+    inner = list_of(section_shape(FollowedZone))
+
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
+        found = inner.read(value, path, reading)
+        seen: set[WireName] = set()
+        for each in () if found is UNREADABLE else found:
+            if each.zone in seen:
+                return reading.refuse(path, f"the zone {name_text(each.zone)} is listed twice.")
+            seen.add(each.zone)
+        return found
+
+    return Shape(inner.expected, read, is_list=True)
+
+
+REVERSE_RECORDS: Final = ClusterSetting(
+    "reverse_records",
+    _zone_list(),
+    'The zones whose A and AAAA records get PTR records, each as `{"zone": "example.com"}`. With '
+    "`networks`, a list, only addresses in those networks get them.",
+    [],
+    since=8,
+)
+
+
+@lru_cache(maxsize=4)
+def read_followed_zones(stored: str | None) -> dict[WireName, Networks]:
+    """Return the zones in the *stored* setting, each with its networks (none: all addresses). The
+    caller must not change the result."""
+    found = REVERSE_RECORDS.shape.read(json.loads(stored or "[]"), "", ParseContext("/"))
+    return {
+        each.zone: () if "any" in each.networks else tuple(map(ip_network, each.networks))
+        for each in (() if found is UNREADABLE else found)
+    }

@@ -1,0 +1,1 @@
+"""PTR records that follow the A and AAAA records of a zone."""

@@ -1,0 +1,186 @@
+"""The actions that turn reverse records on and off for a zone, and show their state."""
+
+import json
+from collections.abc import Iterator
+from ipaddress import ip_address
+from typing import Final
+
+from msgspec import Struct
+
+from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.comments import AT_ONCE_MAX, PutComments
+from dns_node.cluster.operations.conditions import SettingIs, ZoneIs
+from dns_node.cluster.operations.effects import Effects
+from dns_node.cluster.operations.needs import plain
+from dns_node.cluster.operations.settings import PutSetting
+from dns_node.config.cluster_settings import parse_setting
+from dns_node.config.reverse_records import REVERSE_RECORDS, read_followed_zones
+from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.zone.node_row import owner_key
+from dns_node.features.reverse.hooks import SETTING
+from dns_node.features.reverse.marks import comment_with_mark
+from dns_node.features.reverse.obstacles import Obstacle
+from dns_node.features.reverse.plan import Plan
+from dns_node.service.access.rules import Need
+from dns_node.service.actions.action import action
+from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.errors import ActionError
+from dns_node.service.actions.messages import Changed, ChangeOptions
+from dns_node.service.actions.results import options_of
+from dns_node.service.changes.answer import Answer
+from dns_node.service.changes.request import Edits
+from dns_node.service.changes.resources import Resource
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.wire.names import ancestors, name_text
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import PTR
+
+MISSING_MAX: Final = 1000
+
+
+class ReverseSource(Struct):
+    """A *zone* whose addresses get PTR records: those in *networks*, or all if there are none."""
+
+    zone: str
+    networks: list[str]
+
+
+class ReverseSources(Struct):
+    """All zones whose addresses get PTR records."""
+
+    zones: list[ReverseSource]
+
+
+class MissingReverseRecord(Struct):
+    """An *address* of *name* whose PTR record does not point back. *code* is the reason for
+    programs, and *reason* for people."""
+
+    name: str
+    address: str
+    code: str
+    reason: str
+
+
+class ReverseState(Struct):
+    """Whether the addresses of a zone get PTR records, and in which *networks* (none: in all).
+    *matching* address records have a PTR record that points back, and *missing* ones don't.
+    *first_missing* lists up to 1,000 of those."""
+
+    enabled: bool
+    networks: list[str]
+    matching: int
+    missing: int
+    first_missing: list[MissingReverseRecord]
+
+
+class ReverseChange(Struct, forbid_unknown_fields=True):
+    """Turns reverse records on or off. If there are *networks*, only their addresses get PTR
+    records. Turning them off removes the PTR records, unless *keep* makes them ordinary ones."""
+
+    enabled: bool
+    networks: list[str] = []
+    keep: bool = False
+
+
+@action("GET /v1/reverse-records", ReverseSources, right=Need("read"))
+async def list_reverse_sources(call: Call) -> ReverseSources:
+    """List the zones whose addresses get PTR records."""
+    zones = read_followed_zones(call.api.store.shared_snapshot().setting(SETTING))
+    return ReverseSources([
+        ReverseSource(name_text(apex), list(map(str, networks))) for apex, networks in zones.items()
+    ])  # fmt: skip
+
+
+def _right_to_read(call: Call) -> list[Need]:
+    return [Need("read", plain(call.name("zone")))]
+
+
+@action("GET /v1/zones/{zone}/reverse-records", ReverseState, right=_right_to_read)
+async def show_reverse_records(call: Call) -> ReverseState:
+    """Return whether the addresses of a zone get PTR records, and which of them have none."""
+    apex, settings, keys = call.name("zone"), call.api.settings, call.api.store.keys()
+    _require_zone(call.api.store.shared_snapshot(), apex)
+    return await call.api.store.plan(
+        call.actor.name, lambda snapshot: _describe(Plan(snapshot, Effects(), settings, keys), apex)
+    )
+
+
+def _describe(plan: Plan, apex: WireName) -> ReverseState:
+    if apex not in plan.hosts.zones:
+        return ReverseState(False, [], 0, 0, [])
+    plan.review_all()
+    pending = {(step.address, step.name) for step in plan.steps if step.name != step.now.followed}
+    pairs = sorted(set(plan.hosts.search_zone(apex)), key=lambda p: (owner_key(p[1]), p[0]))
+    missing = [
+        (name, address, found)
+        for address, name in pairs
+        if (
+            found := Obstacle.PENDING if (address, name) in pending else plan.explain(name, address)
+        )
+    ]
+    first = [
+        MissingReverseRecord(name_text(name), str(ip_address(address)), why.name.lower(), why.value)
+        for name, address, why in missing[:MISSING_MAX]
+    ]
+    networks = list(map(str, plan.hosts.zones[apex]))
+    return ReverseState(True, networks, len(pairs) - len(missing), len(missing), first)
+
+
+@action(
+    "PUT /v1/zones/{zone}/reverse-records",
+    Changed,
+    right=Need("settings"),
+    query=ChangeOptions,
+    body=ReverseChange,
+)
+async def put_reverse_records(call: Call) -> Answer:
+    """Turn reverse records on or off for a zone. The PTR records change in the same revision."""
+    apex, store, wanted = call.name("zone"), call.api.store, call.body
+    if wanted.keep if wanted.enabled else wanted.networks:
+        what = "networks is only for turning reverse records on, and keep for turning them off."
+        raise ActionError.of(Code.INVALID, what)
+    settings, keys = call.api.settings, store.keys()
+
+    def edits(snapshot: LmdbSnapshot) -> Edits:
+        stored = snapshot.setting(SETTING)
+        zones = {each: list(map(str, nets)) for each, nets in read_followed_zones(stored).items()}
+        if wanted.enabled or apex not in zones:
+            _require_zone(snapshot, apex)
+        zones[apex] = wanted.networks
+        entries = [
+            {"zone": plain(each), **({"networks": networks} if networks else {})}
+            for each, networks in zones.items()
+            if wanted.enabled or each != apex
+        ]
+        put = PutSetting(SETTING, parse_setting(REVERSE_RECORDS, json.dumps(entries)))
+        plan = Plan(snapshot, Effects(), settings, keys)
+        released = tuple(_release(plan, apex)) if wanted.keep else ()
+        zones_read = (each for each in plan.store.preconditions() if isinstance(each, ZoneIs))
+        return Edits((put, *released), (SettingIs(SETTING, stored), *zones_read))
+
+    resources = Resource.setting(SETTING), Resource.zone(apex)
+    return await store.change_as_planned(
+        call.actor,
+        resources,
+        lambda: store.plan(call.actor.name, edits),
+        options_of(call, call.query),
+    )
+
+
+def _release(plan: Plan, apex: WireName) -> Iterator[Operation]:
+    """Yield the operations that turn the PTR records for the zone at *apex* into ordinary ones."""
+    comments: dict[WireName, list[tuple[WireName, int, str]]] = {}
+    for place in plan.places.search_marked():
+        now = plan.places.contents(place)
+        zones = (each for each in ancestors(now.followed or b"\0") if each in plan.hosts.zones)
+        if now.followed and next(zones, None) == apex:
+            text = comment_with_mark(now.note, None)
+            comments.setdefault(place.apex, []).append((place.owner, PTR, text))
+    for zone, found in comments.items():
+        for at in range(0, len(found), AT_ONCE_MAX):
+            yield PutComments(tuple(found[at : at + AT_ONCE_MAX]), zone)
+
+
+def _require_zone(snapshot: LmdbSnapshot, apex: WireName) -> None:
+    if snapshot.zone(apex) is None:
+        raise ActionError.of(Code.NOT_FOUND, f"There is no zone {name_text(apex)}")

@@ -1,0 +1,215 @@
+"""The part of reverse records in every change: it adds the PTR records that follow from it."""
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import cache, lru_cache
+from typing import Final
+
+from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.comments import PutComments
+from dns_node.cluster.operations.conditions import KeyIs, Precondition, RRsetIs, SettingIs
+from dns_node.cluster.operations.effects import Effects
+from dns_node.cluster.operations.evaluate import too_new
+from dns_node.cluster.operations.key_values import DeleteKey, PutKey
+from dns_node.cluster.operations.needs import Need, plain, secret_name
+from dns_node.cluster.operations.note_keys import signing_key
+from dns_node.cluster.operations.note_values import lines_of
+from dns_node.cluster.operations.records import Add, Remove, Replace
+from dns_node.cluster.operations.settings import changed_settings
+from dns_node.cluster.operations.zone_files import Import
+from dns_node.config.cluster_settings import VIEWS, parse_setting
+from dns_node.config.reverse_records import REVERSE_RECORDS, read_followed_zones
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.dns.zone.signed import is_signed
+from dns_node.features.reverse.marks import comment_with_mark, find_mark, marked_name
+from dns_node.features.reverse.names import TREES, is_reverse
+from dns_node.features.reverse.places import Place
+from dns_node.features.reverse.plan import Plan, Step
+from dns_node.features.reverse.remarks import compose_remarks
+from dns_node.service.changes.derivation import DerivedEdits, Inputs, NotQuickError
+from dns_node.service.changes.request import Edits
+from dns_node.service.changes.validation import PendingChange, Stage, derivation, guard, rewrite
+from dns_node.service.changes.zone_signing import unseal_keys
+from dns_node.store.rows import StoreSnapshot
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import CNAME, PTR
+
+STEPS_MAX: Final = 2000
+"""Maximum number of PTR records that one change alters, because other changes wait while it is
+applied. `ReverseRepair` alters the others."""
+SETTING: Final = REVERSE_RECORDS.name
+
+
+@guard(Stage.NOT_SMALL)
+def check_setting(change: PendingChange) -> None:
+    """Raise InputError if *change* sets `reverse_records` to an invalid value, or before all
+    members can follow it."""
+    if (value := changed_settings(change.edits.operations).get(SETTING)) is not None:
+        parse_setting(REVERSE_RECORDS, value)
+        if (schema := change.snapshot.meta().schema) < REVERSE_RECORDS.since:
+            raise InputError([Problem("", too_new(REVERSE_RECORDS.since, schema))])
+
+
+def find_inputs(snapshot: StoreSnapshot) -> Inputs:
+    """Return the data on which PTR records depend."""
+    return _inputs(snapshot.setting(SETTING))
+
+
+@lru_cache(maxsize=2)
+def _inputs(stored: str | None) -> Inputs:
+    if zones := read_followed_zones(stored):
+        return Inputs(frozenset((SETTING, VIEWS)), TREES.union(zones))
+    return Inputs(frozenset((SETTING,)))
+
+
+@derivation(find_inputs)
+def follow_addresses(change: PendingChange, effects: Effects) -> DerivedEdits | None:
+    """Return the edits of PTR records that follow from the *effects* of *change*. Any write of the
+    setting, even of the same value, reviews all records."""
+    snapshot, operations = change.snapshot, change.edits.operations
+    if snapshot.meta().schema < REVERSE_RECORDS.since:
+        return None
+    plan = Plan(snapshot, effects, change.settings, change.keys, _find_adopted(operations))
+    if SETTING in changed_settings(operations) or VIEWS in effects.settings or plan.is_structural():
+        if change.must_be_quick:
+            raise NotQuickError
+        plan.review_all()
+    else:
+        plan.review_changed(must_be_quick=change.must_be_quick)
+    may_write = cache(lambda apex: _may_write(change, plan, apex))
+    possible = (step for step in plan.steps if may_write(step.place.apex))
+    # Records that are wrong go first: they may name a zone that has become private.
+    steps = sorted(possible, key=lambda step: step.now.followed in (None, step.name))[:STEPS_MAX]
+    may_read = cache(change.actor.zone_reader(change.now_ms))
+    remarks = tuple(compose_remarks(plan, steps, len(plan.steps) - len(steps), may_read))
+    conditions: tuple[Precondition, ...] = (
+        *(SettingIs(name, snapshot.setting(name)) for name in (SETTING, VIEWS)),
+        *plan.store.preconditions(),
+        *(KeyIs(step.place.key, snapshot.value(step.place.key)) for step in steps),
+    )
+    return DerivedEdits(tuple(_operations_for(steps)), conditions, remarks)
+
+
+def _find_adopted(operations: Sequence[Operation]) -> set[WireName]:
+    """Return the names at which *operations* set PTR records, which are then somebody's. UNDO does
+    not count, and neither does a record that comes with its mark, as in an exported zone."""
+    written: set[WireName] = set()
+    marked: set[WireName] = set()
+    for each in operations:
+        match each:
+            case Add() | Replace(apex=None) if each.rrtype == PTR and each.rdatas:
+                written.add(each.owner)
+            case Import() if each.mode not in ("undo", "adopt") and is_reverse(each.source.origin):
+                written.update(owner for owner, rrset in each.adds if rrset.rrtype == PTR)
+            case PutComments():
+                marked.update(o for o, _, text in each.comments if find_mark(lines_of(text)))
+    return written - marked
+
+
+def _may_write(change: PendingChange, plan: Plan, apex: WireName) -> bool:
+    """Return whether this command can change records in the zone at *apex*. It can't sign them if
+    this node lacks the zone's keys, or if the command replaces all rows of the zone."""
+    before, after, name = change.snapshot.zone(apex), plan.store.zone(apex), secret_name(apex)
+    if after is None or (sealed := plan.store.secret(name)) is None:
+        return True
+    is_replaced = before is None or before.zone_id != after.zone_id
+    has_keys = unseal_keys(sealed, name, change.keys) is not None
+    if is_signed(plan.store.node(after.zone_id, apex)):
+        return has_keys and not is_replaced
+    return has_keys or not (is_replaced or plan.store.value(signing_key(apex)))
+
+
+def _operations_for(steps: Sequence[Step]) -> Iterator[Operation]:
+    comments: dict[WireName, list[tuple[WireName, int, str]]] = defaultdict(list)
+    for step in steps:
+        apex, owner, now = step.place.apex, step.place.owner, step.now
+        if step.name is not None:
+            yield Replace(owner, PTR, step.ttl_s, (step.name,), zone=apex)
+        elif now.followed is not None:
+            yield Remove(owner, PTR, (now.followed,), zone=apex)
+        has_records = step.name is not None or now.has_foreign
+        text = comment_with_mark(now.note, step.name) if has_records else ""
+        comments[apex].append((owner, PTR, text))
+    yield from (PutComments(tuple(found), apex) for apex, found in comments.items())
+
+
+@rewrite
+def make_room_for_aliases(change: PendingChange) -> Edits:
+    """Return the edits, with a followed PTR record removed before a CNAME record takes its place
+    (RFC 2317). The address then gets its PTR record at the target."""
+    snapshot, operations = change.snapshot, list[Operation]()
+    for each in change.edits.operations:
+        is_alias = isinstance(each, Add | Replace) and each.rrtype == CNAME and each.rdatas
+        if is_alias and isinstance(each, Add | Replace) and is_reverse(each.owner):
+            found = each.find_edited_zone(snapshot, set())
+            key = found and Place(found[0], each.owner).key
+            if found and key and (name := marked_name(snapshot.value(key))):
+                operations.append(Remove(each.owner, PTR, (name,), zone=found[0]))
+        operations.append(each)
+    if len(operations) == len(change.edits.operations):
+        return change.edits
+    return replace(change.edits, operations=tuple(operations))
+
+
+@rewrite
+def leave_followers_out_of_undo(change: PendingChange) -> Edits:
+    """Return the edits of an UNDO without those followed PTR records that the actor may not change,
+    or that have changed since. They follow the restored addresses anyway."""
+    edits = change.edits
+    checked = {
+        Place(each.apex, each.owner): each
+        for each in edits.preconditions
+        if isinstance(each, RRsetIs) and each.rrtype == PTR
+    }
+    if not checked or not find_inputs(change.snapshot).domains:
+        return edits
+    left_out = set(_find_left_out(change, checked))
+    keys = {place.key for place in left_out}
+
+    def is_kept(part: Operation | Precondition) -> bool:
+        if isinstance(part, PutKey | DeleteKey | KeyIs):
+            return part.key not in keys
+        if isinstance(part, Replace | RRsetIs) and part.rrtype == PTR and part.apex:
+            return Place(part.apex, part.owner) not in left_out
+        return True
+
+    operations = tuple(filter(is_kept, edits.operations))
+    if not left_out or not operations:
+        return edits
+    conditions = tuple(filter(is_kept, edits.preconditions))
+    return replace(edits, operations=operations, preconditions=conditions)
+
+
+def _find_left_out(change: PendingChange, checked: dict[Place, RRsetIs]) -> Iterator[Place]:
+    snapshot, edits = change.snapshot, change.edits
+    notes_after = {each.key: each.value for each in edits.preconditions if isinstance(each, KeyIs)}
+    notes_before = {
+        each.key: each.value if isinstance(each, PutKey) else None
+        for each in edits.operations
+        if isinstance(each, PutKey | DeleteKey)
+    }
+    for each in edits.operations:
+        if not (isinstance(each, Replace) and each.rrtype == PTR and each.apex):
+            continue
+        if (place := Place(each.apex, each.owner)) not in checked or not place.key:
+            continue
+        note, after, header = (
+            snapshot.value(place.key),
+            checked[place].rrset,
+            snapshot.zone(each.apex),
+        )
+        before_note, after_note = (
+            notes_before.get(place.key, note),
+            notes_after.get(place.key, note),
+        )
+        was_followed = {*each.rdatas} <= {marked_name(before_note)}
+        if not (was_followed and {*(after.rdatas if after else ())} <= {marked_name(after_note)}):
+            continue
+        now = ((header and snapshot.node(header.zone_id, each.owner)) or {}).get(PTR)
+        is_same = (now and (now.ttl_s, now.rdatas)) == (after and (after.ttl_s, after.rdatas))
+        need = Need("update", plain(each.apex), plain(each.owner), PTR)
+        if not (
+            header and is_same and note == after_note and change.actor.may(need, change.now_ms)
+        ):
+            yield place

@@ -1,0 +1,129 @@
+"""The forward side: which names have an address, and whether a PTR record may point to them."""
+
+from collections.abc import Collection, Iterator
+from ipaddress import ip_address
+from typing import Final
+
+from dns_node.config.reverse_records import REVERSE_RECORDS, read_followed_zones
+from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
+from dns_node.dns.zone.differences import merge
+from dns_node.dns.zone.node_row import parse_owner_key, parse_rdatas
+from dns_node.dns.zone.pool_choices import POOLS
+from dns_node.dns.zone.snapshot import ZoneHeader
+from dns_node.features.reverse.obstacles import Obstacle
+from dns_node.features.reverse.store_after import StoreAfter
+from dns_node.wire.names import ancestors, is_wildcard
+from dns_node.wire.rrset import Node, WireName
+from dns_node.wire.rrtypes import AAAA, ALIAS, NS, A
+
+SEARCHED_MAX: Final = 16
+"""Up to this many addresses are searched for in the encoded rows, which is faster than decoding."""
+_TYPES: Final = {4: A, 16: AAAA}
+"""The record types of addresses, by their size in octets."""
+_BASE: Final = ""
+
+
+def addresses_in(layers: dict[str, Node]) -> set[bytes]:
+    """Return the addresses in any of the nodes that `Hosts.layers` returned."""
+    rrsets = (node[t] for node in layers.values() for t in (A, AAAA) if t in node)
+    return {rdata for rrset in rrsets for rdata in rrset.rdatas if len(rdata) in _TYPES}
+
+
+class Hosts:
+    """The address records of the followed *zones* in *store*, including those of their views."""
+
+    def __init__(self, store: StoreAfter, visibility: ZoneVisibility):
+        self._store, self._visibility = store, visibility
+        self.zones = read_followed_zones(store.setting(REVERSE_RECORDS.name))
+
+    def zone_ids(self, apex: WireName) -> dict[str, int]:
+        """Return the ids of the rows of a zone ('') and of its overlays; none if it is absent."""
+        header = self._store.zone(apex)
+        return {_BASE: header.zone_id, **self._store.overlays(apex, header)} if header else {}
+
+    def layers(self, apex: WireName, name: WireName) -> dict[str, Node]:
+        """Return the nodes at *name* in the zone ('') and in those overlays that have one."""
+        ids = self.zone_ids(apex).items()
+        return {layer: node for layer, each in ids if (node := self._store.node(each, name))}
+
+    def count_names(self) -> int:
+        """Return roughly how many rows a search reads."""
+        headers = filter(None, map(self._store.zone, self.zones))
+        return sum(h.names + sum(each.edited.names for each in h.overlays) for h in headers)
+
+    def search(self, wanted: Collection[bytes] | None = None) -> Iterator[tuple[bytes, WireName]]:
+        """Yield (address, name) for the *wanted* addresses, or for all, in all followed zones."""
+        for apex in self.zones:
+            yield from self.search_zone(apex, wanted)
+
+    def search_zone(
+        self, apex: WireName, wanted: Collection[bytes] | None = None
+    ) -> Iterator[tuple[bytes, WireName]]:
+        """Like `search`, for one zone. A pair may be yielded several times."""
+        for zone_id in self.zone_ids(apex).values():
+            for rows in self._store.rows(zone_id):
+                if wanted is not None and len(wanted) <= SEARCHED_MAX:
+                    rows = [row for address in wanted for row in rows if address in row[1]]
+                for key, row in rows:
+                    for rrtype, rdata in parse_rdatas(row):
+                        if _TYPES.get(len(rdata)) == rrtype and (wanted is None or rdata in wanted):
+                            yield rdata, parse_owner_key(key[4:])
+
+    def check(
+        self, name: WireName, address: bytes, reverse_apex: WireName | None
+    ) -> int | Obstacle:
+        """Return the TTL for a PTR record from *address* to *name* in the zone at *reverse_apex*,
+        or why there may be none. Without a reverse zone, only the name is checked."""
+        found: int | Obstacle = Obstacle.GONE
+        for apex in ancestors(name):
+            header = self._store.zone(apex) if apex in self.zones else None
+            if header and address in addresses_in(layers := self.layers(apex, name)):
+                obstacle = self._check_name(apex, header, name, address, layers, reverse_apex)
+                found = obstacle or self._public_ttl_s(apex, address, layers, reverse_apex)
+                if isinstance(found, int):
+                    break
+        return found
+
+    def _check_name(
+        self, apex: WireName, header: ZoneHeader, name: WireName, address: bytes,
+        layers: dict[str, Node], reverse_apex: WireName | None,
+    ) -> Obstacle | None:  # fmt: skip
+        networks = self.zones[apex]
+        if networks and not any(ip_address(address) in each for each in networks):
+            return Obstacle.OTHER_NETWORK
+        if is_wildcard(name):
+            return Obstacle.WILDCARD
+        if POOLS in layers:
+            return Obstacle.POOL
+        if ALIAS in layers.get(_BASE, {}):
+            return Obstacle.ALIAS
+        for above in ancestors(name):
+            if above == apex:
+                break
+            is_zone = self._store.zone(above) and any(
+                self._visibility.is_visible(above, view) for view in self._audience(reverse_apex)
+            )
+            if is_zone or NS in self._store.node(header.zone_id, above):
+                return Obstacle.OTHER_ZONE
+        return None
+
+    def _audience(self, reverse_apex: WireName | None) -> list[str]:
+        """Return the views that see the reverse zone; `PUBLIC` stands for all clients."""
+        if reverse_apex is None or self._visibility.is_visible(reverse_apex):
+            return [PUBLIC]
+        return self._visibility.views_listing(reverse_apex)
+
+    def _public_ttl_s(
+        self, apex: WireName, address: bytes, layers: dict[str, Node], reverse_apex: WireName | None
+    ) -> int | Obstacle:
+        """Return the TTL of the address record, if all who see the reverse zone may see it."""
+        if reverse_apex is None:
+            return 0
+        base, ttls_s = layers.get(_BASE, {}), []
+        for view in self._audience(reverse_apex):
+            node = base if view == PUBLIC else merge(base, layers.get(view, {}))
+            rrset = node.get(_TYPES[len(address)])
+            if not (self._visibility.is_visible(apex, view) and rrset and address in rrset.rdatas):
+                return Obstacle.PRIVATE
+            ttls_s.append(rrset.ttl_s)
+        return min(ttls_s) if ttls_s else Obstacle.PRIVATE

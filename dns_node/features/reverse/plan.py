@@ -1,0 +1,236 @@
+"""Decides which PTR records have to change, so that they agree with the addresses again.
+
+The result depends on the store after a command, not on how it got there, except for the choice
+among names that share an address. A small change looks only at the addresses that it touches.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping
+from typing import Final
+
+import msgspec
+
+from dns_node.cluster.operations.effects import Effects, ZoneChange
+from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.schema import Settings
+from dns_node.dns.answer.visibility import effective_visibility
+from dns_node.dns.zone.differences import HIDDEN
+from dns_node.dns.zone.node_row import owner_key
+from dns_node.dns.zone.owner import is_secondary
+from dns_node.dns.zone.pool_choices import POOL
+from dns_node.features.reverse.hosts import Hosts, addresses_in
+from dns_node.features.reverse.marks import marked_name
+from dns_node.features.reverse.names import address_of, is_reverse
+from dns_node.features.reverse.obstacles import Obstacle
+from dns_node.features.reverse.places import Contents, Place, Places
+from dns_node.features.reverse.store_after import StoreAfter
+from dns_node.service.changes.derivation import NotQuickError
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.wire.names import ancestors
+from dns_node.wire.rrset import Node, WireName
+from dns_node.wire.rrtypes import AAAA, ALIAS, CNAME, DNAME, DNSKEY, NS, PTR, A
+
+QUICK_ADDRESSES_MAX: Final = 32
+QUICK_NAMES_MAX: Final = 5000
+"""A quick plan looks at this many addresses at most, and searches this many names for them."""
+
+_OF_HOSTS: Final = (A, AAAA, ALIAS, CNAME, HIDDEN, POOL)
+"""The types that decide whether the addresses at a name get PTR records."""
+_STRUCTURAL: Final = (NS, CNAME, DNAME, DNSKEY)
+"""The types in a reverse zone that decide where PTR records go, and whether they can."""
+
+
+class Step(msgspec.Struct, frozen=True):
+    """Changes what is at *place* from *now* to a marked record for *name*. If *name* is None, the
+    mark and the record that it stands for are removed."""
+
+    address: bytes
+    place: Place
+    now: Contents
+    name: WireName | None = None
+    ttl_s: int = 0
+
+
+class Plan:
+    """The *steps* that follow from the *effects* of a command on *snapshot*.
+
+    *settings* are those of the node, and *keys* its cluster keys. *adopted* are the names at which
+    the command itself sets PTR records. After planning, *gained* has the names that are new at each
+    address.
+    """
+
+    def __init__(
+        self, snapshot: LmdbSnapshot, effects: Effects, settings: Settings,
+        keys: Mapping[str, bytes], adopted: Collection[WireName] = (),
+    ):  # fmt: skip
+        self.store, self._adopted = StoreAfter(snapshot, effects), adopted
+        visibility = effective_visibility(self.store.setting(VIEWS), settings)
+        self.hosts, self.places = (
+            Hosts(self.store, visibility),
+            Places(self.store, visibility, keys),
+        )
+        self._hosts_before = Hosts(StoreAfter(snapshot, Effects()), visibility)
+        self.steps: list[Step] = []
+        self.gained: dict[bytes, set[WireName]] = defaultdict(set)
+        self._lost: set[bytes] = set()
+        self._doubtful: set[bytes] = set()
+        """Addresses for which a name may be waiting, although they have no marked record."""
+        self._marked: dict[bytes, dict[Place, None]] = defaultdict(dict)
+        """Places that may have a mark, by address."""
+        self._chosen: dict[bytes, WireName] = {}
+
+    def is_structural(self) -> bool:
+        """Return whether the command can affect addresses other than those that it names."""
+        changes = [each for each in self.store.effects.zones if self._is_relevant(each.apex)]
+        history = self.store.effects.history
+        return any(map(self._is_replaced, changes)) or any(
+            (entry.before and entry.before.rdatas) != (entry.after and entry.after.rdatas)
+            for zone in (history.zones if history else ())
+            if self._is_relevant(zone.apex)
+            for entry in zone.diff
+            if entry.rrtype in (_STRUCTURAL if is_reverse(zone.apex) else (NS,))
+        )
+
+    def _is_relevant(self, apex: WireName) -> bool:
+        return is_reverse(apex) or any(each in self.hosts.zones for each in ancestors(apex))
+
+    def _is_replaced(self, change: ZoneChange) -> bool:
+        old, new = self.store.snapshot.zone(change.apex), change.header
+        if old is None or new is None:
+            return True
+        return old.zone_id != new.zone_id or is_secondary(old) != is_secondary(new)
+
+    def review_all(self) -> None:
+        """Plan for all addresses of the followed zones, and for all marked records."""
+        names = _by_address(self.hosts.search())
+        if self.store.effects.history is not None:
+            known = set(self._hosts_before.search())
+            for address, found in names.items():
+                self.gained[address] = {each for each in found if (address, each) not in known}
+        self._note_reverse_changes()
+        for place in self.places.search_marked():
+            self._note_place(place)
+        for address in sorted({*names, *self._marked}):
+            self._settle(address, names.get(address, ()))
+
+    def review_changed(self, *, must_be_quick: bool) -> None:
+        """Plan for the addresses that the command touches. With *must_be_quick*, raise
+        NotQuickError instead of doing much work."""
+        for change in self.store.effects.zones:
+            if change.apex in self.hosts.zones:
+                self._note_host_changes(change.apex)
+        self._note_reverse_changes()
+        addresses = sorted({*self.gained, *self._lost, *self._doubtful})
+        if must_be_quick and len(addresses) > QUICK_ADDRESSES_MAX:
+            raise NotQuickError
+        if vacant := {each for each in addresses if not self._settle(each, None)}:
+            if must_be_quick and len(vacant) * self.hosts.count_names() > QUICK_NAMES_MAX:
+                raise NotQuickError
+            names = _by_address(self.hosts.search(vacant))
+            for address in sorted(vacant):
+                self._settle(address, names.get(address, ()))
+
+    def _note_host_changes(self, apex: WireName) -> None:
+        ids = self.hosts.zone_ids(apex).values()
+        for name in {name for each in ids for name in self.store.changed_names(each)}:
+            before, after = self._hosts_before.layers(apex, name), self.hosts.layers(apex, name)
+            if _host_data(before) != _host_data(after):
+                old, new = addresses_in(before), addresses_in(after)
+                for address in new - old:
+                    self.gained[address].add(name)
+                self._lost |= old - new
+                self._doubtful |= old & new
+
+    def _note_reverse_changes(self) -> None:
+        effects = self.store.effects
+        for zone in effects.history.zones if effects.history else ():
+            for entry in zone.diff if is_reverse(zone.apex) else ():
+                if entry.rrtype == PTR and not entry.is_signer_generated:
+                    self._note_place(Place(zone.apex, entry.owner))
+        for place in filter(None, map(Place.of_key, effects.keys)):
+            self._note_place(place)
+        self._doubtful.update(filter(None, map(address_of, self._adopted)))
+
+    def _note_place(self, place: Place) -> None:
+        if (address := address_of(place.owner)) and place.key:
+            self._doubtful.add(address)
+            self._marked[address][place] = None
+
+    def _contents(self, place: Place) -> Contents:
+        """Return what is at *place*. A record that the command itself sets is no longer marked."""
+        found = self.places.contents(place)
+        return (
+            msgspec.structs.replace(found, marked=None) if place.owner in self._adopted else found
+        )
+
+    def _settle(self, address: bytes, names: Iterable[WireName] | None) -> bool:
+        """Add the steps for *address*, given all *names* that have it. If these are None, but are
+        needed to choose one, add nothing and return False."""
+        home = self.places.locate(address)
+        places = [*([home] if isinstance(home, Place) else ()), *self._marked.get(address, ())]
+        found = {p: self._contents(p) for p in places if not self.places.check_zone(p.apex)}
+        chosen = None
+        if isinstance(home, Place) and home in found and not found[home].has_foreign:
+            notes_before = (self.store.snapshot.value(each.key) for each in places)
+            marks = [*(each.followed for each in found.values()), *map(marked_name, notes_before)]
+            holders = list(filter(None, marks))
+            newcomers = sorted(self.gained.get(address, ()), key=owner_key)
+            others = sorted(names or (), key=owner_key)
+            chosen = self._choose(address, home, found[home], (*holders, *newcomers, *others))
+            if chosen is None and names is None and (holders or address in self._doubtful):
+                return False
+        for place, now in found.items():
+            if chosen is not None and place == home:
+                if now.rrset is None or (now.followed, now.rrset.ttl_s) != (
+                    chosen.name,
+                    chosen.ttl_s,
+                ):
+                    self.steps.append(chosen)
+            elif marked_name(now.note):
+                self.steps.append(Step(address, place, now))
+        return True
+
+    def _choose(
+        self, address: bytes, home: Place, now: Contents, names: Iterable[WireName]
+    ) -> Step | None:
+        """Return the step for the first of *names* that may have the PTR record, or None."""
+        for name in names:
+            if isinstance(ttl_s := self.hosts.check(name, address, home.apex), int):
+                self._chosen[address] = name
+                return Step(address, home, now, name, ttl_s)
+        return None
+
+    def explain(self, name: WireName, address: bytes) -> Obstacle | None:
+        """Return why the PTR record of *address* does not point to *name* once the steps are done,
+        or None if it does."""
+        home = self.places.locate(address)
+        verdict = self.hosts.check(name, address, home.apex if isinstance(home, Place) else None)
+        if isinstance(home, Obstacle):
+            return verdict if isinstance(verdict, Obstacle) else home
+        now = self._contents(home)
+        if name in now.names and name != now.marked:
+            return None
+        if isinstance(verdict, Obstacle):
+            return verdict
+        if obstacle := self.places.check_zone(home.apex):
+            return obstacle
+        if now.has_foreign:
+            return Obstacle.SET_BY_SOMEBODY
+        return None if self._chosen.get(address, now.followed) == name else Obstacle.TAKEN
+
+
+def _by_address(pairs: Iterable[tuple[bytes, WireName]]) -> dict[bytes, set[WireName]]:
+    found: dict[bytes, set[WireName]] = {}
+    for address, name in pairs:
+        found.setdefault(address, set()).add(name)
+    return found
+
+
+def _host_data(layers: dict[str, Node]) -> dict[tuple[str, int], tuple[int, tuple[bytes, ...]]]:
+    """Return the records in *layers* that matter for PTR records, without their signatures."""
+    return {
+        (layer, rrtype): (node[rrtype].ttl_s, node[rrtype].rdatas)
+        for layer, node in layers.items()
+        for rrtype in _OF_HOSTS
+        if rrtype in node
+    }

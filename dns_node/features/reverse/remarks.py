@@ -1,0 +1,66 @@
+"""The lines of a reply that say which PTR records a change makes, and which it does not."""
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from ipaddress import ip_address
+from itertools import islice
+from typing import Final
+
+from dns_node.diagnostics.printable import counted
+from dns_node.features.reverse.marks import marked_name
+from dns_node.features.reverse.plan import Plan, Step
+from dns_node.wire.names import ancestors, name_text
+from dns_node.wire.rrset import WireName
+
+LINES_MAX: Final = 10
+"""Maximum number of records that are named, of those that change and of those that are missing."""
+
+
+def compose_remarks(
+    plan: Plan, steps: Sequence[Step], postponed: int, may_read: Callable[[WireName], bool]
+) -> Iterator[str]:
+    """Yield the remarks on a change that takes these *steps* of *plan*, and leaves the number
+    *postponed* to the leader. They name only records in the zones that pass *may_read*."""
+    lines = filter(None, (_describe(plan, step, may_read) for step in steps))
+    yield from _shortened(lines, "more PTR records changed")
+    if postponed:
+        yield f"{counted(postponed, 'PTR record')} will be changed in a moment, in another revision"
+    missing = (
+        f"no PTR record from {ip_address(address)} to {name_text(name)}: {obstacle.value}"
+        for address, names in sorted(plan.gained.items())
+        for name in sorted(names)
+        if _is_readable(plan, name, may_read) and (obstacle := plan.explain(name, address))
+    )
+    yield from _shortened(missing, "more addresses got no PTR record; REVERSE ZONE lists them")
+
+
+def _shortened(lines: Iterable[str], rest: str) -> Iterator[str]:
+    lines = iter(lines)
+    yield from islice(lines, LINES_MAX)
+    if count := sum(1 for _ in lines):
+        yield f"{count:,} {rest}"
+
+
+def _is_readable(plan: Plan, name: WireName | None, may_read: Callable[[WireName], bool]) -> bool:
+    zones = (each for each in (ancestors(name) if name else ()) if each in plan.hosts.zones)
+    return (apex := next(zones, None)) is not None and may_read(apex)
+
+
+def _describe(plan: Plan, step: Step, may_read: Callable[[WireName], bool]) -> str:
+    """Return the line about *step*, or '' if there is nothing to say to this account."""
+    record, old = f"the PTR record of {ip_address(step.address)}", step.now.followed
+    before = marked_name(plan.store.snapshot.value(step.place.key))
+
+    def may_name(name: WireName | None) -> bool:
+        return may_read(step.place.apex) or _is_readable(plan, name, may_read)
+
+    if step.name is None:
+        if old is None:
+            return f"{record} is no longer kept automatically" if may_name(None) else ""
+        return f"{record} to {name_text(old)} was removed" if may_name(old) else ""
+    if step.name == old:
+        return ""
+    if not may_name(step.name):
+        return f"{record} now points to another name" if may_name(old) else ""
+    if step.name == before:
+        return f"{record} stays: it follows the address of {name_text(step.name)}"
+    return f"{record} now points to {name_text(step.name)}"
