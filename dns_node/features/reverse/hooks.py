@@ -32,8 +32,9 @@ from dns_node.service.changes.request import Edits
 from dns_node.service.changes.validation import PendingChange, Stage, derivation, guard, rewrite
 from dns_node.service.changes.zone_signing import unseal_keys
 from dns_node.store.rows import StoreSnapshot
+from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import CNAME, PTR
+from dns_node.wire.rrtypes import AAAA, CNAME, PTR, A
 
 STEPS_MAX: Final = 2000
 """Maximum number of PTR records that one change alters, because other changes wait while it is
@@ -184,32 +185,24 @@ def leave_followers_out_of_undo(change: PendingChange) -> Edits:
 def _find_left_out(change: PendingChange, checked: dict[Place, RRsetIs]) -> Iterator[Place]:
     snapshot, edits = change.snapshot, change.edits
     notes_after = {each.key: each.value for each in edits.preconditions if isinstance(each, KeyIs)}
-    notes_before = {
-        each.key: each.value if isinstance(each, PutKey) else None
-        for each in edits.operations
-        if isinstance(each, PutKey | DeleteKey)
-    }
-    for each in edits.operations:
-        if not (isinstance(each, Replace) and each.rrtype == PTR and each.apex):
+    notes_before = {each.key: each.value for each in edits.operations if isinstance(each, PutKey)}
+    restored = [each for each in edits.operations if isinstance(each, Replace) and each.apex]
+    hosts = {each.owner for each in restored if each.rrtype in (A, AAAA)}
+    for each in restored:
+        place = Place(each.apex or ROOT, each.owner)
+        if each.rrtype != PTR or place not in checked or not (key := place.key):
             continue
-        if (place := Place(each.apex, each.owner)) not in checked or not place.key:
-            continue
-        note, after, header = (
-            snapshot.value(place.key),
-            checked[place].rrset,
-            snapshot.zone(each.apex),
-        )
-        before_note, after_note = (
-            notes_before.get(place.key, note),
-            notes_after.get(place.key, note),
-        )
-        was_followed = {*each.rdatas} <= {marked_name(before_note)}
-        if not (was_followed and {*(after.rdatas if after else ())} <= {marked_name(after_note)}):
-            continue
+        after, note = checked[place].rrset, snapshot.value(key)
+        names_after = set(after.rdatas if after else ())
+        if key in notes_after:
+            had_mark = set(each.rdatas) <= {marked_name(notes_before.get(key))}
+            is_followed = had_mark and names_after <= {marked_name(notes_after[key])}
+        else:  # The mark stays the same if only the TTL follows.
+            is_followed = set(each.rdatas) == names_after <= hosts
+        header = snapshot.zone(place.apex)
         now = ((header and snapshot.node(header.zone_id, each.owner)) or {}).get(PTR)
         is_same = (now and (now.ttl_s, now.rdatas)) == (after and (after.ttl_s, after.rdatas))
-        need = Need("update", plain(each.apex), plain(each.owner), PTR)
-        if not (
-            header and is_same and note == after_note and change.actor.may(need, change.now_ms)
-        ):
+        is_same = is_same and header is not None and note == notes_after.get(key, note)
+        need = Need("update", plain(place.apex), plain(each.owner), PTR)
+        if is_followed and not (is_same and change.actor.may(need, change.now_ms)):
             yield place

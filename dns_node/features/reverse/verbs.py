@@ -16,7 +16,7 @@ REVERSE                       list the zones whose addresses get PTR records
 REVERSE ZONE                  show which of its addresses have none, and why
 REVERSE ZONE on [NETWORK...]  keep PTR records for its addresses, or for those in the networks
 REVERSE ZONE off [keep]       remove these PTR records; with keep, they become ordinary ones
-PTR records go only into reverse zones that exist here. One that somebody has set is never changed."""
+PTR records go only into reverse zones that exist here. Those that somebody has set stay."""
 
 
 @verb(Verb(

@@ -116,6 +116,7 @@ PLANS = {
     "views.md": Plan(
         before={"ctl ADD: intranet": "ip address add 10.0.0.9/8 dev lo"},
     ),
+    "reverse.md": Plan(),
     "devices.md": Plan(left_out={"cache-size=0": "test_devices.py has it"}),
     "pools.md": Plan(
         before={

@@ -4,6 +4,7 @@ import { ZoneText } from "../drafts/zone_text";
 import { changes } from "../live";
 import { Contents, Problems, useAction, useLoad } from "../parts/loading";
 import { PastForm, PastZone } from "../parts/past_zone";
+import { ReverseRecords } from "../parts/reverse_records";
 import { Changes } from "../parts/revision";
 import { isConfirmed } from "../parts/question";
 import { RecordTable } from "../table/record_table";
@@ -94,6 +95,7 @@ function ZoneSettings({ zone }: { zone: string }) {
     });
   return (
     <div class="settings">
+      <ReverseRecords zone={zone} />
       <div class="card action">
         <p>{t.zones.exportHelp}</p>
         <button onClick={() => run(() => download(`${path}/file`, `${zone}zone`))}>{t.zones.export}</button>

@@ -1,0 +1,106 @@
+// Whether the addresses of a zone get PTR records, and which of them have none.
+import { useState } from "preact/hooks";
+import { ask, type Changed, get, may } from "../api";
+import { changes } from "../live";
+import type { components } from "../openapi";
+import { texts } from "../texts/reverse";
+import { Problems, useAction, useLoad } from "./loading";
+import { isConfirmed } from "./question";
+
+type State = components["schemas"]["ReverseState"];
+type Change = { enabled: boolean; networks?: string[]; keep?: boolean };
+
+const ROWS_SHOWN = 50;
+
+function Missing({ state }: { state: State }) {
+  const rows = state.first_missing.slice(0, ROWS_SHOWN);
+  if (!rows.length) return null;
+  return (
+    <>
+      <dl>
+        {rows.map(({ name, address, reason }) => (
+          <div key={`${name} ${address}`}>
+            <dt>{address}</dt>
+            <dd>
+              {name} <span class="dim">{reason}</span>
+            </dd>
+          </div>
+        ))}
+      </dl>
+      {state.missing > rows.length && <p class="dim">{texts.more(state.missing - rows.length)}</p>}
+    </>
+  );
+}
+
+export function ReverseRecords({ zone }: { zone: string }) {
+  const path = `/v1/zones/${encodeURIComponent(zone)}/reverse-records`;
+  const loaded = useLoad(() => get<State>(path), [zone, changes.value[0]?.revision]);
+  const { problems, isBusy, run } = useAction();
+  const [typed, setTyped] = useState<string>();
+  const state = loaded.value;
+  if (/(^|\.)(in-addr|ip6)\.arpa\.$/i.test(zone)) return null;
+  if (!state) return <Problems of={loaded.problems} />;
+
+  const text = typed ?? state.networks.join(", ");
+  const networks = text.split(/[\s,]+/).filter(Boolean);
+  const put = async (change: Change) => {
+    await ask<Changed>("PUT", `${path}?wait=all`, change).finally(loaded.reload);
+    setTyped(undefined);
+  };
+  const turn = async () => {
+    if (!state.enabled) return put({ enabled: true, networks });
+    const question = { title: texts.offSure(zone), lines: [texts.offMeans], yes: texts.off };
+    if (await isConfirmed(question)) await put({ enabled: false });
+  };
+  const isLocked = isBusy || !may("settings");
+  return (
+    <section class="card">
+      <h2>{texts.title}</h2>
+      <p class="dim">{texts.help}</p>
+      <div class="tools">
+        <label>
+          <input
+            type="checkbox"
+            role="switch"
+            checked={state.enabled}
+            aria-checked={state.enabled}
+            disabled={isLocked}
+            onChange={() => run(turn)}
+          />
+          {texts.keep}
+        </label>
+        <label>
+          {texts.networks}{" "}
+          <input
+            value={text}
+            placeholder={texts.allNetworks}
+            disabled={isLocked}
+            onInput={({ currentTarget }) => setTyped(currentTarget.value)}
+          />
+        </label>
+        {state.enabled && typed !== undefined && (
+          <button
+            type="button"
+            disabled={isLocked}
+            onClick={() => run(() => put({ enabled: true, networks }))}
+          >
+            {texts.save}
+          </button>
+        )}
+        {state.enabled && may("settings") && (
+          <button
+            type="button"
+            class="quiet"
+            disabled={isBusy}
+            onClick={() => run(() => put({ enabled: false, keep: true }))}
+          >
+            {texts.release}
+          </button>
+        )}
+      </div>
+      {state.enabled && <p>{texts.state(state.matching, state.matching + state.missing)}</p>}
+      <Missing state={state} />
+      <Problems of={[...loaded.problems, ...problems]} />
+    </section>
+  );
+}
