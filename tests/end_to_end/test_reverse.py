@@ -219,9 +219,9 @@ def undo(driver: Driver, model: Model, revision: int, before: Model, after: Mode
 @pytest.mark.parametrize(
     "count", [pytest.param(60, marks=pytest.mark.long), pytest.param(1000, marks=pytest.mark.soak)]
 )
-def test_forward_and_reverse_zones_agree(new_cluster: Callable[..., Cluster], count: int) -> None:
+def test_forward_and_reverse_zones_agree(cluster_of: Callable[..., Cluster], count: int) -> None:
     ports = free_ports(3)
-    cluster = new_cluster(
+    cluster = cluster_of(
         node_settings={n: {"http_loc": f"127.0.0.1:{port}"} for n, port in enumerate(ports)}
     )
     cluster.start_all(zones=False)

@@ -31,6 +31,7 @@ from dns_node.service.actions.messages import (
 )
 from dns_node.service.actions.paging import read_parameter
 from dns_node.service.actions.results import make
+from dns_node.service.changes.derivation import without_unreadable_followers
 from dns_node.service.changes.request import Undo
 from dns_node.service.slices import Slices
 from dns_node.store.history import (
@@ -237,7 +238,8 @@ def _find_revision(call: Call) -> int:
         raise ActionError.of(Code.NOT_FOUND, f"{revision[:40]} is not a revision.")
     with call.api.store.snapshot() as snapshot:
         row = snapshot.history(int(revision))
-    if row is not None and not call.may_see(row):
+    may_read = call.actor.zone_reader(call.api.store.now_ms())
+    if row is not None and not call.may_see(without_unreadable_followers(row, may_read)):
         raise ActionError.of(
             Code.FORBIDDEN, f"{call.actor.name} may not see what revision {revision} changed."
         )

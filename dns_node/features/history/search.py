@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from dns_node.cluster.operations.comments import zone_of
 from dns_node.cluster.operations.note_keys import parse_key
 from dns_node.dns.zone.pool_choices import POOL_INTERFACE
+from dns_node.service.changes.derivation import without_unreadable_followers
 from dns_node.store.history import (
     HistoryOutline,
     HistoryRow,
@@ -62,7 +63,8 @@ def search_history(
     """Yield a Step for each revision older than *before*, and None during other work, so that the
     caller can pause or stop. When filtering by zone only, revisions of other zones yield no Step.
 
-    A revision matches only if *may_read* returns true for all its zones.
+    A revision matches only if *may_read* returns true for one of its zones. The caller checks the
+    others.
     """
     apex, name = wanted.apex, wanted.name
     is_either = wanted.may_be_name and not name and apex is not None and not snapshot.zone(apex)
@@ -78,7 +80,7 @@ def search_history(
             elif not number % _SKIPPED_PER_PAUSE:
                 yield None
             continue
-        row = parse_history(value)
+        row = without_unreadable_followers(parse_history(value), may_read)
         part = row if apex is None else _about_zone(row, apex)
         # Apply the name filter to the zone's changes. If *apex* may be a zone or a name, apply it
         # only to rows that did not match as a zone.
@@ -101,7 +103,7 @@ def _is_candidate(
     return (
         (wanted.has_automatic or outline.interface not in AUTOMATIC_INTERFACES)
         and (of_name is None or of_name.may_concern(outline, value))
-        and all(may_read(zone.apex) for zone in outline.zones)
+        and (not outline.zones or any(may_read(zone.apex) for zone in outline.zones))
     )
 
 

@@ -92,20 +92,21 @@ def follow_addresses(change: PendingChange, effects: Effects) -> DerivedEdits | 
     return DerivedEdits(tuple(_operations_for(steps)), conditions, remarks)
 
 
-def _find_adopted(operations: Sequence[Operation]) -> set[WireName]:
-    """Return the names at which *operations* set PTR records, which are then somebody's. UNDO does
-    not count, and neither does a record that comes with its mark, as in an exported zone."""
-    written: set[WireName] = set()
+def _find_adopted(operations: Sequence[Operation]) -> set[tuple[WireName, WireName]]:
+    """Return (owner, target) of the PTR records that *operations* set, which are then somebody's.
+    UNDO does not count, nor does a record that comes with its mark, as in an exported zone."""
+    written: set[tuple[WireName, WireName]] = set()
     marked: set[WireName] = set()
     for each in operations:
         match each:
-            case Add() | Replace(apex=None) if each.rrtype == PTR and each.rdatas:
-                written.add(each.owner)
+            case Add() | Replace(apex=None) if each.rrtype == PTR:
+                written.update((each.owner, name) for name in each.rdatas)
             case Import() if each.mode not in ("undo", "adopt") and is_reverse(each.source.origin):
-                written.update(owner for owner, rrset in each.adds if rrset.rrtype == PTR)
+                pointers = (pair for pair in each.adds if pair[1].rrtype == PTR)
+                written.update((owner, name) for owner, rrset in pointers for name in rrset.rdatas)
             case PutComments():
                 marked.update(o for o, _, text in each.comments if find_mark(lines_of(text)))
-    return written - marked
+    return {(owner, name) for owner, name in written if owner not in marked}
 
 
 def _may_write(change: PendingChange, plan: Plan, apex: WireName) -> bool:

@@ -54,14 +54,14 @@ class Step(msgspec.Struct, frozen=True):
 class Plan:
     """The *steps* that follow from the *effects* of a command on *snapshot*.
 
-    *settings* are those of the node, and *keys* its cluster keys. *adopted* are the names at which
-    the command itself sets PTR records. After planning, *gained* has the names that are new at each
-    address.
+    *settings* are those of the node, and *keys* its cluster keys. *adopted* has owner and target
+    of the PTR records that the command itself sets. After planning, *gained* has the names that are
+    new at each address.
     """
 
     def __init__(
         self, snapshot: LmdbSnapshot, effects: Effects, settings: Settings,
-        keys: Mapping[str, bytes], adopted: Collection[WireName] = (),
+        keys: Mapping[str, bytes], adopted: Collection[tuple[WireName, WireName]] = (),
     ):  # fmt: skip
         self.store, self._adopted = StoreAfter(snapshot, effects), adopted
         visibility = effective_visibility(self.store.setting(VIEWS), settings)
@@ -149,7 +149,7 @@ class Plan:
                     self._note_place(Place(zone.apex, entry.owner))
         for place in filter(None, map(Place.of_key, effects.keys)):
             self._note_place(place)
-        self._doubtful.update(filter(None, map(address_of, self._adopted)))
+        self._doubtful.update(filter(None, (address_of(owner) for owner, _ in self._adopted)))
 
     def _note_place(self, place: Place) -> None:
         if (address := address_of(place.owner)) and place.key:
@@ -159,9 +159,8 @@ class Plan:
     def _contents(self, place: Place) -> Contents:
         """Return what is at *place*. A record that the command itself sets is no longer marked."""
         found = self.places.contents(place)
-        return (
-            msgspec.structs.replace(found, marked=None) if place.owner in self._adopted else found
-        )
+        is_adopted = (place.owner, found.marked) in self._adopted
+        return msgspec.structs.replace(found, marked=None) if is_adopted else found
 
     def _settle(self, address: bytes, names: Iterable[WireName] | None) -> bool:
         """Add the steps for *address*, given all *names* that have it. If these are None, but are

@@ -18,6 +18,7 @@ from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call, Stream, WithHeaders
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.alarms import REMOVAL
+from dns_node.service.changes.derivation import without_unreadable_followers
 from dns_node.store.reader import LmdbReader
 
 CONTENT_TYPE: Final = "text/event-stream"
@@ -102,8 +103,9 @@ class EventStream:
                     if row.revision <= told:
                         break
                     found.append(row)
-            for row in reversed(found):
-                told = row.revision
+            may_read = call.actor.zone_reader(call.api.store.now_ms())
+            for whole in reversed(found):
+                told, row = whole.revision, without_unreadable_followers(whole, may_read)
                 if call.may_see(row):
                     yield _event("change", revision_of(row), told)
             may_read_all = call.may(READ)

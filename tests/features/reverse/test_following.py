@@ -8,6 +8,7 @@ import pytest
 
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.cluster.operations.zone_files import Import
+from dns_node.dns.zone.apex import template
 from dns_node.dns.zone.owner import Secondary, compose_owner
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.reverse import hooks, plan
@@ -16,7 +17,7 @@ from dns_node.service.changes.answer import Done
 from dns_node.service.changes.request import Edits
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import make_rrset
-from dns_node.wire.rrtypes import PTR, A
+from dns_node.wire.rrtypes import NS, PTR, SOA, A
 from tests.interfaces.fake_node import ME, FakeNode, ask, session_at
 from tests.interfaces.http.conftest import Client
 from tests.service.signed_node import SignedNode, are_done, compete
@@ -30,7 +31,9 @@ class Node(SignedNode):
     """A node whose zone example.com has reverse records, and one address."""
 
     def create(self, *zones):
-        self.do(*(f"ADD: {zone} NS ns.example.net" for zone in zones))
+        for zone in zones:
+            made = template(parse_name(zone), name_servers=["ns.example.net"])
+            self.load(zone, {made.apex: {SOA: made.soa, NS: made.ns}}, "new")
 
     def pointers(self, zone=REVERSE):
         """Return the targets of the zone's PTR records, by the first label of their names."""
@@ -238,7 +241,9 @@ def test_an_account_needs_no_right_to_the_reverse_zone_and_learns_no_names(node)
     edit = {"do": "replace", "name": WWW, "type": "A", "records": ["192.0.2.2"]}
     status, reply = tenant.ask("POST", "/v1/changes", {"changes": [edit]})
     assert (status, node.pointers()) == (200, {"1": "secret.example.org.", "2": WWW})
-    assert "secret" not in json.dumps(reply)
+    history = tenant.ask("GET", "/v1/history")[1]
+    assert history["revisions"][0]["revision"] == reply["revision"]
+    assert "secret" not in json.dumps([reply, history])
     assert tenant.ask("POST", f"/v1/history/{reply['revision']}/undo")[0] == 200
     assert node.pointers() == {"1": "secret.example.org."}
     edit = {"do": "replace", "name": ONE, "type": "PTR", "records": [WWW]}
