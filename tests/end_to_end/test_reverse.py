@@ -248,3 +248,10 @@ def test_forward_and_reverse_zones_agree(cluster_of: Callable[..., Cluster], cou
         for address, place in PLACES.items():
             served = () if place.endswith(INNER) else model.served().get((place, "PTR"), (0, ()))[1]
             assert cluster.values(n, place, "PTR") == sorted(served), address
+    # An exported zone still tells which records follow.
+    exported = cluster.folder / "exported.zone"
+    exported.write_text(cluster.done(0, "EXPORT", NET).out)
+    cluster.done(0, "LOAD", str(exported), "replace")
+    for zone in PLAIN, SIGNED, PRIVATE:
+        cluster.done(1, "REVERSE", zone, "off")
+    assert driver.read(2) == model.entered

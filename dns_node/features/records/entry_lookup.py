@@ -7,6 +7,7 @@ from msgspec import Struct
 
 from dns_node.cluster.operations.needs import Need, plain
 from dns_node.cluster.operations.records import Add
+from dns_node.config.reverse_records import REVERSE_RECORDS, read_followed_zones
 from dns_node.dns.zone.apex import candidate_apex
 from dns_node.dns.zone.entered_names import Warn
 from dns_node.features.records.actions import describe_records
@@ -24,8 +25,8 @@ from dns_node.wire.rrtypes import AAAA, DS, NS, PTR, A
 
 class ReverseRecord(Struct):
     """The *name* of the PTR record for an *address*, and the *zone* that would hold it (null if
-    this account may not add the record). *creates_zone* is true if adding it would create that
-    zone."""
+    this account may not add the record, or if it is added automatically). *creates_zone* is true if
+    adding it would create that zone."""
 
     address: str
     name: str
@@ -84,7 +85,10 @@ class EntryLookup:
         owner = parse_name(address.reverse_pointer)
         found = ReverseRecord(str(address), name_text(owner))
         if (holder := self._snapshot.enclosing_zone(owner)) is not None:
-            if self._may("update", holder[0], owner, PTR):
+            followed = read_followed_zones(self._snapshot.setting(REVERSE_RECORDS.name))
+            networks = followed.get(self._apex)
+            is_kept = networks == () or any(address in each for each in networks or ())
+            if not is_kept and self._may("update", holder[0], owner, PTR):
                 found.zone = name_text(holder[0])
             return found
         settings, addition = call.api.settings, (Add(owner, PTR, None, (ROOT,)),)
