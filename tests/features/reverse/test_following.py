@@ -6,6 +6,7 @@ from ipaddress import ip_address
 
 import pytest
 
+from dns_node.cluster.members.key_exchange import write_keys
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.dns.zone.apex import template
@@ -18,6 +19,7 @@ from dns_node.service.changes.request import Edits
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import make_rrset
 from dns_node.wire.rrtypes import NS, PTR, SOA, A
+from tests.features.backups import places
 from tests.interfaces.fake_node import ME, FakeNode, ask, session_at
 from tests.interfaces.http.conftest import Client
 from tests.service.signed_node import SignedNode, are_done, compete
@@ -68,7 +70,7 @@ class Node(SignedNode):
 @pytest.fixture
 def node(tmp_path, monkeypatch):
     made = Node(tmp_path, monkeypatch, data_dir=str(tmp_path))
-    made.client = Client(made, "allow all")
+    made.client, made.folder = Client(made, "allow all"), tmp_path
     made.create("example.com", REVERSE)
     made.do(f"ADD: {WWW} 300 A 192.0.2.1", "REVERSE example.com on")
     yield made
@@ -255,6 +257,20 @@ def test_undo_spares_a_record_that_somebody_has_set_since(node):
     added = node.revision()
     node.do(f"REPLACE: 2.{REVERSE} PTR {MAIL}", f"UNDO {added}")
     assert node.pointers() == {"1": WWW, "2": MAIL}
+
+
+def test_a_restored_backup_tells_followed_records_from_others(node, tmp_path_factory, monkeypatch):
+    node.do(f"ADD: 2.{REVERSE} PTR {WWW}", f"ADD: {WWW} A 192.0.2.2")
+    node.close()
+    folder = tmp_path_factory.mktemp("restored")
+    write_keys(node.folder, places.KEYS)
+    places.restore(
+        places.backup_of(node.folder, folder / "backup"), places.place(folder / "new"), None
+    )
+    restored = Node(folder / "new", monkeypatch)
+    restored.do(f"REMOVE: {WWW} A")
+    assert restored.pointers() == {"2": WWW}
+    restored.close()
 
 
 def test_a_dry_run_shows_the_records_and_changes_nothing(node):
