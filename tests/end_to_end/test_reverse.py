@@ -216,16 +216,9 @@ def undo(driver: Driver, model: Model, revision: int, before: Model, after: Mode
     return [model.after(entered, moved), *([] if model is after else [model.after(entered)])]
 
 
-@pytest.mark.parametrize(
-    "count", [pytest.param(60, marks=pytest.mark.long), pytest.param(1000, marks=pytest.mark.soak)]
-)
-def test_forward_and_reverse_zones_agree(cluster_of: Callable[..., Cluster], count: int) -> None:
-    ports = free_ports(3)
-    cluster = cluster_of(
-        node_settings={n: {"http_loc": f"127.0.0.1:{port}"} for n, port in enumerate(ports)}
-    )
-    cluster.start_all(zones=False)
-    driver, model, rng = Driver(cluster, ports), Model(), random.Random(count)
+def play(driver: Driver, count: int) -> Model:
+    """Make *count* effective changes, and compare all zones with the model after each."""
+    model, rng = Model(), random.Random(count)
     past: list[tuple[int, Model, Model]] = []
     made: Counter[str] = Counter()
     while made.total() < count:
@@ -243,6 +236,19 @@ def test_forward_and_reverse_zones_agree(cluster_of: Callable[..., Cluster], cou
             past.append((driver.revision(), model, model := Model(results[0].entered, holders)))
             made[interface] += 1
     print(made)
+    return model
+
+
+@pytest.mark.parametrize(
+    "count", [pytest.param(60, marks=pytest.mark.long), pytest.param(1000, marks=pytest.mark.soak)]
+)
+def test_forward_and_reverse_zones_agree(cluster_of: Callable[..., Cluster], count: int) -> None:
+    ports = free_ports(3)
+    cluster = cluster_of(
+        node_settings={n: {"http_loc": f"127.0.0.1:{port}"} for n, port in enumerate(ports)}
+    )
+    cluster.start_all(zones=False)
+    model = play(driver := Driver(cluster, ports), count)
     cluster.wait_equal()
     for n in cluster.ports:
         for address, place in PLACES.items():
