@@ -14,6 +14,7 @@ import dns.update
 import dns.zone
 import pytest
 
+from tests.end_to_end import powerdns_server
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.http_client import Http
 from tests.end_to_end.ports import free_ports
@@ -125,9 +126,9 @@ class Driver:
 
     def powerdns(self, zone: str, changed: Records) -> None:
         body = {"rrsets": [rrset(*key, *data, ttl=ttl) for key, (ttl, data) in changed.items()]}
-        target, key = f"{ZONES}/{zone.replace('/', '=2F')}", {"X-API-Key": self.http.token}
-        with_key = self.http.ask(self.n, "PATCH", target, body, **key)
-        assert with_key[0] == 204, with_key
+        target = f"{ZONES}/{zone.replace('/', '=2F')}"
+        reply = powerdns_server.ask(self.http.ports[self.n], self.http.token, "PATCH", target, body)
+        assert reply[0] == 204, reply
 
     def load(self, zone: str, records: Records, *mode: str) -> None:
         lines = (
