@@ -39,14 +39,14 @@ def _read_zone(value: Any, path: str, reading: ParseContext) -> Any:
     if f".{name_text(apex)}".endswith((".in-addr.arpa.", ".ip6.arpa.")):
         hint = "Name the zone that has the A and AAAA records."
         return reading.refuse(path, f"{shown_json(value)} is a reverse zone.", hint)
-    return apex
+    return name_text(apex)
 
 
 @dataclass(frozen=True, slots=True)
 class FollowedZone:
     """One of `reverse_records`."""
 
-    zone: WireName = setting(
+    zone: str = setting(
         Shape("the name of a zone", _read_zone), "The zone with the addresses.", is_live=True
     )
     networks: tuple[str, ...] = setting(
@@ -62,10 +62,10 @@ def _zone_list() -> Shape:
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         found = inner.read(value, path, reading)
-        seen: set[WireName] = set()
+        seen: set[str] = set()
         for each in () if found is UNREADABLE else found:
             if each.zone in seen:
-                return reading.refuse(path, f"the zone {name_text(each.zone)} is listed twice.")
+                return reading.refuse(path, f"the zone {each.zone} is listed twice.")
             seen.add(each.zone)
         return found
 
@@ -88,6 +88,8 @@ def read_followed_zones(stored: str | None) -> dict[WireName, Networks]:
     caller must not change the result."""
     found = REVERSE_RECORDS.shape.read(json.loads(stored or "[]"), "", ParseContext("/"))
     return {
-        each.zone: () if "any" in each.networks else tuple(map(ip_network, each.networks))
+        parse_name(each.zone): ()
+        if "any" in each.networks
+        else tuple(map(ip_network, each.networks))
         for each in (() if found is UNREADABLE else found)
     }

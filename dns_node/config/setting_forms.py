@@ -7,6 +7,7 @@ from typing import Annotated, Any, Literal, Union, get_args, get_origin
 from msgspec import Struct
 
 from dns_node.config.cluster_settings import ClusterSetting
+from dns_node.config.reverse_records import REVERSE_RECORDS, FollowedZone
 from dns_node.config.schema import General
 from dns_node.config.setting_topics import title_of, unit_of
 from dns_node.config.shared_settings import LIVE
@@ -36,7 +37,9 @@ class Form(Struct):
 def form_of(setting: ClusterSetting) -> Form:
     """Describe the input field in which the web page edits *setting*."""
     declared: Any = type(setting.default)
-    if setting.name in LIVE:
+    if setting is REVERSE_RECORDS:
+        declared = tuple[FollowedZone, ...]
+    elif setting.name in LIVE:
         declared = General
         for part in setting.name.split("."):
             declared = next(each.type for each in dataclasses.fields(declared) if each.name == part)
