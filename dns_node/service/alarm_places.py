@@ -63,6 +63,8 @@ def place_of(subject: str) -> Place | None:
             return Place("backups")
         case ["signatures" | "rollover", zone] | ["duty", "renewing", "signatures", "of", zone]:
             return Place("dnssec", zone)
+        case ["delegation", zone]:
+            return Place("dnssec", zone)
         case ["copy", zone]:
             return Place("secondary_zone", zone)
         case ["catalog", _]:

@@ -114,6 +114,8 @@ REFUSED = {
     "POST /v1/blocking/safe-search": Case([SETTINGS], {"enabled": True}, "view=unknown"),
     "GET /v1/zones/{zone}/dnssec": Case([READ]),
     "POST /v1/zones/{zone}/dnssec": Case([APEX], {"order": "on"}),
+    "GET /v1/zones/{zone}/delegation": Case([READ]),
+    "PUT /v1/zones/{zone}/delegation": Case([READ, APEX], {}),
     "GET /v1/zones/{zone}/file": Case([READ]),
     "GET /v1/zones/{zone}/differences": Case([READ], query="from=1"),
     "POST /v1/zones/{zone}/restore": Case([CREATE], path={"zone": "never.example"}),

@@ -28,6 +28,7 @@ export type Secondary = Schemas["SecondaryState"];
 export type Account = Schemas["Account"];
 export type Upstream = Schemas["Upstream"];
 export type Signing = Schemas["Signing"];
+export type Delegation = Schemas["Delegation"];
 export type Job = Schemas["Job"];
 export type Backup = Schemas["Backup"];
 export type Statistics = Schemas["Statistics"];

@@ -15,6 +15,7 @@ from dns_node.store.rows import KEY_OCTETS_MAX, NOTE_PREFIX
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rdata import parse_type, type_text
 from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import DS
 
 PREFIX: Final = NOTE_PREFIX
 r"""Prefix of note keys.  It is followed by the zone or its view variant and, for an RRset note, by
@@ -25,6 +26,9 @@ AWAITED: Final = "when it is there"
 """Signing note for a zone that does not exist yet and is to be signed once it is created."""
 REPLACING: Final = "also if it is signed elsewhere"
 """Signing note for a zone that arrives with external signatures, which are to be replaced."""
+
+DELEGATIONS: Final = f"{SIGNING}delegation "
+"""Prefix of the notes that mark delegations as managed. The parent and the child zone follow."""
 
 Subject = tuple[WireName, WireName | None, int | None]
 """The subject of a note: (apex, None, None) for a zone, or (apex, owner, type) for an RRset."""
@@ -59,6 +63,25 @@ def signing_key(apex: WireName) -> str:
     return f"{SIGNING}{name_text(apex)}"
 
 
+def delegation_prefix(above: WireName) -> str:
+    """Return the prefix of the notes about the managed delegations in the zone at *above*."""
+    return f"{DELEGATIONS}{name_text(above)} "
+
+
+def delegation_key(above: WireName, apex: WireName) -> str:
+    """Return the key of the note about the delegation of *apex* from the zone at *above*."""
+    return delegation_prefix(above) + name_text(apex)
+
+
+def parse_delegation_key(key: str) -> tuple[WireName, WireName] | None:
+    """Return the parent and the child zone in a `delegation_key`; None for any other key."""
+    names = key.removeprefix(DELEGATIONS).split(" ") if key.startswith(DELEGATIONS) else []
+    try:
+        return (parse_name(names[0]), parse_name(names[1])) if len(names) == 2 else None
+    except ParseError:
+        return None
+
+
 def record_key(apex: WireName, owner: WireName, rrtype: int, view_name: str = "") -> str | None:
     """Return the key of the note about the records of *rrtype* at *owner* in the zone *apex*; None
     if the names are too long for one."""
@@ -83,6 +106,8 @@ def parse_key(key: str) -> Subject | None:
 
 def need_of(key: str) -> Need:
     """Return the right required to change *key* in the key-value store."""
+    if zones := parse_delegation_key(key):
+        return Need("update", plain(zones[0]), plain(zones[1]), DS)
     if key.startswith(SIGNING):
         return Need("apex", key.removeprefix(SIGNING).removesuffix(".") or ".")
     subject = parse_key(key)

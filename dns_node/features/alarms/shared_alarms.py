@@ -24,7 +24,7 @@ SHARED: Final = (
     "duty keeping the catalog", "duty renewing signatures", "duty trimming the history",
     "duty raising serials",
     "duty publishing DNSSEC signals", "rollover ", "secondary ", "zone files",
-    "duty looking after pools", "pool reports",
+    "duty looking after pools", "pool reports", "delegation ", "duty updating DS records",
 )  # fmt: skip
 """Subject prefixes of the alarms that are shared."""
 SHARED_MAX: Final = 20

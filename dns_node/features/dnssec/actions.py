@@ -22,7 +22,11 @@ from dns_node.dns.dnssec.signing import (
 )
 from dns_node.features.dnssec.commands import KEY_ORDERS, change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
-from dns_node.features.dnssec.signing_state import SigningState, describe_signing
+from dns_node.features.dnssec.signing_state import (
+    SigningState,
+    describe_signing,
+    with_hosted_parent,
+)
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
@@ -60,7 +64,8 @@ class Signing(Struct):
     *zonemd* is true if the cluster maintains a ZONEMD digest of the zone. *ending* is true if the
     zone will be unsigned once its DS record is gone from the parent zone and from all caches.
     *warning* recommends a change to the zone. Times are Unix times in milliseconds.
-    *other_keys* has the DNSKEY data of other signers; only voters report it.
+    *other_keys* has the DNSKEY data of other signers; only voters report it. *parent* is the
+    parent zone if the cluster maintains the DS record there.
     """
 
     signed: Literal["no", "here", "elsewhere"]
@@ -76,6 +81,7 @@ class Signing(Struct):
     warning: str | None = None
     dnskey: str | None = None
     other_keys: list[str] | UnsetType = UNSET
+    parent: str | UnsetType = UNSET
 
 
 class SigningOrder(Struct, forbid_unknown_fields=True):
@@ -150,6 +156,7 @@ class SigningReport(Result):
             ending=state.is_ending,
             warning=state.warning or None,
             other_keys=list(state.other_keys) or UNSET,
+            parent=state.parent or UNSET,
         )
 
 
@@ -183,6 +190,7 @@ def report_signing(call: Call) -> SigningReport:
     with store.snapshot() as snapshot:
         now_s, outdated = store.now_ms() // 1000, find_outdated(call.api.members())
         state = describe_signing(snapshot, apex, store.keys(), now_s, outdated)
+        state = with_hosted_parent(state, snapshot, apex, call.api.settings, store.keys())
         has_zone = snapshot.zone(apex) is not None
     return SigningReport(state, has_zone, store.large_signing.describe(apex))
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from itertools import islice, takewhile
 from typing import Final
@@ -11,6 +12,7 @@ from twisted.internet.threads import deferToThread
 
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.dnssec.hosted_parent import compute_due_ds, find_managed_cut, join_hosted
 from dns_node.features.dnssec.key_options import KeyOptions
 from dns_node.features.dnssec.other_signers import (
     WARNINGS_MAX,
@@ -78,8 +80,8 @@ async def change_signing(
     if order == "off" and (options.is_forced or _is_without_our_signatures(api, apex)):
         plan = partial(plan_unsigning, apex=apex, keys=keys)
     elif order == "off":
-        found = await ask_about_ds(api, apex)
-        plan = partial(plan_off_if_alone, apex=apex, keys=keys, now_s=now_s, parent=found)
+        found = await find_parent_ds(api, apex)
+        plan = partial(_plan_off, api=api, apex=apex, now_s=now_s, found=found)
     elif order in ("nsec", "nsec3", "opt-out"):
         plan = partial(plan_denial, apex=apex, how=order, keys=keys, now_s=now_s)
     elif order in ("zonemd", "no-zonemd"):
@@ -122,6 +124,17 @@ async def change_signing(
     return answer
 
 
+def _plan_off(
+    snapshot: LmdbReader, api: NodeApi, apex: WireName, now_s: int, found: ParentDs
+) -> Edits | None:
+    """Plan the order ``off``. A managed DS record that is due counts as published: it may be added
+    at any moment, or still be cached after an earlier ``off`` that was cancelled."""
+    keys = api.store.keys()
+    if cut := find_managed_cut(snapshot, apex, api.settings, keys):
+        found = replace(found, records=found.records | compute_due_ds(snapshot, cut, keys).own)
+    return plan_off_if_alone(snapshot, apex, keys, now_s, found)
+
+
 def _warn_of_children(snapshot: LmdbReader, apex: WireName) -> list[str]:
     """Return a warning for each hosted child zone that the zone at *apex* does not delegate. Once
     signed, the parent would prove that the child does not exist."""
@@ -140,7 +153,8 @@ def _warn_of_children(snapshot: LmdbReader, apex: WireName) -> list[str]:
     return [
         f"warning: {name_text(apex)} does not delegate the zone {name_text(child)}, so validating "
         f"resolvers will reject its answers. Add the delegation, which everybody can see: "
-        f"ADD: zone={name_text(apex)} {name_text(child)} NS SERVER"
+        f"ADD: zone={name_text(apex)} {name_text(child)} NS SERVER, or for a public zone: "
+        f"DELEGATE {name_text(child)}"
         for child in islice(found, WARNINGS_MAX)
     ]
 
@@ -176,7 +190,15 @@ async def _find_parent_set(
         return None
     if is_forced:
         return frozenset(ds_rdata(apex, key) for key in zone_keys.for_parent), DS_TTL_S
-    return (await ask_about_ds(api, apex)).agreed
+    return (await find_parent_ds(api, apex)).agreed
+
+
+async def find_parent_ds(api: NodeApi, apex: WireName) -> ParentDs:
+    """Return the DS records that the parent zone has for *apex*."""
+    found = await ask_about_ds(api, apex)
+    with api.store.snapshot() as snapshot:
+        cut = find_managed_cut(snapshot, apex, api.settings, api.store.keys())
+    return found if cut is None else join_hosted(cut, found)
 
 
 async def ask_about_ds(api: NodeApi, apex: WireName) -> ParentDs:

@@ -120,7 +120,7 @@ class SignatureRenewer:
         may_step = not find_outdated(self._api.members()) and not self._api.quiet_reason()
         found = None
         if is_asked and may_step:
-            found = await signing_orders.ask_about_ds(self._api, apex)
+            found = await signing_orders.find_parent_ds(self._api, apex)
         parent = None if found is None or found.problem else found
         agreed, now_s = None if parent is None else parent.agreed, store.now_ms() // 1000
 
@@ -131,7 +131,7 @@ class SignatureRenewer:
                 edits = edits or plan_step(snapshot, apex, keys, now_s, agreed)
             return edits
 
-        while _require_done(await change_zone(store, actor, apex, plan)).has_changed:
+        while require_done(await change_zone(store, actor, apex, plan)).has_changed:
             pass
         await self._renew_signatures(apex, actor)
         self._schedule(zone, zone_keys, now_s * 1000)
@@ -162,7 +162,7 @@ class SignatureRenewer:
             return edits
 
         while True:
-            _require_done(await change_zone(store, actor, apex, plan))
+            require_done(await change_zone(store, actor, apex, plan))
             if (after := reached) is None:
                 return
 
@@ -181,7 +181,7 @@ class SignatureRenewer:
         self._api.alarms.note(f"rollover {name}", waiting)
 
 
-def _require_done(answer: Answer) -> Done:
+def require_done(answer: Answer) -> Done:
     """Return *answer* if its change was definitely applied; otherwise raise StoreError."""
     if isinstance(answer, Done):
         return answer

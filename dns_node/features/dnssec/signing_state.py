@@ -3,10 +3,17 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.dnssec.signing import SigningKey, name_of
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.dnssec.awaited_zones import is_awaited
+from dns_node.features.dnssec.hosted_parent import (
+    compute_due_ds,
+    find_cut,
+    find_managed_cut,
+    find_obstacle,
+)
 from dns_node.features.dnssec.signing_plans import find_zone
 from dns_node.service.changes.zone_signing import find_keys, is_ours, open_keys
 from dns_node.service.signing.delegation import describe_ending
@@ -18,6 +25,8 @@ from dns_node.service.signing.zone_keys import (
     describe_step,
     ds_rdata,
     needs_operator,
+    time_text,
+    waits_for_parent,
 )
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
@@ -60,6 +69,10 @@ class SigningState:
     """The DNSKEY data, as text, of the key that *ds* refers to."""
     other_keys: tuple[str, ...] = ()
     """The DNSKEY data, as text, of other signers."""
+    parent: str = ""
+    """The parent zone, if the cluster maintains the DS record there."""
+    may_delegate: bool = False
+    """Whether the operator has to change a DS record that the cluster could maintain."""
 
 
 def describe_signing(
@@ -114,6 +127,30 @@ def describe_signing(
         is_manual=zone_keys.is_manual,
         ds_from_ms=zone_keys.delegation_ms if shown.is_early else 0,
     )
+
+
+def with_hosted_parent(
+    state: SigningState, snapshot: LmdbReader, apex: WireName, settings: Settings,
+    keys: Mapping[str, bytes],
+) -> SigningState:  # fmt: skip
+    """Return *state*, adapted if the parent zone is here too: the operator need not change a
+    managed DS record, and is told how to get one otherwise."""
+    cut = find_cut(snapshot, apex)
+    if cut is None or not state.ds or find_obstacle(snapshot, cut, settings, keys):
+        return state
+    zone_keys, above = find_keys(snapshot, apex, keys), name_text(cut.above)
+    is_at_parent = zone_keys is not None and waits_for_parent(zone_keys)
+    if find_managed_cut(snapshot, apex, settings, keys) is None:
+        return replace(state, may_delegate=is_at_parent or not cut.ds)
+    state, since = replace(state, parent=above), time_text(state.since_ms)
+    if not is_at_parent:
+        return state
+    if stray := compute_due_ds(snapshot, cut, keys).stray:
+        records = ", ".join(rdata_text(DS, rdata) for rdata in sorted(stray))
+        todo = f"remove the DS records that the cluster did not add from {above}: {records}"
+        return replace(state, step=f"YOUR TURN: {todo} (since {since})")
+    wait = f"the cluster changes the DS record in {above}, and waits until all its servers follow"
+    return replace(state, step=f"{wait} (since {since}; nobody has to act)", is_waiting=False)
 
 
 def _is_ending(apex_node: Node) -> bool:

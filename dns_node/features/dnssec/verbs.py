@@ -108,10 +108,12 @@ def _describe(report: actions.SigningReport, call: Call) -> VerbReply:
         return VerbReply((f"{name} was signed elsewhere, and is served as it is",))
     if not state.ds:
         return VerbReply((f"{name} is not signed; {progress or f'DNSSEC {name} on signs it'}",))
+    offer = f"The parent zone is here too. To have its DS record maintained: DELEGATE {name}"
     return VerbReply((
         f"{name} is signed here. {_introduce_ds(state)}",
         state.ds,
         *filter(None, (state.step, progress, state.warning)),
+        *([offer] if state.may_delegate else []),
         *(f"Key of another signer: DNSKEY {key}" for key in state.other_keys),
         *(["Its names are hidden (NSEC3)"] if state.is_hashed else []),
         *(["It has a ZONEMD record"] if state.has_digest else []),
@@ -126,12 +128,15 @@ def _introduce_ds(state: SigningState) -> str:
             "record:"
         )
     if not state.is_early:
-        return "The parent zone needs this DS record:"
+        kept = f"The cluster keeps this DS record in {state.parent}:"
+        return kept if state.parent else "The parent zone needs this DS record:"
     # The next whole minute: the time must not be too early.
     until = (
         time_text(state.ds_from_ms + 59_999)
         if state.ds_from_ms
         else "the time that this command shows on a voter"
     )
+    if state.parent:
+        return f"The cluster adds this DS record to {state.parent} at {until}:"
     wait = f"Wait until {until}, when no cache has unsigned answers."
     return f"{wait} Then the parent zone needs this DS record:"

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from dns_node.cluster.operations.comments import zone_of, zones_of
 from dns_node.cluster.operations.needs import SIGNING
-from dns_node.cluster.operations.note_keys import PREFIX
+from dns_node.cluster.operations.note_keys import PREFIX, parse_delegation_key
 from dns_node.cluster.operations.settings import ANCHOR, FLUSH, ORDERS, UPDATE_LISTS
 from dns_node.cluster.operations.undo import can_undo
 from dns_node.config.setting_changes import describe_setting_change
@@ -189,6 +189,9 @@ def _zone_in_words(zone: ZoneDiff) -> str:
 
 
 def _note_in_words(key: KeyDiff) -> str:
+    if zones := parse_delegation_key(key.key):
+        verb = "Stopped managing" if key.after is None else "Updated"
+        return f"{verb if key.before else 'Began managing'} the delegation of {name_text(zones[1])}"
     if key.key.startswith(SIGNING):
         return f"Changed the DNSSEC plan for {key.key.removeprefix(SIGNING)}"
     return f"Changed the PowerDNS API metadata of {key.key.removeprefix(PREFIX)}"

@@ -21,6 +21,8 @@ from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.needs import SIGNING, Need, find_holder, plain
 from dns_node.cluster.operations.note_keys import (
     PREFIX,
+    delegation_prefix,
+    parse_delegation_key,
     parse_key,
     record_key,
     signing_key,
@@ -159,6 +161,7 @@ def _share_of(
             return _NO_SHARE
         ranges: tuple[KeyRange, ...] = (
             _exactly(signing_key(apex)), _exactly(notes), _below(f"{notes} "), _below(f"{notes}."),
+            _below(delegation_prefix(apex)),
         )  # fmt: skip
         return Share(f"the comments and notes of {name_text(apex)}", ranges, size_octets)
     if actor.may(_ANY_KEY, now_ms):
@@ -183,6 +186,8 @@ def _share_octets(limit_octets: int) -> int:
 
 def _zone_of(key: str) -> WireName | None:
     """Return the apex of the zone whose metadata is stored at *key*, or None for a user's key."""
+    if zones := parse_delegation_key(key):
+        return zones[0]
     if key.startswith(SIGNING):
         with suppress(ParseError):
             return parse_name(key.removeprefix(SIGNING))

@@ -1,6 +1,7 @@
 """Actions that create or replace a zone from an uploaded zone file or from a template."""
 
 from dataclasses import replace
+from functools import partial
 from typing import Any, BinaryIO
 
 from msgspec import structs
@@ -9,6 +10,8 @@ from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.needs import plain
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import describe_owner, owner_of
+from dns_node.features.delegations.actions import delegate
+from dns_node.features.delegations.plans import find_parent_servers
 from dns_node.features.records.edits import EditReader
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.service.access.rules import Need
@@ -25,10 +28,11 @@ from dns_node.service.actions.messages import (
 )
 from dns_node.service.actions.replies import describe_consequence
 from dns_node.service.actions.results import changed, options_of
+from dns_node.service.changes.answer import Answer
 from dns_node.service.changes.compose import serial_floor, zone_template
 from dns_node.service.changes.consequences import evaluate_servers
 from dns_node.service.changes.name_servers import choose_name_servers, is_local
-from dns_node.service.changes.request import Edits
+from dns_node.service.changes.request import Edits, Options
 from dns_node.service.changes.zone_templates import DEFAULT, compose_zone_file, find_own_servers
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
@@ -77,11 +81,14 @@ class ZoneUploads:
                 raise ActionError.of(
                     Code.ALREADY_EXISTS, f"The zone {name_text(apex)} exists already. {owner}"
                 )
+            if body.delegate and not servers:
+                servers = find_parent_servers(snapshot, apex, call.api.settings)
         text, notes = _fill_template(call, apex, servers) if body.file is None else (body.file, [])
         pointer = "/template" if body.file is None else "/file"
         # Another client may create the zone concurrently.
         beside = Edits((), (ZoneIs(apex, None),))
-        made = await self.load_zone(call, apex, text, pointer, beside=beside)
+        submit = partial(_create_delegated, call, apex) if body.delegate else None
+        made = await self.load_zone(call, apex, text, pointer, beside=beside, submit=submit)
         made.notes += notes
         return made
 
@@ -126,6 +133,11 @@ class ZoneUploads:
         reply = changed(report.answers[0])
         reply.notes += map(str, report.warnings)
         return reply
+
+
+async def _create_delegated(call: Call, apex: WireName, edits: Edits, options: Options) -> Answer:
+    """Apply the *edits* that create the zone at *apex*, and delegate it in the same change."""
+    return await delegate(call, apex, options, lambda snapshot: edits)
 
 
 def _fill_template(call: Call, apex: WireName, servers: tuple[str, ...]) -> tuple[str, list[str]]:

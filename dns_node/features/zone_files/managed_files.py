@@ -2,8 +2,9 @@
 
 import os
 import shutil
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import BinaryIO, Final
 
@@ -46,6 +47,9 @@ from dns_node.wire.rrset import WireName
 _NOTHING: Final = Edits(())
 UPLOADS_MAX: Final = 8
 """Maximum number of uploaded zone files that this node loads concurrently; others wait."""
+
+Submit = Callable[[Edits, Options], Awaitable[Answer]]
+"""Applies the edits that load a zone, possibly with more edits in the same change."""
 
 
 class ManagedFiles:
@@ -115,15 +119,16 @@ class ManagedFiles:
         sending: ZonePush | None = None,
         beside: Edits = _NOTHING,
         view_name: str = "",
+        submit: Submit | None = None,
     ) -> LoadReport:
         """Replace the contents of the zone *origin* with the zone file in *text*, which may not
         include local files.
 
         Nothing is written unless *actor* may change or create the whole zone. With *sending*, the
         sending server becomes the zone's owner, and a zone with another owner is not changed. The
-        edits *beside* are applied in the same change. With *view_name*, only that view is changed,
-        not the base zone. *note_progress* receives the progress for a large zone. Raises StoreError
-        while the store is closed.
+        edits *beside* are applied in the same change, by *submit* if that is given. With
+        *view_name*, only that view is changed, not the base zone. *note_progress* receives the
+        progress for a large zone. Raises StoreError while the store is closed.
         """
         with self._store.snapshot() as snapshot:
             forbidden = find_forbidden_import(
@@ -151,7 +156,7 @@ class ManagedFiles:
             else:
                 report = await self._load(
                     (file,), "replace", options, actor, is_asked=True, zone_dir=str(path.parent),
-                    note_progress=note_progress, sending=sending, beside=beside,
+                    note_progress=note_progress, sending=sending, beside=beside, submit=submit,
                 )  # fmt: skip
         finally:
             self._places.release()
@@ -225,6 +230,7 @@ class ManagedFiles:
         note_progress: ProgressCallback = ignore_progress,
         sending: ZonePush | None = None,
         beside: Edits = _NOTHING,
+        submit: Submit | None = None,
     ) -> LoadReport:
         # A file that equals the zone leads to no change, so the zone must be current.
         if files and (refusal := await self._store.refuse_if_behind()):
@@ -245,7 +251,7 @@ class ManagedFiles:
                 operations=(*edits.operations, *beside.operations),
                 preconditions=(*edits.preconditions, *beside.preconditions),
             )
-            return await self._store.change(by, whole, options)
+            return await (submit or partial(self._store.change, by))(whole, options)
 
         return await self._open_loader(settings).load(
             files,

@@ -3,14 +3,16 @@
 import os
 import re
 from collections import deque
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
 
 import msgspec
 from msgspec import structs
 
-from dns_node.diagnostics.errors import NeedsForce, NeedsReplace
+from dns_node.diagnostics.errors import NeedsForce, NeedsReplace, StoreError
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.delegations.state import offer_delegation
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.features.zone_files.report import LoadReport
 from dns_node.service.access.rules import Need
@@ -103,7 +105,7 @@ def read_load(text: str, default_ttl_s: int) -> Invocation:
             "a file can't be merged into a view; it replaces the view's records in that zone."
         )
     wanted = Load(_path(path, usage), mode, scope.get(VIEW, ""))
-    return Invocation(body=wanted, render=partial(_render, f"LOAD {wanted.path}"))
+    return Invocation(body=wanted, render=partial(_render_load, f"LOAD {wanted.path}"))
 
 
 def read_reload(text: str, default_ttl_s: int) -> Invocation:
@@ -122,6 +124,18 @@ def _path(text: str, usage: str) -> str:
 
 async def _render(subject: str, result: LoadResult, call: Call) -> VerbReply:
     return await reply_to_load(result.report, subject, options_of(call))
+
+
+async def _render_load(subject: str, result: LoadResult, call: Call) -> VerbReply:
+    """Return the reply to LOAD. For a single zone that lacks a delegation, it offers one."""
+    reply, answers = await _render(subject, result, call), result.report.answers
+    done = answers[0] if len(answers) == 1 and not options_of(call).is_dry_run else None
+    if not isinstance(done, Done) or len(done.zones) != 1:
+        return reply
+    store, offer = call.api.store, []
+    with suppress(StoreError), store.snapshot() as snapshot:  # The change is already made.
+        offer = list(offer_delegation(snapshot, done.zones[0][0], call.api.settings, store.keys()))
+    return structs.replace(reply, lines=(*reply.lines[:-1], *offer, *reply.lines[-1:]))
 
 
 class FileVerbs:

@@ -8,6 +8,7 @@ import msgspec
 
 from dns_node.cluster.operations.comments import zone_of, zones_of
 from dns_node.cluster.operations.needs import plain
+from dns_node.cluster.operations.note_keys import parse_delegation_key
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.local_user import THIS_MACHINE, Place, find_user
 from dns_node.service.access.rules import Need
@@ -110,8 +111,10 @@ class Call(msgspec.Struct, frozen=True):
 
     def may_see(self, row: HistoryRow) -> bool:
         """Return whether the actor may read all the data changed by the history entry *row*."""
-        zones = [Need("read", plain(apex)) for apex in zones_of(row)]
-        is_more = not all(map(zone_of, row.keys)) or row.settings or row.others or not zones
+        cuts = [parse_delegation_key(each.key) for each in row.keys if not zone_of(each)]
+        parents = [cut[0] for cut in cuts if cut]
+        zones = [Need("read", plain(apex)) for apex in (*zones_of(row), *parents)]
+        is_more = not all(cuts) or row.settings or row.others or not zones
         return all(map(self.may, [*zones, Need("read")] if is_more else zones))
 
     def name(self, part: str) -> WireName:

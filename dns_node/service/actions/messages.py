@@ -109,12 +109,17 @@ class RecordSets(Struct):
 class NewZone(Struct, forbid_unknown_fields=True):
     """A zone to create, either from the text of a zone *file* or from a *template* in the setting
     `zone_templates`. With neither, the template `default` is used if it exists. If the template has
-    no NS records, *name_servers* supplies them."""
+    no NS records, *name_servers* supplies them.
+
+    With *delegate*, the same change delegates the zone from the zone above it, and moves the
+    records that it would hide there into it.
+    """
 
     name: str
     file: str | None = None
     template: str | None = None
     name_servers: Annotated[list[str], Meta(max_length=20)] = []
+    delegate: bool = False
 
 
 class Add(Struct, forbid_unknown_fields=True, tag_field="do", tag="add"):

@@ -4,6 +4,8 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.key_values import PutKey
+from dns_node.cluster.operations.note_keys import delegation_key
 from dns_node.cluster.operations.operation import NewZone
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.snapshot import ZoneHeader
@@ -30,6 +32,7 @@ def find_hidden_records(
 ) -> Iterator[HiddenRecords]:
     """For each zone that *operations* add to *snapshot*, yield the records of its parent zone that
     become hidden and are missing from the new zone."""
+    written = {each.key for each in operations if isinstance(each, PutKey)}
     for new in find_named(operations):
         apex = new.apex
         if apex == ROOT or snapshot.zone(apex) is not None:
@@ -38,6 +41,8 @@ def find_hidden_records(
         if found is None or _is_delegated(snapshot, *found, apex):
             continue
         above, header = found
+        if delegation_key(above, apex) in written:
+            continue  # The change moves the records; `unanswered` reports any that are left.
         stage = snapshot.stage(new.stage) if new.stage else None
         staged_id, nodes = stage.zone_id if stage else NO_ROWS, _nodes(new)
         records, example = 0, None

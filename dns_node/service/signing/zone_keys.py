@@ -364,14 +364,17 @@ def is_changing(keys: ZoneKeys, stepped: ZoneKeys) -> bool:
     return (keys.keys, keys.guests) != (stepped.keys, stepped.guests)
 
 
-def needs_operator(keys: ZoneKeys, now_ms: int) -> bool:
-    """Return whether a rollover, or unsigning the zone, is waiting for the operator."""
+def waits_for_parent(keys: ZoneKeys) -> bool:
+    """Return whether the parent zone has to replace or remove the DS record next."""
     if keys.delegation == ENDING:
         return not keys.delegation_ms
-    if not keys.is_rolling:
-        return False
-    is_at_parent = keys.find(WANTED) is not None and not keys.until_ms
-    return is_at_parent or (keys.is_manual and now_ms >= keys.until_ms)
+    return keys.find(WANTED) is not None and not keys.until_ms
+
+
+def needs_operator(keys: ZoneKeys, now_ms: int) -> bool:
+    """Return whether a rollover, or unsigning the zone, is waiting for the operator."""
+    may_step = keys.is_rolling and keys.delegation != ENDING and now_ms >= keys.until_ms
+    return waits_for_parent(keys) or (keys.is_manual and may_step)
 
 
 def describe_step(keys: ZoneKeys, now_ms: int) -> str:

@@ -117,6 +117,16 @@ PLANS = {
         before={"ctl ADD: intranet": "ip address add 10.0.0.9/8 dev lo"},
     ),
     "devices.md": Plan(left_out={"cache-size=0": "test_devices.py has it"}),
+    "delegations.md": Plan(
+        before={
+            "$ ctl DELEGATE lab.example.com dry-run": """
+                ctl SETTINGS auto_zones.name_servers ns1.example.com
+                ctl ADD: ns1.example.com A 192.0.2.1
+                ctl ADD: db.lab.example.com 300 A 192.0.2.7
+            """,
+            "api -X": TOKEN,
+        },
+    ),
     "pools.md": Plan(
         before={
             "ctl POOL www.example.com 192": """

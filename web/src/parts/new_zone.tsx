@@ -6,6 +6,7 @@ import { readZone } from "../reading";
 import { t } from "../texts";
 import { texts } from "../texts/home";
 import { warn } from "../drafts";
+import { useDelegationOffer } from "./delegation";
 import { Dialog } from "./dialog";
 import { Problems, useAction, useLoad } from "./loading";
 import { SecondaryZoneForm } from "./secondary_zone";
@@ -29,6 +30,7 @@ export function NewZone({ onClose }: { onClose: () => void }) {
   const [typed, setTyped] = useState<string>();
   const isAsked = !file && usual !== undefined && !templates[template]?.some((line) => /^(\{zone\}\.?|@)\s(.*\s)?NS\s/i.test(line));
   const servers = typed ?? usual?.name_servers.join("\n") ?? "";
+  const offer = useDelegationOffer(name || inFile?.name || "");
   const { problems, isBusy, run } = useAction();
   const readName = async (own?: string) => {
     const found = await readZone({ name, ...(file && !isSecondary && { file }) });
@@ -40,7 +42,7 @@ export function NewZone({ onClose }: { onClose: () => void }) {
     event.preventDefault();
     void run(async () => {
       const { zone, warnings } = await readName();
-      const made = await ask<Changed>("POST", "/v1/zones?wait=all", { name: zone, ...(file ? { file } : { template, name_servers: isAsked ? servers.split(/[\s,]+/).filter(Boolean) : [] }) });
+      const made = await ask<Changed>("POST", "/v1/zones?wait=all", { name: zone, ...(offer.isAccepted && { delegate: true }), ...(file ? { file } : { template, name_servers: isAsked ? servers.split(/[\s,]+/).filter(Boolean) : [] }) });
       warn({ ...made, notes: [...warnings.map((text) => `warning: ${text}`), ...made.notes] });
       open("zones", zone);
     });
@@ -99,6 +101,7 @@ export function NewZone({ onClose }: { onClose: () => void }) {
         </label>
         {inFile?.has_remarks && <small class="dim">{t.imports.remarks}</small>}
         <input type="file" aria-label={t.zones.chooseFile} onChange={(event) => take(event.currentTarget.files?.[0])} />
+        {offer.field}
         <Problems of={problems} />
         <button class="main" disabled={isBusy}>
           {t.create}

@@ -4,6 +4,8 @@ import { ask, get, may, type Changed, type Signing } from "../api";
 import { changes } from "../live";
 import { open } from "../route";
 import { t } from "../texts";
+import { texts as delegationTexts } from "../texts/delegations";
+import { ZoneDelegation } from "./delegation";
 import { Contents, Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
 import { time } from "./revision";
@@ -103,10 +105,10 @@ export function ZoneSigning({ zone }: { zone: string }) {
   return (
     <section class="scroll signing">
       <Contents of={loaded}>
-        {({ signed, ds, dnskey, step, waiting, manual, zonemd, ds_early, ds_from_ms, ending, warning }) => (
+        {({ signed, ds, dnskey, step, waiting, manual, zonemd, ds_early, ds_from_ms, ending, warning, parent }) => (
           <>
-            <p>{ending ? t.signing.ending : ds_early ? t.signing.early(ds_from_ms ? time(ds_from_ms + 59_999) : "") : t.signing[signed]}</p>
-            {ds && <ForRegistrar ds={ds} dnskey={dnskey} />}
+            <p>{ending ? t.signing.ending : parent ? delegationTexts.keptIn(parent, ds_from_ms ? time(ds_from_ms + 59_999) : "") : ds_early ? t.signing.early(ds_from_ms ? time(ds_from_ms + 59_999) : "") : t.signing[signed]}</p>
+            {ds && (parent ? <pre>{ds}</pre> : <ForRegistrar ds={ds} dnskey={dnskey} />)}
             {step && <p>{step}</p>}
             {warning && <p>{warning}</p>}
             {may("apex", zone) && signed !== "elsewhere" && (
@@ -141,6 +143,7 @@ export function ZoneSigning({ zone }: { zone: string }) {
           </>
         )}
       </Contents>
+      <ZoneDelegation zone={zone} />
       <Problems of={problems} />
     </section>
   );

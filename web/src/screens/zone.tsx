@@ -2,6 +2,7 @@
 import { ask, download, get, may, type Changed, type Zone } from "../api";
 import { ZoneText } from "../drafts/zone_text";
 import { changes } from "../live";
+import { ZoneDelegation } from "../parts/delegation";
 import { Contents, Problems, useAction, useLoad } from "../parts/loading";
 import { PastForm, PastZone } from "../parts/past_zone";
 import { Changes } from "../parts/revision";
@@ -98,6 +99,7 @@ function ZoneSettings({ zone }: { zone: string }) {
         <p>{t.zones.exportHelp}</p>
         <button onClick={() => run(() => download(`${path}/file`, `${zone}zone`))}>{t.zones.export}</button>
       </div>
+      <ZoneDelegation zone={zone} />
       {may("drop", zone) && (
         <div class="card action">
           <p>{t.zones.dropHelp}</p>

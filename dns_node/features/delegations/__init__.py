@@ -1,0 +1,1 @@
+"""Delegations between the zones of this cluster, and their DS records."""

@@ -1,0 +1,143 @@
+"""How managed delegations take part in other changes: deleting a zone, and editing DS records."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.conditions import KeyIs, Precondition, ZoneIs
+from dns_node.cluster.operations.key_values import DeleteKey, PutKey
+from dns_node.cluster.operations.note_keys import delegation_key, delegation_prefix
+from dns_node.cluster.operations.records import Add, Remove, Replace
+from dns_node.cluster.operations.zones import DropZone, RestoreZone
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.features.delegations.plans import search_managed
+from dns_node.features.dnssec.hosted_parent import (
+    Cut,
+    compute_due_ds,
+    find_cut,
+    find_managed_cut,
+)
+from dns_node.service.changes.consequences import IneffectiveSetting
+from dns_node.service.changes.domain_guard import find_named
+from dns_node.service.changes.request import Edits
+from dns_node.service.changes.rights import authorize
+from dns_node.service.changes.validation import (
+    AcceptedChange,
+    Occasion,
+    PendingChange,
+    Stage,
+    guard,
+    rewrite,
+    warning,
+)
+from dns_node.wire.names import is_subdomain, name_text
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import AAAA, ANY, DS, NS, A
+
+
+@rewrite
+def remove_with_zone(change: PendingChange) -> Edits:
+    """Return the edits, extended so that a deleted zone takes its managed delegation along.
+
+    The delegation stays if the actor may not change the parent zone, or if somebody has pointed it
+    to other servers or keys.
+    """
+    snapshot, edits = change.snapshot, change.edits
+    dropped = {each.apex for each in edits.operations if isinstance(each, DropZone)}
+    if not dropped:
+        return edits
+    dropped -= {each.apex for each in find_named(edits.operations)}
+    dropped -= {each.apex for each in edits.operations if isinstance(each, RestoreZone)}
+    written = _written_keys(change)  # An UNDO has the operations already.
+    added: list[Operation] = []
+    conditions: list[Precondition] = []
+    for apex in sorted(dropped):
+        below = search_managed(snapshot, delegation_prefix(apex))
+        notes = [DeleteKey(key) for each in below if (key := delegation_key(*each)) not in written]
+        added += notes if _may(change, notes) else ()
+        cut = find_cut(snapshot, apex)
+        if cut is None or cut.above in dropped or cut.key in written or not cut.is_managed:
+            continue
+        if _may(change, removal := [*_remove_delegation(change, cut), DeleteKey(cut.key)]):
+            added += removal
+            header = cut.header
+            conditions.append(ZoneIs(cut.above, header.zone_id, header.serial))
+            conditions.append(KeyIs(cut.key, cut.stored_note))
+    if not added:
+        return edits
+    return replace(
+        edits,
+        operations=(*edits.operations, *added),
+        preconditions=(*edits.preconditions, *conditions),
+    )
+
+
+def _written_keys(change: PendingChange) -> set[str]:
+    return {each.key for each in change.edits.operations if isinstance(each, PutKey | DeleteKey)}
+
+
+def _may(change: PendingChange, operations: Sequence[Operation]) -> bool:
+    """Return whether the actor of *change* has the rights for *operations*."""
+    snapshot, is_forced = change.snapshot, change.options.is_forced
+    found = authorize(snapshot, change.actor, (*operations,), change.now_ms, is_forced=is_forced)
+    return not found.problems
+
+
+def _remove_delegation(change: PendingChange, cut: Cut) -> Iterator[Operation]:
+    """Yield the operations that remove the delegation *cut* and its glue, if it is still as the
+    cluster wrote it."""
+    snapshot = change.snapshot
+    if find_managed_cut(snapshot, cut.apex, change.settings, change.keys) is None:
+        return
+    if cut.servers != cut.note.servers or compute_due_ds(snapshot, cut, change.keys).others:
+        return
+    if _is_edited(change, cut.apex, NS):
+        return
+    yield from (Remove(cut.apex, t, zone=cut.above) for t in (DS, NS) if t in cut.node)
+    own = (snapshot.node(cut.header.zone_id, cut.above) or {}).get(NS)
+    for server in cut.servers:
+        if is_subdomain(server, cut.apex) and not (own and server in own.rdatas):
+            node = snapshot.node(cut.header.zone_id, server) or {}
+            yield from (Remove(server, t, zone=cut.above) for t in (A, AAAA) if t in node)
+
+
+def _is_edited(change: PendingChange, owner: WireName, rrtype: int) -> bool:
+    """Return whether *change* edits the records of *rrtype* at *owner* in any zone."""
+    edits = (each for each in change.edits.operations if isinstance(each, Add | Remove | Replace))
+    return any(each.owner == owner and each.rrtype in (rrtype, ANY) for each in edits)
+
+
+@warning(Occasion.ZONES_CHANGED)
+def warn_of_lame_delegation(change: AcceptedChange) -> Iterator[IneffectiveSetting]:
+    """Yield a warning for each deleted zone whose managed delegation had to stay."""
+    for each in change.command.operations:
+        if isinstance(each, DropZone) and change.snapshot.zone(each.apex) is None:
+            cut = find_cut(change.snapshot, each.apex)
+            if cut is not None and cut.is_managed and cut.servers:
+                yield IneffectiveSetting(
+                    f"the zone above still delegates {name_text(each.apex)} Ask somebody who may "
+                    "change that zone to remove the delegation."
+                )
+
+
+@guard(Stage.EVERY_CHANGE)
+def check_managed_ds(change: PendingChange) -> None:
+    """Raise InputError if *change* removes a DS record that the cluster would put back at once."""
+    snapshot, keys = change.snapshot, change.keys
+    for each in change.edits.operations:
+        if not isinstance(each, Remove | Replace) or each.rrtype != DS:
+            continue
+        cut = find_managed_cut(snapshot, each.owner, change.settings, keys)
+        zone = each.find_edited_zone(snapshot, set())
+        if cut is None or zone is None or zone[0] != cut.above or cut.key in _written_keys(change):
+            continue
+        own = compute_due_ds(snapshot, cut, keys).own & cut.ds
+        if isinstance(each, Replace):
+            lost = own.difference(each.rdatas)
+        else:
+            lost = own if each.rdatas is None else own.intersection(each.rdatas)
+        if lost and not _is_edited(change, cut.apex, NS):
+            name = name_text(cut.apex)
+            what = f"this DS record follows the keys of {name}, so it would come back."
+            hint = f"DNSSEC {name} off removes it safely; DELEGATE {name} manual leaves it to you."
+            raise InputError([Problem("", what, hint)])

@@ -1,0 +1,338 @@
+"""Plans the changes that set up a managed delegation, update its DS records, and release it."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Final
+
+from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.conditions import (
+    IsInZone,
+    KeyIs,
+    Precondition,
+    SettingIs,
+    ZoneIs,
+)
+from dns_node.cluster.operations.evaluate import too_new
+from dns_node.cluster.operations.key_values import DeleteKey, PutKey
+from dns_node.cluster.operations.note_keys import delegation_key, parse_delegation_key
+from dns_node.cluster.operations.records import Remove, Replace
+from dns_node.cluster.operations.wording import rrset_name
+from dns_node.cluster.operations.zone_files import Import
+from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.schema import Settings
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.printable import counted
+from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.zone.owner import File, is_foreign, is_upload, owner_of
+from dns_node.dns.zone.pool_choices import POOLS
+from dns_node.dns.zone.record_template import fill_template
+from dns_node.dns.zone.signed import is_signed
+from dns_node.dns.zone.snapshot import SourceKey
+from dns_node.features.delegations.moving import (
+    BASE,
+    Child,
+    Move,
+    is_address_of,
+    plan_move,
+    put_rrset,
+    search_below,
+)
+from dns_node.features.dnssec.hosted_parent import (
+    Cut,
+    DelegationNote,
+    compute_due_ds,
+    find_cut,
+    find_managed_cut,
+    find_obstacle,
+)
+from dns_node.service.changes.answer import Refused
+from dns_node.service.changes.compose import zone_template
+from dns_node.service.changes.domain_guard import find_named
+from dns_node.service.changes.hidden_records import NO_ROWS
+from dns_node.service.changes.mass_removal import HINT, NO_LOSS
+from dns_node.service.changes.name_servers import PLACEHOLDER_SERVERS, has_configured_servers
+from dns_node.service.changes.request import Edits
+from dns_node.service.changes.zone_signing import is_ours
+from dns_node.service.changes.zone_templates import DEFAULT, SETTING
+from dns_node.service.signing.zone_keys import KEY_TTL_S
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.wire.names import ancestors, is_subdomain, name_text, parent
+from dns_node.wire.rrset import Node, RRset, WireName
+from dns_node.wire.rrtypes import AAAA, CNAME, DS, NS, A
+
+DELEGATIONS_SINCE: Final = 8
+"""The schema from which every member that may become the leader maintains the DS records."""
+
+Glue = dict[tuple[WireName, int], RRset]
+"""Address records by owner and type."""
+
+
+def require_cut(snapshot: LmdbSnapshot, apex: WireName) -> Cut:
+    """Return the place of *apex* in the zone above it. Raises InputError if there is none."""
+    if (cut := find_cut(snapshot, apex)) is None:
+        what = f"no zone above {name_text(apex)} is in this cluster."
+        raise InputError([Problem("", what, "Have its parent zone or its registrar delegate it.")])
+    return cut
+
+
+def find_parent_servers(
+    snapshot: LmdbSnapshot, apex: WireName, settings: Settings
+) -> tuple[str, ...]:
+    """Return the name servers of the zone above *apex* as the default for a zone that is delegated
+    from it, or none if the settings name the servers of new zones."""
+    cut = find_cut(snapshot, apex)
+    if cut is None or has_configured_servers(settings):
+        return ()
+    return tuple(map(name_text, _own_servers(snapshot, cut)))
+
+
+def _own_servers(snapshot: LmdbSnapshot, cut: Cut) -> tuple[WireName, ...]:
+    """Return the name servers of the parent zone itself."""
+    node = snapshot.node(cut.header.zone_id, cut.above) or {}
+    return node[NS].rdatas if NS in node else ()
+
+
+def plan_new_zone(
+    snapshot: LmdbSnapshot, apex: WireName, settings: Settings, interface: str
+) -> Edits:
+    """Return the edits that create the zone at *apex* from the default template; none if it
+    exists."""
+    if snapshot.zone(apex) is not None:
+        return Edits(())
+    servers = find_parent_servers(snapshot, apex, settings) or settings.auto_zones.name_servers
+    start = zone_template(apex, replace(settings.auto_zones, name_servers=servers))
+    lines = settings.zone_templates.get(DEFAULT, ())
+    nodes = fill_template(lines, start, settings.default_ttl_s, f"{SETTING}.{DEFAULT}")
+    rows = tuple((owner, rrset) for owner, node in nodes.items() for rrset in node.values())
+    return Edits((Import(SourceKey("", interface, apex), "new", rows, (), b""),))
+
+
+def plan_delegation(
+    snapshot: LmdbSnapshot, apex: WireName, creation: Edits, settings: Settings,
+    keys: Mapping[str, bytes], *, is_forced: bool,
+) -> Edits | Refused:  # fmt: skip
+    """Return the edits that delegate the zone at *apex* from the zone above it, move the hidden
+    records into it, and mark the delegation as managed. They begin with *creation*, which creates
+    the zone if it does not exist.
+
+    Replacing a delegation to other servers is refused unless *is_forced*. Raises InputError if the
+    zone can't be delegated.
+    """
+    cut = require_cut(snapshot, apex)
+    _check_delegable(snapshot, cut, settings, keys)
+    child = open_child(snapshot, apex, creation.operations, keys)
+    servers = _require_servers(snapshot, cut, child)
+    is_own = cut.is_managed and cut.note.servers == cut.servers
+    if cut.servers not in ((), servers.rdatas) and not is_own and not is_forced:
+        what = (
+            f"{name_text(cut.above)} delegates {name_text(apex)} to other name servers "
+            f"({', '.join(map(name_text, cut.servers))}), which would no longer be asked."
+        )
+        return Refused(Code.NEEDS_FORCE, (Problem("", what, HINT),))
+    # The parent's own name servers need glue too if they are in the child zone.
+    needed = {*servers.rdatas, *_own_servers(snapshot, cut)}
+    copied = {*needed, *cut.note.servers} if cut.is_managed and child.header else set()
+    move = plan_move(snapshot, cut, child, copied)
+    glue = _require_glue(cut, child, move, needed)
+    due = compute_due_ds(snapshot, cut, keys)
+    note = DelegationNote(servers.rdatas, tuple(sorted(due.own)))
+    operations = (
+        *creation.operations,
+        *move.operations,
+        *_edit_glue(snapshot, cut, glue, copied, move),
+        *([] if cut.servers == servers.rdatas else [put_rrset(cut.above, apex, servers)]),
+        *_edit_ds(cut, due.records),
+        *_edit_note(cut, note),
+        *_move_inner_notes(snapshot, cut, move),
+        *(DeleteKey(key) for key in _find_notes(snapshot, apex) if key != cut.key),
+    )
+    conditions = (*creation.preconditions, *move.preconditions, *_unchanged(snapshot, cut))
+    notes = (*creation.notes, *_describe(snapshot, cut, child, move, has_stray_ds=bool(due.stray)))
+    # The records that leave the parent zone are not lost.
+    return replace(
+        creation, operations=operations, preconditions=conditions, loss=NO_LOSS, notes=notes,
+        reason=f"delegation of {name_text(apex)}",
+    )  # fmt: skip
+
+
+def _check_delegable(
+    snapshot: LmdbSnapshot, cut: Cut, settings: Settings, keys: Mapping[str, bytes]
+) -> None:
+    if (schema := snapshot.meta().schema) < DELEGATIONS_SINCE:
+        raise InputError([Problem("", too_new(DELEGATIONS_SINCE, schema))])
+    if obstacle := find_obstacle(snapshot, cut, settings, keys):
+        raise InputError([obstacle])
+    if CNAME in cut.node:
+        what = f"{name_text(cut.apex)} has a CNAME record, which the apex of a zone can't have."
+        raise InputError([Problem("", what, "Replace it by an ALIAS record first.")])
+
+
+def open_child(
+    snapshot: LmdbSnapshot, apex: WireName, creation: Sequence[Operation], keys: Mapping[str, bytes]
+) -> Child:
+    """Return the contents of the zone at *apex*: the stored ones, or else those that the operations
+    *creation* give it."""
+    if (header := snapshot.zone(apex)) is not None:
+        is_unsigned = not is_signed(snapshot.node(header.zone_id, apex))
+        may_sign = is_unsigned or is_ours(snapshot, apex, header, keys)
+        is_editable = may_sign and not is_foreign(owner_of(header))
+        return Child(snapshot, header, header.zone_id, {}, is_editable)
+    new = next((each for each in find_named(creation) if each.apex == apex), None)
+    stage = snapshot.stage(new.stage) if new and new.stage else None
+    nodes: dict[WireName, Node] = {}
+    for owner, rrset in new.adds if new else ():
+        nodes[owner] = {**nodes.get(owner, {}), rrset.rrtype: rrset}
+    child = Child(snapshot, None, stage.zone_id if stage else NO_ROWS, nodes, is_editable=True)
+    return replace(child, is_editable=not is_signed(child.node(apex)))
+
+
+def _require_servers(snapshot: LmdbSnapshot, cut: Cut, child: Child) -> RRset:
+    """Return the child's NS records. Raises InputError if no resolver could follow them."""
+    servers, name = child.node(cut.apex).get(NS), name_text(cut.apex)
+    # Zones that only this machine asks may all have the default, localhost.
+    unusable = PLACEHOLDER_SERVERS.difference(_own_servers(snapshot, cut))
+    if servers is None or not unusable.isdisjoint(servers.rdatas):
+        what = f"{name} has no name servers that other machines can use."
+        raise InputError([Problem("", what, f"Give {name} the NS records of this cluster first.")])
+    return servers
+
+
+def find_glue(child: Child, apex: WireName, servers: Sequence[WireName]) -> Glue:
+    """Return the child's addresses of those *servers* that are at or below its *apex*."""
+    nodes = {server: child.node(server) for server in servers if is_subdomain(server, apex)}
+    return {(s, t): node[t] for s, node in nodes.items() for t in (A, AAAA) if t in node}
+
+
+def _require_glue(cut: Cut, child: Child, move: Move, servers: set[WireName]) -> Glue:
+    """Return the glue for *servers* after *move*. Raises InputError if one has no address."""
+    glue = find_glue(child, cut.apex, sorted(servers))
+    glue |= {at[1:]: rrset for at, rrset in move.moved.items() if is_address_of(at, servers)}
+    for server in child.node(cut.apex)[NS].rdatas:
+        if is_subdomain(server, cut.apex) and glue.keys().isdisjoint({(server, A), (server, AAAA)}):
+            name = name_text(server)
+            what = f"the name server {name} has no address in {name_text(cut.apex)}"
+            raise InputError([Problem("", what, f"Add an A or AAAA record for {name} first.")])
+    return glue
+
+
+def _edit_glue(
+    snapshot: LmdbSnapshot, cut: Cut, glue: Glue, copied: set[WireName], move: Move
+) -> Iterator[Operation]:
+    """Yield the operations that give the parent *glue* after *move*, and that remove its outdated
+    copies of the addresses of the servers *copied*."""
+    removed = {(each.owner, each.rrtype) for each in move.operations if isinstance(each, Remove)}
+    there = {at[1:]: rrset for at, rrset in search_below(snapshot, cut) if at[0] == BASE}
+    for owner, rrtype in there:
+        if is_address_of((BASE, owner, rrtype), copied) and (owner, rrtype) not in glue:
+            yield Remove(owner, rrtype, zone=cut.above)
+    for at, rrset in glue.items():
+        if at in removed or at not in there or there[at].rdatas != rrset.rdatas:
+            yield put_rrset(cut.above, at[0], rrset)
+
+
+def _edit_ds(cut: Cut, records: frozenset[bytes]) -> Iterator[Operation]:
+    if records != cut.ds:
+        rdatas = tuple(sorted(records))
+        yield Replace(cut.apex, DS, None, rdatas, KEY_TTL_S, zone=cut.above)
+
+
+def _edit_note(cut: Cut, note: DelegationNote) -> Iterator[Operation]:
+    if note.compose() != cut.stored_note:
+        yield PutKey(cut.key, note.compose())
+
+
+def _move_inner_notes(snapshot: LmdbSnapshot, cut: Cut, move: Move) -> Iterator[Operation]:
+    """Yield the operations that keep the delegations managed which *move* takes to the child."""
+    for overlay, owner, rrtype in move.moved:
+        key = delegation_key(cut.above, owner)
+        if (overlay, rrtype) == (BASE, NS) and (value := snapshot.value(key)):
+            yield DeleteKey(key)
+            yield PutKey(delegation_key(cut.apex, owner), value)
+
+
+def _find_notes(snapshot: LmdbSnapshot, apex: WireName) -> list[str]:
+    """Return the keys of the notes about the delegation of *apex*, also from former parents."""
+    found = (delegation_key(above, apex) for above in ancestors(apex) if above != apex)
+    return [key for key in found if snapshot.value(key) is not None]
+
+
+def _unchanged(snapshot: LmdbSnapshot, cut: Cut) -> tuple[Precondition, ...]:
+    """Return the preconditions that both zones, their visibility and the note stay as they are."""
+    child = snapshot.zone(cut.apex)
+    return (
+        ZoneIs(cut.above, cut.header.zone_id, cut.header.serial),
+        ZoneIs(cut.apex, child.zone_id, child.serial) if child else ZoneIs(cut.apex, None),
+        IsInZone(parent(cut.apex), cut.above),
+        SettingIs(VIEWS, snapshot.setting(VIEWS)),
+        KeyIs(cut.key, cut.stored_note),
+    )
+
+
+def _describe(
+    snapshot: LmdbSnapshot, cut: Cut, child: Child, move: Move, *, has_stray_ds: bool
+) -> Iterator[str]:
+    """Yield the notes and warnings for the reply."""
+    name, above = name_text(cut.apex), name_text(cut.above)
+    if move.moved:
+        yield f"{counted(len(move.moved), 'record set')} moved from {above} to {name}"
+    servers = child.node(cut.apex)[NS].rdatas
+    if left := [at for at in move.left if not is_address_of(at, servers)]:
+        overlay, owner, rrtype = left[0]
+        example = f"the pool {name_text(owner)}" if overlay == POOLS else rrset_name(owner, rrtype)
+        why = "has other records there" if child.is_editable else "is changed elsewhere"
+        yield (
+            f"warning: {counted(len(left), 'record set')} of {above} could not move, such as "
+            f"{example}, because {name} {why}. Clients get only what {name} has."
+        )
+    is_above_signed = is_signed(snapshot.node(cut.header.zone_id, cut.above))
+    if is_above_signed and not cut.servers and not is_signed(child.node(cut.apex)):
+        yield (
+            f"warning: {above} is signed, but {name} is not; DNSSEC {name} on signs it. Resolvers "
+            "that have cached the absence of this delegation may reject the zone's answers for "
+            f"{cut.header.negative_ttl_s} seconds."
+        )
+    if has_stray_ds:
+        yield (
+            f"warning: {above} has DS records for keys that {name} does not have. Unless another "
+            f"server signs with these keys, remove the records: SHOW {name} zone={above}"
+        )
+    owner_above = owner_of(cut.header)
+    if isinstance(owner_above, File) and not is_upload(owner_above, cut.above) and not cut.servers:
+        yield (
+            f"warning: {above} comes from a zone file. RELOAD keeps this change, but LOAD replace "
+            "does not: add the delegation to the file, and remove the moved records from it."
+        )
+
+
+def plan_ds_update(
+    snapshot: LmdbSnapshot, apex: WireName, settings: Settings, keys: Mapping[str, bytes]
+) -> Edits | None:
+    """Return the edits that update the DS records of the managed delegation of *apex*, or None if
+    there is nothing to do. If both the zone and its delegation are gone, the note goes too."""
+    cut = find_cut(snapshot, apex)
+    if cut and cut.is_managed and not cut.servers and snapshot.zone(apex) is None:
+        reason = f"{name_text(apex)} and its delegation are gone"
+        return Edits((DeleteKey(cut.key),), _unchanged(snapshot, cut), reason)
+    if (cut := find_managed_cut(snapshot, apex, settings, keys)) is None:
+        return None
+    due = compute_due_ds(snapshot, cut, keys)
+    note = DelegationNote(cut.note.servers, tuple(sorted(due.own)))
+    if not (operations := (*_edit_ds(cut, due.records), *_edit_note(cut, note))):
+        return None
+    reason = f"the DS records of {name_text(apex)} follow its keys"
+    return Edits(operations, _unchanged(snapshot, cut), reason)
+
+
+def plan_release(snapshot: LmdbSnapshot, apex: WireName) -> Edits:
+    """Return the edits that end the management of the delegation of *apex*. No record changes."""
+    found = _find_notes(snapshot, apex)
+    conditions = tuple(KeyIs(key, snapshot.value(key)) for key in found)
+    reason = f"the delegation of {name_text(apex)} is changed by hand from now on"
+    return Edits(tuple(map(DeleteKey, found)), conditions, reason)
+
+
+def search_managed(snapshot: LmdbSnapshot, prefix: str) -> Iterator[tuple[WireName, WireName]]:
+    """Yield (parent, child) for each managed delegation whose key begins with *prefix*."""
+    for key, _ in snapshot.values(prefix):
+        if (found := parse_delegation_key(key)) is not None:
+            yield found
