@@ -1,7 +1,6 @@
 """Actions that create or replace a zone from an uploaded zone file or from a template."""
 
 from dataclasses import replace
-from functools import partial
 from typing import Any, BinaryIO
 
 from msgspec import structs
@@ -18,7 +17,7 @@ from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.creation import only_new
 from dns_node.service.actions.endpoint import Call, Upload
-from dns_node.service.actions.errors import ActionError, items_of
+from dns_node.service.actions.errors import ActionError, from_answer, items_of
 from dns_node.service.actions.messages import (
     Changed,
     ChangeOptions,
@@ -28,7 +27,7 @@ from dns_node.service.actions.messages import (
 )
 from dns_node.service.actions.replies import describe_consequence
 from dns_node.service.actions.results import changed, options_of
-from dns_node.service.changes.answer import Answer
+from dns_node.service.changes.answer import Answer, Refused
 from dns_node.service.changes.compose import serial_floor, zone_template
 from dns_node.service.changes.consequences import evaluate_servers
 from dns_node.service.changes.name_servers import choose_name_servers, is_local
@@ -87,10 +86,28 @@ class ZoneUploads:
         pointer = "/template" if body.file is None else "/file"
         # Another client may create the zone concurrently.
         beside = Edits((), (ZoneIs(apex, None),))
-        submit = partial(_create_delegated, call, apex) if body.delegate else None
-        made = await self.load_zone(call, apex, text, pointer, beside=beside, submit=submit)
+        load = self._load_delegated if body.delegate else self.load_zone
+        made = await load(call, apex, text, pointer, beside=beside)
         made.notes += notes
         return made
+
+    async def _load_delegated(
+        self, call: Call, apex: WireName, text: str | BinaryIO, pointer: str, **more: Any
+    ) -> Changed:
+        """Like `load_zone`, and delegate the zone from the zone above it in the same change."""
+        answer: Answer | None = None
+
+        async def submit(edits: Edits, options: Options) -> Answer:
+            nonlocal answer
+            answer = await delegate(call, apex, options, lambda snapshot: edits)
+            return answer
+
+        try:
+            return await self.load_zone(call, apex, text, pointer, submit=submit, **more)
+        except ActionError:
+            if isinstance(answer, Refused):  # The loader would blame the file.
+                raise from_answer(answer) from None
+            raise
 
     @action(
         "PUT /v1/zones/{zone}/file",
@@ -133,11 +150,6 @@ class ZoneUploads:
         reply = changed(report.answers[0])
         reply.notes += map(str, report.warnings)
         return reply
-
-
-async def _create_delegated(call: Call, apex: WireName, edits: Edits, options: Options) -> Answer:
-    """Apply the *edits* that create the zone at *apex*, and delegate it in the same change."""
-    return await delegate(call, apex, options, lambda snapshot: edits)
 
 
 def _fill_template(call: Call, apex: WireName, servers: tuple[str, ...]) -> tuple[str, list[str]]:

@@ -167,5 +167,6 @@ def test_a_child_that_became_private_gets_no_ds_record_in_its_public_parent(earl
 
 @pytest.mark.needs("dnssec-verify", "ldns-verify-zone", "kzonecheck")
 def test_both_zones_pass_the_checks_of_other_programs(secure):
+    secure.wait(DAY_S)  # The bootstrapping signal goes, which kzonecheck does not know.
     secure.verify(PARENT)
     secure.verify(CHILD)

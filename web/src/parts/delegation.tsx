@@ -29,12 +29,12 @@ export function useDelegationOffer(typed: string) {
   const isAccepted = choice ?? !found.name_servers?.length;
   const field = (
     <div>
-      <label class="check">
+      <label>
         <input
           type="checkbox"
           checked={isAccepted}
           onChange={(event) => setChoice(event.currentTarget.checked)}
-        />{" "}
+        />
         {texts.offer(found.parent)}
       </label>
       <small class="dim">
