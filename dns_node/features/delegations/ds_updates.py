@@ -25,7 +25,8 @@ from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
 TASK: Final = "updating DS records"
-RETRY_S: Final = 30.0
+PAUSE_S_MAX: Final = 30.0
+"""The longest pause between two checks, which also follows a failure."""
 ALARMS_MAX: Final = 20
 
 
@@ -65,7 +66,8 @@ class DsUpdater:
     async def _follow(self, state: object) -> None:
         began_s = self._seconds()
         outdated, faults = await self._api.store.plan(TASK, self._search)
-        self._next_s = self._seconds() + PAUSE_FACTOR * (self._seconds() - began_s)
+        pause_s = min(PAUSE_FACTOR * (self._seconds() - began_s), PAUSE_S_MAX)
+        self._next_s = self._seconds() + pause_s
         self._update_alarms(faults)
         problems = []
         for apex, above in outdated.items():
@@ -107,7 +109,7 @@ class DsUpdater:
         self._is_busy = False
         error = result.value if isinstance(result, Failure) else None
         if error is not None:
-            self._next_s = max(self._next_s, self._seconds() + RETRY_S)
+            self._next_s = self._seconds() + PAUSE_S_MAX
         self._api.alarms.note_task(TASK, error)
 
     def _update_alarms(self, faults: dict[WireName, Problem]) -> None:
