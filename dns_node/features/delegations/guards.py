@@ -10,6 +10,7 @@ from dns_node.cluster.operations.note_keys import delegation_key, delegation_pre
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.dns.zone.owner import is_secondary
 from dns_node.features.delegations.plans import search_managed
 from dns_node.features.dnssec.hosted_parent import (
     Cut,
@@ -91,8 +92,9 @@ def _remove_delegation(change: PendingChange, cut: Cut) -> Iterator[Operation]:
         return
     if cut.servers != cut.note.servers or compute_due_ds(snapshot, cut, change.keys).others:
         return
-    if _is_edited(change, cut.apex, NS):
-        return
+    header = snapshot.zone(cut.apex)
+    if _is_edited(change, cut.apex, NS) or (header and is_secondary(header)):
+        return  # The primary server of a secondary zone goes on serving it.
     yield from (Remove(cut.apex, t, zone=cut.above) for t in (DS, NS) if t in cut.node)
     own = (snapshot.node(cut.header.zone_id, cut.above) or {}).get(NS)
     for server in cut.servers:

@@ -4,14 +4,18 @@ import asyncio
 
 import pytest
 
-from dns_node.cluster.operations.zone_files import Import
-from dns_node.dns.zone.owner import Panel, Secondary, compose_owner
+from dns_node.cluster.operations.zone_files import Import, hand_over
+from dns_node.cluster.operations.zones import DropZone
+from dns_node.dns.zone.owner import RELEASED, Panel, Secondary, compose_owner
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.delegations.moving import MOVED_MAX
+from dns_node.service.changes.answer import Done
+from dns_node.service.changes.request import Edits
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import A
 from tests.features.delegations.conftest import CHILD, PARENT, SERVER, VIEWS, ParentNode
+from tests.interfaces.fake_node import ME
 from tests.interfaces.http.conftest import Client
 
 pytestmark = pytest.mark.usefixtures("no_threads")
@@ -186,10 +190,13 @@ def test_a_parent_that_is_managed_elsewhere_is_not_changed(node, owner):
     assert node.refuses(f"{DELEGATE} force")
 
 
-def test_a_secondary_zone_is_delegated_without_taking_records(node):
+def test_a_secondary_zone_is_delegated_without_taking_records_and_stays_so(node):
     create(node, file=FILE)
     hand_to(node, CHILD, Secondary())
     node.do(DELEGATE)
+    apex = parse_name(CHILD)
+    unlisting = Edits((hand_over(apex, RELEASED), DropZone(apex)))
+    assert isinstance(asyncio.run(node.store.change(ME, unlisting)), Done)
     assert node.below() == {"@ NS", "ns. A", "db. A"}
 
 
