@@ -61,8 +61,9 @@ class Life:
         return "".join(self.scene.cluster.done(self.scene.leader(), "DNSSEC", CHILD).lines[2:])
 
     def ds(self) -> list[str]:
-        """Return the DS records that the parent serves."""
-        return self.scene.cluster.values(self.scene.leader(), CHILD, "DS")
+        """Return the DS records of the parent."""
+        shown = self.scene.cluster.say(self.scene.leader(), "SHOW", CHILD, "zone=z.example").lines
+        return [line for line in shown if "DS" in line.split()]
 
     def pass_time(self, seconds: int) -> set[str]:
         """Let *seconds* pass, and ask the resolvers on the way."""

@@ -5,7 +5,6 @@ set forward together, minutes at a time.  The parent zone publishes DS records w
 and answers over IPv6 only if this machine has it.
 """
 
-import calendar
 import itertools
 import json
 import re
@@ -22,6 +21,7 @@ import dns.flags
 import dns.message
 import dns.query
 import dns.rcode
+import dns.rdatatype
 import pytest
 
 from tests.end_to_end.clocks import clock_variables, set_clock
@@ -63,7 +63,7 @@ PAUSES = {
 pytestmark = [
     pytest.mark.slow,
     pytest.mark.needs(
-        "root", "faketime", "dig", "nsd", "nsd-control", "unbound", "ldns-keygen", "ldns-signzone"
+        "root", "faketime", "nsd", "nsd-control", "unbound", "ldns-keygen", "ldns-signzone"
     ),
 ]
 
@@ -198,11 +198,13 @@ class Scene:
         text = f"at {time.monotonic()}"
         if self.cluster.say(leader, "REPLACE:", "now.z.example", "60", "TXT", f'"{text}"').status:
             return 0.0
-        shown = self.cluster.dig(leader, "+dnssec", "now.z.example", "TXT")
-        inception = re.search(r"\sRRSIG\s+TXT \d+ \d+ \d+ \d+ (\d+) ", shown)
-        if inception is None:
+        query = dns.message.make_query("now.z.example", "TXT", want_dnssec=True)
+        try:
+            answer = dns.query.tcp(query, "127.0.0.1", 3, self.cluster.ports[leader]).answer
+        except (OSError, dns.exception.Timeout):
             return 0.0
-        return calendar.timegm(time.strptime(inception[1], "%Y%m%d%H%M%S")) + 3600
+        signatures = (each[0] for each in answer if each.rdtype == dns.rdatatype.RRSIG)
+        return next((each.inception + 3600 for each in signatures), 0.0)
 
     def change(self) -> None:
         """Change the zone ten times a second, on all nodes, until the end."""
