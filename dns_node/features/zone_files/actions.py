@@ -9,13 +9,15 @@ from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.needs import plain
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import describe_owner, owner_of
+from dns_node.features.delegations.actions import delegate
+from dns_node.features.delegations.plans import find_parent_servers
 from dns_node.features.records.edits import EditReader
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.creation import only_new
 from dns_node.service.actions.endpoint import Call, Upload
-from dns_node.service.actions.errors import ActionError, items_of
+from dns_node.service.actions.errors import ActionError, from_answer, items_of
 from dns_node.service.actions.messages import (
     Changed,
     ChangeOptions,
@@ -25,10 +27,11 @@ from dns_node.service.actions.messages import (
 )
 from dns_node.service.actions.replies import describe_consequence
 from dns_node.service.actions.results import changed, options_of
+from dns_node.service.changes.answer import Answer, Refused
 from dns_node.service.changes.compose import serial_floor, zone_template
 from dns_node.service.changes.consequences import evaluate_servers
 from dns_node.service.changes.name_servers import choose_name_servers, is_local
-from dns_node.service.changes.request import Edits
+from dns_node.service.changes.request import Edits, Options
 from dns_node.service.changes.zone_templates import DEFAULT, compose_zone_file, find_own_servers
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
@@ -77,13 +80,34 @@ class ZoneUploads:
                 raise ActionError.of(
                     Code.ALREADY_EXISTS, f"The zone {name_text(apex)} exists already. {owner}"
                 )
+            if body.delegate and not servers:
+                servers = find_parent_servers(snapshot, apex, call.api.settings)
         text, notes = _fill_template(call, apex, servers) if body.file is None else (body.file, [])
         pointer = "/template" if body.file is None else "/file"
         # Another client may create the zone concurrently.
         beside = Edits((), (ZoneIs(apex, None),))
-        made = await self.load_zone(call, apex, text, pointer, beside=beside)
+        load = self._load_delegated if body.delegate else self.load_zone
+        made = await load(call, apex, text, pointer, beside=beside)
         made.notes += notes
         return made
+
+    async def _load_delegated(
+        self, call: Call, apex: WireName, text: str | BinaryIO, pointer: str, **more: Any
+    ) -> Changed:
+        """Like `load_zone`, and delegate the zone from the zone above it in the same change."""
+        answer: Answer | None = None
+
+        async def submit(edits: Edits, options: Options) -> Answer:
+            nonlocal answer
+            answer = await delegate(call, apex, options, lambda snapshot: edits)
+            return answer
+
+        try:
+            return await self.load_zone(call, apex, text, pointer, submit=submit, **more)
+        except ActionError:
+            if isinstance(answer, Refused):  # The loader would blame the file.
+                raise from_answer(answer) from None
+            raise
 
     @action(
         "PUT /v1/zones/{zone}/file",
