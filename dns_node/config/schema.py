@@ -48,6 +48,7 @@ from dns_node.config.unserved_clients import (
 from dns_node.config.view_checks import view_list
 from dns_node.config.views_section import ViewSection, is_resolving
 from dns_node.config.worker_settings import Access, Identity, Logging
+from dns_node.config.zone_checks_section import ZoneChecksSection
 from dns_node.diagnostics.errors import Problem
 from dns_node.wire.transport import ENCRYPTED
 
@@ -248,6 +249,9 @@ class General:
         section_shape(TransfersSection), "Zone transfers and dynamic updates.", {}
     )
     alarms: AlarmsSection = setting(section_shape(AlarmsSection), "Where alarms are sent.", {})
+    zone_checks: ZoneChecksSection = setting(
+        section_shape(ZoneChecksSection), "Checks of delegations, name servers and records.", {}
+    )
     directadmin: DirectAdminSection = setting(
         section_shape(DirectAdminSection), "DirectAdmin servers that send their zones.", {}
     )

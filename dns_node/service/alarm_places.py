@@ -6,7 +6,7 @@ from msgspec import Struct
 
 PlaceKind = Literal[
     "accounts", "alias", "backups", "block_lists", "cluster", "dnssec", "history", "pool",
-    "secondary_zone", "setting", "upstreams", "view", "zones",
+    "secondary_zone", "setting", "upstreams", "view", "zone_check", "zones",
 ]  # fmt: skip
 
 
@@ -65,6 +65,10 @@ def place_of(subject: str) -> Place | None:
             return Place("dnssec", zone)
         case ["copy", zone]:
             return Place("secondary_zone", zone)
+        case ["zone", "check", zone]:
+            return Place("zone_check", zone)
+        case ["zone", "checks", *_]:
+            return Place("zones")
         case ["catalog", _]:
             return Place("setting", "transfers.secondaries")
         case ["alias", name]:

@@ -17,11 +17,11 @@ CHECKS = (
 )
 
 
-ZONES = "^/v1/(zones|rrsets|records|deleted-zones|changes|history)"
+ZONES = "^/v1/(?!zones/.*/check$)(zones|rrsets|records|deleted-zones|changes|history)"
 SLOW = "^/v1/(events|queries|debug|resolver/explain)"
 """What takes its time by design."""
-IMPORTS = "^/v1/imports"
-"""An import would connect to the random address in the request."""
+IMPORTS = "^/v1/(imports|zones/.*/check$)"
+"""An import would connect to the random address in the request, and a check to the root servers."""
 
 
 @pytest.mark.slow

@@ -112,6 +112,7 @@ REFUSED = {
     "POST /v1/blocking/lists": Case([SETTINGS], {}),
     "POST /v1/blocking/schedule": Case([SETTINGS], {}),
     "POST /v1/blocking/safe-search": Case([SETTINGS], {"enabled": True}, "view=unknown"),
+    "POST /v1/zones/{zone}/check": Case([READ]),
     "GET /v1/zones/{zone}/dnssec": Case([READ]),
     "POST /v1/zones/{zone}/dnssec": Case([APEX], {"order": "on"}),
     "GET /v1/zones/{zone}/file": Case([READ]),

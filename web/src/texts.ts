@@ -92,7 +92,7 @@ export const t = {
     deleted: "Deleted zones", deletedAt: "Deleted", restore: "Restore", noDeleted: "No deleted zone can be restored.",
   },
   zone: {
-    records: "Records", text: "Text", history: "History", dnssec: "DNSSEC", settings: "Settings", type: "Type",
+    records: "Records", text: "Text", history: "History", dnssec: "DNSSEC", check: "Check", settings: "Settings", type: "Type",
     withSignatures: (number: number) => `${count(number, "record")} including DNSSEC`,
   },
   signing: {

@@ -25,6 +25,7 @@ SHARED: Final = (
     "duty raising serials",
     "duty publishing DNSSEC signals", "rollover ", "secondary ", "zone files",
     "duty looking after pools", "pool reports",
+    "zone check", "duty the daily check",
 )  # fmt: skip
 """Subject prefixes of the alarms that are shared."""
 SHARED_MAX: Final = 20

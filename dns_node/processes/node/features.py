@@ -21,6 +21,7 @@ from dns_node.features.settings.feature import FEATURE as SETTINGS
 from dns_node.features.statistics.feature import FEATURE as STATISTICS
 from dns_node.features.transfers.feature import FEATURE as TRANSFERS
 from dns_node.features.views.feature import FEATURE as VIEWS
+from dns_node.features.zone_checks.feature import FEATURE as ZONE_CHECKS
 from dns_node.features.zone_files.feature import FEATURE as ZONE_FILES
 from dns_node.integrations.backends.feature import FEATURE as BACKENDS
 from dns_node.integrations.directadmin.feature import FEATURE as DIRECTADMIN
@@ -49,6 +50,7 @@ FEATURES: Final = (
     SETTINGS,
     TRANSFERS,
     VIEWS,
+    ZONE_CHECKS,
     ZONE_FILES,
     BACKENDS,
     DIRECTADMIN,

@@ -16,6 +16,8 @@ SLOW, SILENT, REFUSING, LIAR, SHORT, NO_EDNS, FOLDING, DEAF_TO_EDNS, UPWARD, COU
 )
 MUTABLE = 41
 FAST_RESOLVER, SLOW_RESOLVER, FAILING_RESOLVER = 51, 52, 53
+NODE = 60
+"""The address of a node that a test starts."""
 NOBODY = 99
 """An address where nothing listens."""
 
@@ -102,6 +104,26 @@ short 2 A 192.0.2.15
 _443._tcp.www TLSA 3 1 1 {tlsa}
 """
 
+GOOD_TEXT = """
+@ MX 10 mail
+@ MX 20 mx.mail.south.
+@ TXT "v=spf1 mx include:mail.south exists:%{i}.list.mail" ".south -all"
+@ TXT "another text"
+mail AAAA 2001:db8::25
+www CNAME to-plain.signed.north.
+key._domainkey CNAME mail.south.
+_acme-challenge CNAME absent.mail.south.
+parked MX 0 .
+parked TXT "v=spf1 redirect=good.north"
+_sip._tcp SRV 0 0 5060 mail
+"""
+
+MAIL_TEXT = """
+@ TXT "v=spf1 a:mx.mail.south ip4:192.0.2.0/24 ~all"
+mx A 192.0.2.25
+five TXT "v=spf1 a:mx.mail.south a:mx.mail.south include:mail.south a:mx.mail.south ~all"
+"""
+
 CHAIN_TEXT = "\n".join(
     ["end A 192.0.2.30"]
     + [f"c{n} CNAME {f'c{n - 1}' if n > 1 else 'end'}" for n in range(1, 21)]
@@ -167,6 +189,11 @@ ZONES: Final = (
     Zone("counted.south.", (COUNTED,), "www A 192.0.2.56\nhot 5 A 192.0.2.57\n* A 192.0.2.58\n"),
     Zone("crawling.south.", (CRAWLING,), "* A 192.0.2.59\n"),
     Zone("mutable.south.", (MUTABLE,), "www 2 A 192.0.2.60\n* 2 A 192.0.2.61\n"),
+    # Zones that a node serves too, and checks.
+    Zone("good.north.", (NODE, NSD), GOOD_TEXT, _LDNS),
+    Zone("faulty.north.", (NODE, NSD, REFUSING, SILENT, BIND, KNOT), ds=f"4711 13 2 {'EF' * 32}"),
+    Zone("hosted.south.", (NODE, NSD)),
+    Zone("mail.south.", (NSD,), MAIL_TEXT),
     # Names with something amiss.
     Zone("chain.south.", (NSD,), CHAIN_TEXT),
     Zone("private.south.", (NSD,), "ten A 10.1.2.3\nhome A 127.0.0.1\nlan A 192.168.1.1\n"),

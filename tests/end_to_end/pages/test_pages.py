@@ -113,6 +113,7 @@ PLANS = {
     ),
     "query-log.md": Plan(before={"api -o": TOKEN}, left_out={"2027-01-30T20:41:07Z": SHOWN}),
     "web-page.md": Plan(),
+    "zone-checks.md": Plan(left_out={"$ ctl CHECK": "test_zone_checks.py has an Internet for it"}),
     "views.md": Plan(
         before={"ctl ADD: intranet": "ip address add 10.0.0.9/8 dev lo"},
     ),

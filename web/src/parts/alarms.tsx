@@ -59,6 +59,8 @@ function linkTo({ kind, name = "" }: Place): [label: string, address: string] | 
       return may("resolver") ? [words.upstreams, link("resolver")] : undefined;
     case "view":
       return [words.views, link("views")];
+    case "zone_check":
+      return [words.zoneCheck, link("zones", name, "check")];
     case "zones":
       return [words.zones, link("zones")];
     default:

@@ -8,13 +8,14 @@ import { Changes } from "../parts/revision";
 import { isConfirmed } from "../parts/question";
 import { RecordTable } from "../table/record_table";
 import { SignButton, ZoneSigning } from "../parts/signing";
+import { ZoneCheck } from "../parts/zone_check";
 import { describe } from "../preview";
 import { nameOf } from "../reading";
 import { link, open, route } from "../route";
 import { t } from "../texts";
 import { knownViews } from "../views";
 
-const TABS = ["records", "text", "history", "dnssec", "settings"] as const;
+const TABS = ["records", "text", "history", "dnssec", "check", "settings"] as const;
 
 export function ZoneScreen({ name }: { name: string }) {
   // The records of a view are at #/zones/ZONE/view/VIEW/FILTER.
@@ -47,6 +48,7 @@ export function ZoneScreen({ name }: { name: string }) {
           {tab === "text" && <ZoneText zone={found.name} version={`${found.serial} ${lastChange(found.name)}`} />}
           {tab === "history" && <History zone={found.name} at={filter} />}
           {tab === "dnssec" && <ZoneSigning zone={found.name} />}
+          {tab === "check" && <ZoneCheck key={found.name} zone={found.name} />}
           {tab === "settings" && <ZoneSettings zone={found.name} />}
         </section>
       )}

@@ -34,6 +34,7 @@ export const texts = {
     settings: "Open Settings",
     upstreams: "Open the upstreams",
     views: "Open Views",
+    zoneCheck: "Check the zone",
     zones: "Open Zones",
     transfer: "Transfer the zone now",
     transferSure: (zone: string) => `Transfer ${zone} now?`,

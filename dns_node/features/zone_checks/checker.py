@@ -1,0 +1,139 @@
+"""Runs the check of one zone, and offers it as the verb CHECK and over HTTP."""
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import Any, Final
+
+from dns_node.cluster.event import Event
+from dns_node.diagnostics.printable import counted
+from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.zone.owner import BlockList, OwnCatalog, owner_of
+from dns_node.dns.zone.snapshot import ZoneHeader
+from dns_node.features.zone_checks.contents import read_contents
+from dns_node.features.zone_checks.findings import (
+    Finding,
+    FindingKind,
+    UncheckedError,
+    ZoneCheck,
+    by_severity,
+    host_text,
+    summarize,
+)
+from dns_node.features.zone_checks.internet import Internet
+from dns_node.features.zone_checks.lookups import Lookups, is_internal_zone, zones_around
+from dns_node.features.zone_checks.reachability import check_reachability
+from dns_node.features.zone_checks.records import check_records
+from dns_node.resolver.service.own_addresses import OwnAddresses
+from dns_node.service.actions.action import action
+from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.errors import ActionError
+from dns_node.service.actions.replies import DONE, REFUSED, UNKNOWN, VerbReply
+from dns_node.service.actions.rights import to_read_zone
+from dns_node.service.actions.verb import Verb
+from dns_node.service.known_views import find_visibility
+from dns_node.service.node import NodeApi
+from dns_node.wire.rrset import WireName
+
+RUNNING_MAX: Final = 8
+RUNNING_PER_ACCOUNT_MAX: Final = 2
+
+_DETAILS: Final = """\
+Compares the parent's NS, glue and DS records with the zone, asks each name server, and follows
+CNAME, DNAME, ALIAS, MX, SRV and SPF records. It changes nothing. The exit status is 1 if there are
+mistakes, and otherwise 2 if something could not be checked."""
+_EXIT_STATUSES: Final = {"fine": DONE, "mistakes": REFUSED, "incomplete": UNKNOWN}
+
+
+def has_host_names(header: ZoneHeader) -> bool:
+    """Return whether a zone can be checked, which block lists and the catalog zone can't."""
+    return not isinstance(owner_of(header), BlockList | OwnCatalog)
+
+
+def _render(report: ZoneCheck, call: Call) -> VerbReply:
+    return VerbReply(tuple(_lines(report)), _EXIT_STATUSES[report.verdict])
+
+
+def _lines(report: ZoneCheck) -> Iterator[str]:
+    for each in report.findings:
+        yield f"{each.severity}: {each.text}"
+        yield f"  {each.hint}"
+    counts = report.counts
+    if omitted := sum(counts.values()) - len(report.findings):
+        yield f"and {counted(omitted, 'more finding')} of these kinds"
+    found = f"{counted(counts['error'], 'error')}, {counted(counts['warning'], 'warning')}"
+    found = found if report.verdict == "mistakes" else "no mistakes found"
+    more = f", {counts['unchecked']:,} not checked" if counts["unchecked"] else ""
+    yield f"OK checked {report.zone} {found}{more}"
+
+
+class ZoneChecker:
+    """Checks zones from this node."""
+
+    def __init__(self, reactor: Any, api: NodeApi):
+        self._reactor, self._api = reactor, api
+        self._running: Counter[str] = Counter()
+        self.checked: Event[[WireName, list[Finding]]] = Event()
+        """Emitted with the apex and all findings of a check that a user asked for."""
+
+    @action(
+        "POST /v1/zones/{zone}/check", ZoneCheck, right=to_read_zone,
+        verb=Verb(
+            "CHECK zone", "check a zone's delegation, name servers and records", _DETAILS,
+            rank=375, render=_render, places="zone",
+        ),
+    )  # fmt: skip
+    async def check_zone(self, call: Call) -> ZoneCheck:
+        """Check whether the Internet can reach the zone, and look for mistakes in its records.
+        Changes nothing, and may take 40 seconds."""
+        apex, account = call.name("zone"), call.actor.name
+        if (
+            self._running[account] >= RUNNING_PER_ACCOUNT_MAX
+            or self._running.total() >= RUNNING_MAX
+        ):
+            what, hint = "Too many checks are running.", "Try again when one of them has finished."
+            raise ActionError.of(Code.RATE_LIMITED, what, hint)
+        self._running[account] += 1
+        try:
+            findings, queries = await self.check(apex, account)
+        finally:
+            self._running -= Counter([account])
+        self.checked.emit(apex, findings)
+        return summarize(apex, self._api.node_id, findings, queries)
+
+    async def check(self, apex: WireName, account: str) -> tuple[list[Finding], int]:
+        """Return all findings for the zone at *apex*, the most severe first, and the number of
+        queries sent. *account* is charged for slow reads. Raises ActionError if there is no such
+        zone, and StoreError if the store may be behind."""
+        store, settings = self._api.store, self._api.settings
+        await store.catch_up()
+        with store.snapshot() as snapshot:
+            header, visibility = snapshot.zone(apex), find_visibility(snapshot, settings)
+        if header is None:
+            what = f"There is no zone {host_text(apex)}."
+            raise ActionError.of(Code.NOT_FOUND, what, "ZONES lists the zones.")
+        if not has_host_names(header):
+            what = f"{host_text(apex)} is a block list or a catalog, which resolvers don't look up."
+            raise ActionError.of(Code.INVALID, what)
+        contents = await store.plan(
+            account, lambda snapshot: read_contents(zones_around(snapshot, apex, visibility), apex)
+        )
+        if is_internal_zone(apex, visibility):
+            findings = await check_records(apex, contents, Lookups(store, settings, apex, None))
+            return by_severity([_describe_internal(apex), *findings]), 0
+        own = OwnAddresses((each.host, each.port) for each in self._api.launch.node.query_loc)
+        internet = Internet(self._reactor, settings, own)
+        try:
+            await internet.connect()
+            lookups = Lookups(store, settings, apex, internet)
+            findings = await check_reachability(apex, self._api, lookups, internet, account)
+            findings += await check_records(apex, contents, lookups)
+        finally:
+            internet.close()
+        return by_severity(findings), internet.queries
+
+
+def _describe_internal(apex: WireName) -> Finding:
+    reason = "the zone is private or has a name for local use, so no other server is asked"
+    error = UncheckedError(reason, "Nothing needs to be done, unless it is meant to be public.")
+    what = f"The delegation of {host_text(apex)}"
+    return error.as_finding(FindingKind.INTERNAL_ZONE, "delegation", apex, what)

@@ -1,0 +1,75 @@
+"""Reads what a check needs of a zone from the store."""
+
+from dataclasses import dataclass
+from itertools import islice
+from typing import Final
+
+from dns_node.dns.zone.find import find_cut
+from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
+from dns_node.features.zone_checks.spf import is_meant_as_spf
+from dns_node.store.reader import LmdbReader
+from dns_node.wire.rrset import Node, RRset, WireName
+from dns_node.wire.rrtypes import ALIAS, CNAME, DNAME, MX, SOA, SRV, TXT
+from dns_node.wire.soa import soa_timers
+
+NAMES_MAX: Final = 200_000
+RRSETS_MAX: Final = 10_000
+"""A check reads this many names of a zone, and examines this many of their RRsets."""
+REVISIONS_MAX: Final = 5000
+"""Number of revisions that are searched for recent serials."""
+LAG_S_MIN: Final = 300
+LAG_S_MAX: Final = 86_400
+
+_ORDER: Final = (MX, TXT, ALIAS, SRV, DNAME, CNAME)
+"""The types that are checked. Those that are usually few come first, in case a limit is reached."""
+
+
+@dataclass(frozen=True, slots=True)
+class Contents:
+    """The RRsets to check, with their owners. *is_whole* is false if the zone is too large."""
+
+    rrsets: list[tuple[WireName, RRset]]
+    is_whole: bool
+
+
+def read_contents(zones: ZoneSnapshot, apex: WireName) -> Contents:
+    """Return the RRsets of the zone at *apex* that refer to other names, except those that a
+    delegation or another zone hides. Slow for a large zone."""
+    header = zones.zone(apex)
+    rrsets: list[tuple[WireName, RRset]] = []
+    is_whole = True
+    for number, (owner, node) in enumerate(zones.walk(header.zone_id) if header else ()):
+        if number >= NAMES_MAX or len(rrsets) >= RRSETS_MAX:
+            is_whole = False
+            break
+        found = [(owner, node[rrtype]) for rrtype in _ORDER if _has_work(node, rrtype)]
+        if found and header and _is_served(zones, apex, header, owner):
+            rrsets += found
+    rrsets.sort(key=lambda each: _ORDER.index(each[1].rrtype))
+    return Contents(rrsets, is_whole)
+
+
+def _has_work(node: Node, rrtype: int) -> bool:
+    return rrtype in node and (rrtype != TXT or any(map(is_meant_as_spf, node[TXT].rdatas)))
+
+
+def _is_served(zones: ZoneSnapshot, apex: WireName, header: ZoneHeader, owner: WireName) -> bool:
+    closest = zones.enclosing_zone(owner)
+    is_in_zone = closest is not None and closest[0] == apex
+    return is_in_zone and find_cut(zones, apex, header, owner) is None
+
+
+def recent_serials(snapshot: LmdbReader, apex: WireName, now_ms: int) -> set[int]:
+    """Return the serials that the zone has had within the refresh interval of its SOA record. A
+    secondary server that has one of them is not late yet."""
+    header = snapshot.zone(apex)
+    if header is None:
+        return set()
+    soa = (snapshot.node(header.zone_id, apex) or {})[SOA]
+    lag_s = min(max(soa_timers(soa.rdatas[0]).refresh_s, LAG_S_MIN), LAG_S_MAX)
+    serials = {header.serial}
+    for row in islice(snapshot.histories(), REVISIONS_MAX):
+        if row.at_ms < now_ms - lag_s * 1000:
+            break
+        serials.update(each.serial_before for each in row.zones if each.apex == apex)
+    return serials

@@ -1,0 +1,7 @@
+"""Declares the components of the zone checks feature."""
+
+from dns_node.features.zone_checks.checker import ZoneChecker
+from dns_node.features.zone_checks.daily import DailyChecks
+from dns_node.service.features import Feature
+
+FEATURE = Feature("zone checks", (ZoneChecker, DailyChecks))

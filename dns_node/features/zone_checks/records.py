@@ -1,0 +1,122 @@
+"""Checks the records that refer to other names: aliases, MX, SRV and SPF."""
+
+from collections.abc import Sequence
+from typing import Final
+
+from dns_node.features.zone_checks.contents import NAMES_MAX, RRSETS_MAX, Contents
+from dns_node.features.zone_checks.findings import (
+    Finding,
+    FindingKind,
+    UncheckedError,
+    finding,
+    host_text,
+)
+from dns_node.features.zone_checks.internet import gather
+from dns_node.features.zone_checks.lookups import Lookups
+from dns_node.features.zone_checks.spf import check_spf
+from dns_node.service.slices import Slices
+from dns_node.wire.names import ROOT, is_subdomain, labels, parse_name
+from dns_node.wire.rdata import type_text
+from dns_node.wire.rrset import RRset, WireName
+from dns_node.wire.rrtypes import ALIAS, CNAME, DNAME, MX, SRV, TXT, A
+
+CONCURRENCY: Final = 8
+TARGETS_MAX: Final = 50_000
+"""Maximum number of records whose targets are looked up."""
+
+_TARGET_AT: Final = {MX: 2, SRV: 6}
+_DANGLING: Final = {MX: FindingKind.MX_DANGLING, SRV: FindingKind.SRV_DANGLING}
+_NULL_MX: Final = b"\0\0" + ROOT
+_REVERSE: Final = parse_name("in-addr.arpa.")
+
+
+async def check_records(apex: WireName, contents: Contents, lookups: Lookups) -> list[Finding]:
+    """Return the findings for the *contents* of the zone at *apex*."""
+    results: dict[int, list[Finding]] = {}
+    waiting, slices, targets = enumerate(contents.rrsets), Slices(), 0
+
+    async def work() -> None:
+        nonlocal targets
+        for number, (owner, rrset) in waiting:
+            targets += len(rrset.rdatas)
+            if targets > TARGETS_MAX:
+                return
+            await slices.rest()
+            results[number] = await _check_rrset(owner, rrset, lookups)
+
+    await gather(work() for _ in range(CONCURRENCY))
+    findings = [each for number in sorted(results) for each in results[number]]
+    if not contents.is_whole or targets > TARGETS_MAX:
+        reason = (
+            f"a check reads at most {NAMES_MAX:,} names, and follows at most {TARGETS_MAX:,} "
+            f"records in {RRSETS_MAX:,} record sets"
+        )
+        error = UncheckedError(reason, "Check the other records with a tool for zone files.")
+        what = "The rest of the zone"
+        findings.append(error.as_finding(FindingKind.RECORD_UNCHECKED, "targets", apex, what))
+    return findings
+
+
+async def _check_rrset(owner: WireName, rrset: RRset, lookups: Lookups) -> list[Finding]:
+    async def look_up(name: WireName, rrtype: int) -> Sequence[bytes]:
+        return (await lookups.follow(name, rrtype)).rdatas
+
+    rrtype = rrset.rrtype
+    if rrtype == TXT:
+        return await check_spf(owner, rrset.rdatas, look_up)
+    subject = f"The {type_text(rrtype)} record of {host_text(owner)}"
+    findings = []
+    for target in dict.fromkeys(rdata[_TARGET_AT.get(rrtype, 0) :] for rdata in rrset.rdatas):
+        try:
+            if target == ROOT:  # There is no such service (RFC 2782, RFC 7505).
+                findings += _check_null_mx(owner, rrset) if rrtype == MX else []
+            elif rrtype in (CNAME, DNAME):
+                findings += await _check_alias(subject, owner, target, lookups)
+            else:
+                findings += await _check_host(subject, owner, rrtype, target, lookups)
+        except UncheckedError as error:
+            kind = FindingKind.RECORD_UNCHECKED
+            findings.append(error.as_finding(kind, "targets", owner, subject))
+    return findings
+
+
+def _check_null_mx(owner: WireName, rrset: RRset) -> list[Finding]:
+    if rrset.rdatas == (_NULL_MX,):
+        return []
+    text = f"The null MX record of {host_text(owner)} must stand alone, with preference 0."
+    hint = 'If the name accepts no mail, keep only "MX 0 ."; otherwise remove the null MX record.'
+    return [finding(FindingKind.NULL_MX_INVALID, "targets", owner, text, hint)]
+
+
+async def _check_alias(
+    subject: str, owner: WireName, target: WireName, lookups: Lookups
+) -> list[Finding]:
+    # An ACME challenge exists only for a moment, and a classless reverse delegation (RFC 2317) has
+    # aliases for unused addresses too.
+    if labels(owner)[:1] == (b"_acme-challenge",) or is_subdomain(owner, _REVERSE):
+        return []
+    found = await lookups.follow(target, A)
+    if found.exists:
+        return []
+    why = found.why_empty
+    if found.alias is not None and not found.is_loop:
+        why = "is an alias of a name that does not exist"
+    text = f"{subject} points to {host_text(target)}, which {why}."
+    hint = "Correct the target, or remove the record: whoever gets the target controls this name."
+    return [finding(FindingKind.ALIAS_DANGLING, "targets", owner, text, hint)]
+
+
+async def _check_host(
+    subject: str, owner: WireName, rrtype: int, target: WireName, lookups: Lookups
+) -> list[Finding]:
+    found = await lookups.any_address(target)
+    points = f"{subject} points to {host_text(target)}"
+    if not found.rdatas:
+        kind = _DANGLING.get(rrtype, FindingKind.ALIAS_DANGLING)
+        hint = "Point it to a host name that has an A or AAAA record, or add such a record."
+        return [finding(kind, "targets", owner, f"{points}, which {found.why_empty}.", hint)]
+    if found.alias is not None and rrtype != ALIAS:
+        text = f"{points}, which is an alias. Not all programs follow it."
+        hint = f"Point it to {host_text(found.alias)} instead."
+        return [finding(FindingKind.TARGET_IS_ALIAS, "targets", owner, text, hint)]
+    return []

@@ -1,0 +1,1 @@
+"""Tests of CHECK and the daily check that need no network."""

@@ -1,0 +1,68 @@
+// Checks a zone when its tab is opened, and lists the findings with what to do.
+import { useEffect, useState } from "preact/hooks";
+import { ask, may } from "../api";
+import type { components } from "../openapi";
+import { settingLink } from "../route";
+import { texts } from "../texts/zone_check";
+import { Problems, useAction } from "./loading";
+
+type Report = components["schemas"]["ZoneCheck"];
+
+export function ZoneCheck({ zone }: { zone: string }) {
+  const [report, setReport] = useState<Report>();
+  const { problems, isBusy, run } = useAction();
+  const check = () =>
+    run(async () => {
+      setReport(undefined);
+      setReport(await ask<Report>("POST", `/v1/zones/${encodeURIComponent(zone)}/check`));
+    });
+  useEffect(() => void check(), [zone]);
+  return (
+    <div class="card zone-check">
+      <header>
+        <p role="status">
+          {isBusy && texts.running}
+          {report && (
+            <>
+              <b>{verdictOf(report)}</b> <span class="dim">{texts.from(report.node)}</span>
+            </>
+          )}
+        </p>
+        {may("settings") && <a href={settingLink("zone_checks.daily")}>{texts.daily}</a>}
+        <button type="button" disabled={isBusy} onClick={check}>
+          {texts.again}
+        </button>
+      </header>
+      <Problems of={problems} />
+      {report && <Findings report={report} />}
+    </div>
+  );
+}
+
+function verdictOf({ verdict, counts }: Report): string {
+  if (verdict !== "mistakes") return texts.verdicts[verdict];
+  return texts.mistakes(counts.error ?? 0, counts.warning ?? 0);
+}
+
+function Findings({ report: { findings, counts } }: { report: Report }) {
+  const omitted = Object.values(counts).reduce((sum, each) => sum + each, 0) - findings.length;
+  if (!findings.length) return null;
+  return (
+    <>
+      <ul>
+        {findings.map(({ severity, text, hint }) => (
+          <li key={text}>
+            <span class="badge" data-severity={severity}>
+              {texts.severities[severity]}
+            </span>
+            <div>
+              <p>{text}</p>
+              <p class="dim">{hint}</p>
+            </div>
+          </li>
+        ))}
+      </ul>
+      {omitted > 0 && <p class="dim">{texts.omitted(omitted)}</p>}
+    </>
+  );
+}
