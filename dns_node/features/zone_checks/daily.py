@@ -39,6 +39,10 @@ ALARMS_MAX: Final = 10
 MISTAKES_MAX: Final = 100
 """Number of mistakes that are remembered per zone."""
 
+_OBSTACLES: Final = (FindingKind.PARENT_UNCHECKED, FindingKind.LOOKUP_FAILED)
+"""The kinds of unchecked findings that raise an alarm. The others, such as an IPv6 address for a
+node without IPv6, are lasting limits and not faults."""
+
 
 def _identity(finding: Finding) -> tuple[FindingKind, str, str]:
     return finding.kind, finding.name, finding.address
@@ -48,20 +52,19 @@ def _identity(finding: Finding) -> tuple[FindingKind, str, str]:
 class _Watched:
     """A zone as of its last check. *suspected* are the findings that were seen only once.
     *confirmed* are the mistakes that were seen twice in a row, and have not been seen to end.
-    *obstacle* says why the parent could not be asked, also twice in a row."""
+    *obstacles* say what could not be checked because of a fault, also twice in a row."""
 
     serial: int = -1
     checked_s: float = 0.0
     suspected: list[Finding] = field(default_factory=list)
     confirmed: list[Finding] = field(default_factory=list)
-    obstacle: Finding | None = None
+    obstacles: list[Finding] = field(default_factory=list)
 
     def update(self, findings: list[Finding]) -> None:
         """Take in the *findings* of a new check."""
-        earlier = [*self.suspected, *self.confirmed, *filter(None, [self.obstacle])]
-        known = set(map(_identity, earlier))
+        known = set(map(_identity, self.suspected + self.confirmed + self.obstacles))
         mistakes = [each for each in findings if each.is_mistake][:MISTAKES_MAX]
-        obstacles = [each for each in findings if each.kind is FindingKind.PARENT_UNCHECKED]
+        obstacles = [each for each in findings if each.kind in _OBSTACLES][:MISTAKES_MAX]
         unchecked = [each for each in findings if each.severity == "unchecked"]
         present = set(map(_identity, mistakes))
         undecided = [
@@ -70,7 +73,7 @@ class _Watched:
             if _identity(old) not in present and any(each.leaves_open(old) for each in unchecked)
         ]
         self.confirmed = [each for each in mistakes if _identity(each) in known] + undecided
-        self.obstacle = next((each for each in obstacles if _identity(each) in known), None)
+        self.obstacles = [each for each in obstacles if _identity(each) in known]
         self.suspected = [each for each in mistakes + obstacles if _identity(each) not in known]
 
     def is_due(self, serial: int, now_s: float) -> bool:
@@ -177,7 +180,7 @@ class DailyChecks:
         watched = self._watched.setdefault(apex, _Watched())
         watched.serial, watched.checked_s = serial, self._seconds()
         watched.update(findings)
-        if not (watched.suspected or watched.confirmed or watched.obstacle):
+        if not (watched.suspected or watched.confirmed or watched.obstacles):
             del self._watched[apex]
 
     @alarm_check(may_begin=lambda self: bool(self._watched))
@@ -194,7 +197,7 @@ class DailyChecks:
                 f"the daily check found mistakes in {counted(len(others), 'more zone')}, among "
                 f"them {names}. Check each of them to see what to do."
             )
-        if obstacles := [each.obstacle for each in self._watched.values() if each.obstacle]:
+        if obstacles := [each.obstacles[0] for each in self._watched.values() if each.obstacles]:
             alarms["zone checks incomplete"] = (
                 f"the daily check is incomplete for {counted(len(obstacles), 'zone')}. "
                 f"{obstacles[0].text} {obstacles[0].hint}"

@@ -56,6 +56,7 @@ class FindingKind(enum.Enum):
     SPF_LOOP = "spf_loop"
     SPF_TARGET_MISSING = "spf_target_missing"
     RECORD_UNCHECKED = "record_unchecked"
+    LOOKUP_FAILED = "lookup_failed"
     INTERNAL_ZONE = "internal_zone"
 
 
@@ -75,6 +76,7 @@ _SEVERITIES: Final[dict[FindingKind, Severity]] = {
     FindingKind.PARENT_UNCHECKED: "unchecked",
     FindingKind.SERVER_UNCHECKED: "unchecked",
     FindingKind.RECORD_UNCHECKED: "unchecked",
+    FindingKind.LOOKUP_FAILED: "unchecked",
     FindingKind.INTERNAL_ZONE: "unchecked",
     FindingKind.DS_NOT_DUE: "note",
     FindingKind.DS_UNUSED: "note",
@@ -123,17 +125,19 @@ def finding(
 
 class UncheckedError(Exception):
     """This node can't find something out. *reason* is a clause that says why, and *hint* a sentence
-    that says what to do."""
+    that says what to do. *is_failure* means that a lookup was made, and failed."""
 
-    def __init__(self, reason: str, hint: str):
+    def __init__(self, reason: str, hint: str, *, is_failure: bool = False):
         super().__init__(reason)
-        self.reason, self.hint = reason, hint
+        self.reason, self.hint, self.is_failure = reason, hint, is_failure
 
     def as_finding(
         self, kind: FindingKind, part: Part, name: WireName, what: str, address: str = ""
     ) -> Finding:
         """Return the finding that *what*, the subject of a sentence, was not checked."""
         text = f"{what} could not be checked: {self.reason}."
+        if self.is_failure and kind is not FindingKind.PARENT_UNCHECKED:
+            kind = FindingKind.LOOKUP_FAILED
         return finding(kind, part, name, text, self.hint, address)
 
 

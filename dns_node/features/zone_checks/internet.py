@@ -174,7 +174,7 @@ class Internet:
             return outcome
         why = next((f" ({error.text})" for error in outcome.errors if error.text), "")
         hint = f"Check again later. If it still fails, tell the operator of {host_text(name)}."
-        raise UncheckedError(f"the lookup of {host_text(name)} fails{why}", hint)
+        raise UncheckedError(f"the lookup of {host_text(name)} fails{why}", hint, is_failure=True)
 
     async def ask(
         self, address: str, name: WireName, rrtype: int, transport: Transport = UDP

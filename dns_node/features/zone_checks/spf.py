@@ -153,7 +153,7 @@ async def check_spf(owner: WireName, rdatas: Sequence[bytes], look_up: LookUp) -
     except _PermanentError as error:
         kind, clause, hint = error.args
         return [finding(kind, "spf", owner, f"{subject} is invalid: {clause}.", hint)]
-    unchecked = evaluation.unchecked[:1]
+    unchecked = sorted(evaluation.unchecked, key=lambda each: not each.is_failure)[:1]
     return [
         each.as_finding(FindingKind.RECORD_UNCHECKED, "spf", owner, subject) for each in unchecked
     ]

@@ -180,7 +180,7 @@ def test_targets_are_seen_as_from_the_internet_and_private_names_stay_here(
         assert kinds(check(node, "new.south")) == {
             ("not_delegated", "new.south."), ("server_lame", "ns2.good.north."),
             ("alias_dangling", "view.new.south."), ("alias_dangling", "stale.new.south."),
-            ("record_unchecked", "private.new.south."), ("record_unchecked", "broken.new.south."),
+            ("record_unchecked", "private.new.south."), ("lookup_failed", "broken.new.south."),
         }  # fmt: skip
     assert check(node, "private.counted.south")["queries"] == 0
     asked = {entry.qname.lower() for entry in hierarchy.log(host=plan.COUNTED)}
@@ -213,7 +213,7 @@ def test_an_internal_address_gets_no_query(node: Cluster, hierarchy: Hierarchy) 
         found = kinds(check(node, "probe.south"))
         with pytest.raises(BlockingIOError):
             listener.recv(512, socket.MSG_DONTWAIT)
-    assert {("server_internal", "ns.hosted.south."), ("record_unchecked", "x.probe.south.")} < found
+    assert {("server_internal", "ns.hosted.south."), ("lookup_failed", "x.probe.south.")} < found
 
 
 @pytest.mark.parametrize(

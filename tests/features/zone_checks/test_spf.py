@@ -46,7 +46,7 @@ def kinds(*rdatas: bytes) -> list[str]:
         ("A/24//64 +mx:a.example./8  ~ptr ip6:2001:db8::/32 ?ip4:192.0.2.9/24 x-y=%{c} -ALL", None),
         ("include:four.example include:four.example ip4:192.0.2.1 exp=why.example", None),
         ("include:four.example include:four.example ptr", "spf_too_many_lookups"),
-        ("include:four.example include:four.example redirect=plain.example", "spf_too_many_lookups"),
+        ("include:four.example " * 2 + "redirect=plain.example", "spf_too_many_lookups"),
         ("redirect=none.example -all include:none.example", None),
         ("mx:many.example", "spf_too_many_lookups"),
         ("a:x.example mx:x.example a:six.example", None),
