@@ -1,6 +1,5 @@
 """Asks each address of each name server of a zone for its SOA record and its keys."""
 
-from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -17,9 +16,10 @@ from dns_node.features.zone_checks.findings import (
 )
 from dns_node.features.zone_checks.internet import Internet, NoReplyError, gather, is_public
 from dns_node.features.zone_checks.lookups import Lookups
-from dns_node.features.zone_checks.parent_zone import rdatas_in
+from dns_node.features.zone_checks.parent_zone import Delegation, rdatas_in
 from dns_node.wire.codes import AA, NOERROR
 from dns_node.wire.messages import Message
+from dns_node.wire.names import is_subdomain
 from dns_node.wire.rdata import covered_type
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import DNSKEY, RRSIG, SOA
@@ -64,12 +64,17 @@ class NameServers:
         self.findings: list[Finding] = []
         """The findings about names; those about addresses are in `probes`."""
 
-    async def ask_all(self, names: Iterable[WireName], glue: dict[WireName, set[str]]) -> None:
-        """Ask the servers *names* at their addresses and their *glue*, and fill the attributes."""
-        names = list(dict.fromkeys(names))
+    async def ask_all(self, ours: frozenset[WireName], delegation: Delegation) -> None:
+        """Ask the servers in the zone's NS records (*ours*) and in its *delegation*, at their
+        addresses and their glue, and fill the attributes."""
+        theirs, glue = delegation.servers or frozenset(), delegation.glue
+        names = sorted(theirs) + sorted(ours - theirs)
+        # If the zone is delegated elsewhere, our records say nothing about the servers there.
+        is_elsewhere = theirs.isdisjoint(ours)
+        foreign = {name for name in theirs if is_elsewhere and is_subdomain(name, self._apex)}
         if len(names) > SERVERS_MAX:
             self._note_limit(names[SERVERS_MAX], f"{SERVERS_MAX} name servers")
-        await gather(map(self._look_up, names[:SERVERS_MAX]))
+        await gather(self._look_up(name) for name in names[:SERVERS_MAX] if name not in foreign)
         for name in names[:SERVERS_MAX]:
             addresses = [*dict.fromkeys(self.addresses.get(name, []) + sorted(glue.get(name, ())))]
             if len(addresses) > ADDRESSES_MAX:

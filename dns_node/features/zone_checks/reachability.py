@@ -42,7 +42,7 @@ async def check_reachability(
     known = delegation or Delegation(apex)
     lookups.allow(known.servers or ())
     servers = NameServers(apex, usable_ds(known.ds), lookups, internet)
-    await servers.ask_all([*sorted(known.servers or ()), *sorted(ours)], known.glue)
+    await servers.ask_all(ours, known)
     await _check_serials(apex, [each for each in servers.probes if each.name in ours], api, account)
     _check_access(servers.probes, api, internet)
     of_servers = servers.findings + [each for probe in servers.probes for each in probe.findings]

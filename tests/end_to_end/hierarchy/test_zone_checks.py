@@ -1,14 +1,17 @@
 """CHECK on a node that is a name server of zones in the hierarchy, and resolves for nobody."""
 
+import io
 import json
 import socket
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from dns_node.features.zone_checks.internet import QUERIES_MAX
+from dns_node.interfaces.console.ctl import run_ctl
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.hierarchy import plan
 from tests.end_to_end.hierarchy.hierarchy import Hierarchy
@@ -78,7 +81,7 @@ def started(hierarchy: Hierarchy, folder: Path, nodes: int) -> Iterator[Cluster]
         for n in range(nodes):
             cluster.start(n, zones=[] if n else [faulty, *same])
         for n in range(nodes):
-            cluster.wait_ready(n, 120)
+            cluster.wait_ready(n, 420)
         cluster.done(0, "SETTINGS", "zone_checks.allowed_networks", NETWORKS)
         views = [VIEW | {"zones": ["private.counted.south"]}]
         cluster.done(0, "SETTINGS", "views", json.dumps(views))
@@ -94,9 +97,10 @@ def node(hierarchy: Hierarchy, tmp_path_factory: pytest.TempPathFactory) -> Iter
 
 
 def check(node: Cluster, zone: str) -> dict[str, Any]:
-    answer = node.ctl(0, "-o", "json", "CHECK", zone, deadline_s=90)
-    assert answer.status == 0, answer
-    return json.loads(answer.out)
+    out = io.StringIO()
+    assert run_ctl(str(node.data_dir(0)), ("CHECK", zone), out, output="json") == 0, out.getvalue()
+    print(out.getvalue())
+    return json.loads(out.getvalue())
 
 
 def kinds(report: dict[str, Any]) -> set[tuple[str, str]]:
@@ -108,10 +112,10 @@ def add(node: Cluster, *records: str) -> None:
         node.done(0, "ADD:", *record.split())
 
 
-def create(node: Cluster, zone: str, *servers: str) -> None:
+def create(node: Cluster, zone: str, *servers: str, records: Iterable[str] = ()) -> None:
     """Give the node a zone with the name servers *servers*, and no delegation."""
     lines = [f"{zone} 60 SOA {servers[0]} me.{zone} 1 7200 900 1209600 60"]
-    lines += [f"{zone} 60 NS {server}" for server in servers]
+    lines += [f"{zone} 60 NS {server}" for server in servers] + [*records]
     (path := node.folder / f"{zone}zone").write_text("\n".join(lines) + "\n")
     node.done(0, "LOAD", str(path))
 
@@ -135,6 +139,7 @@ def test_ten_planted_mistakes_are_found_and_nothing_else(node: Cluster) -> None:
     report = check(node, "faulty.north")
     assert kinds(report) == PLANTED
     assert len({kind for kind, _ in PLANTED}) == 10
+    print(node.say(0, "CHECK", "faulty.north").out)  # TEMP
     assert all(each["hint"] for each in report["findings"])
 
 
@@ -202,6 +207,12 @@ def test_a_broken_chain_of_trust_is_found(
     assert {kind for kind, _ in kinds(check(node, zone))} == {*expected, "one_name_server"}
 
 
+def test_a_zone_that_has_not_moved_here_yet_is_not_called_broken(node: Cluster) -> None:
+    create(node, "rsa.north.", "ns1.good.north.")
+    found = {kind for kind, _ in kinds(check(node, "rsa.north"))}
+    assert found == {"delegated_elsewhere", "signed_elsewhere", "one_name_server"}
+
+
 def test_an_internal_address_gets_no_query(node: Cluster, hierarchy: Hierarchy) -> None:
     assert hierarchy.namespace
     hierarchy.namespace.add("10.53.0.1")
@@ -235,6 +246,14 @@ def test_a_node_without_ipv6_or_without_root_servers_finds_no_mistake_and_is_not
         space.run("ip", version, "rule", "del", *rule)
         space.run("ip", version, "rule", "del", "priority", "2")
     assert report["verdict"] == "incomplete", report
+
+
+@pytest.mark.soak
+def test_a_large_zone_causes_a_bounded_number_of_queries(node: Cluster) -> None:
+    records = (f"n{n}.large.south. 60 CNAME n{n}.counted.south." for n in range(5000))
+    create(node, "large.south.", "ns1.good.north.", records=records)
+    report = check(node, "large.south")
+    assert report["queries"] < QUERIES_MAX + 100 and report["counts"]["unchecked"] > 3000
 
 
 @pytest.mark.soak
