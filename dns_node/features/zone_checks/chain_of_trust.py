@@ -75,7 +75,7 @@ def check_ds(
     is_valid_outside: bool,
 ) -> list[Finding]:
     """Return the findings for the DS records of *delegation*. *node* is the apex of our zone.
-    *is_valid_outside* means that all name servers which answer pass validation."""
+    *is_valid_outside* means that all delegated name servers that answer pass validation."""
     zone, parent, place = host_text(apex), host_text(delegation.parent), delegation.place
     ours = signing.ds or "the DS record of the zone's key-signing key"
 
@@ -100,7 +100,11 @@ def check_ds(
         hint = f"Replace them {place} with: {ours}" if is_signed(node) else f"Remove them {place}."
         return found(FindingKind.DS_MISSING, text, hint)
     if not matches_ds(apex, node, ds):
-        why = "matches no key that signs it" if is_signed(node) else "exists, but it is not signed"
+        why = (
+            "matches no key that signs the zone"
+            if is_signed(node)
+            else "exists, but the zone is unsigned"
+        )
         text = f"The DS record of {zone} {why} here"
         if is_valid_outside:
             hint = (

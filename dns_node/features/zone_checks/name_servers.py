@@ -80,7 +80,7 @@ class NameServers:
             if len(addresses) > ADDRESSES_MAX:
                 self._note_limit(name, f"{ADDRESSES_MAX} addresses of a name server")
             self.probes += [Probe(name, address) for address in addresses[:ADDRESSES_MAX]]
-        await gather(map(self._probe, self.probes))
+        await gather(self._probe(each, delegation.leads_to(each.name)) for each in self.probes)
 
     async def _look_up(self, name: WireName) -> None:
         subject = f"The name server {host_text(name)}"
@@ -106,7 +106,7 @@ class NameServers:
         what = f"The name server {host_text(name)}"
         self.findings.append(error.as_finding(FindingKind.SERVER_UNCHECKED, "servers", name, what))
 
-    async def _probe(self, probe: Probe) -> None:
+    async def _probe(self, probe: Probe, is_delegated: bool) -> None:
         if not is_public(probe.address) and not self._internet.may_ask(probe.address):
             hint = (
                 "Give it a public address. If the zone is for internal use, make it private, or "
@@ -119,7 +119,7 @@ class NameServers:
             if soa is not None:
                 probe.serial = soa_serial(soa.rdatas[0])
                 await self._ask(probe, SOA, TCP)
-                if self._ds:
+                if self._ds and is_delegated:
                     await self._validate(probe, soa)
         except UncheckedError as error:
             kind, what = FindingKind.SERVER_UNCHECKED, f"The name server {probe.label}"

@@ -34,6 +34,10 @@ class Delegation:
     is_signed: bool = False
     is_here: bool = False
 
+    def leads_to(self, server: WireName) -> bool:
+        """Return whether the parent sends resolvers to *server*, or may do so."""
+        return self.servers is None or server in self.servers
+
     @property
     def place(self) -> str:
         """Where the user changes the delegation, for use in a sentence."""

@@ -53,7 +53,8 @@ async def check_reachability(
         with api.store.snapshot() as snapshot:
             now_s = api.store.now_ms() // 1000
             signing = describe_signing(snapshot, apex, api.store.keys(), now_s)
-        answering = [each for each in servers.probes if each.serial is not None]
+        delegated = (each for each in servers.probes if delegation.leads_to(each.name))
+        answering = [each for each in delegated if each.serial is not None]
         is_valid = bool(answering) and all(each.is_valid for each in answering)
         findings += check_ds(apex, node, signing, delegation, is_valid)
     if any(each.kind is FindingKind.DS_MISMATCH for each in findings):  # It is the cause of these.

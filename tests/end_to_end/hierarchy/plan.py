@@ -193,6 +193,7 @@ ZONES: Final = (
     Zone("good.north.", (NODE, NSD), GOOD_TEXT, _LDNS),
     Zone("faulty.north.", (NODE, NSD, REFUSING, SILENT, BIND, KNOT), ds=f"4711 13 2 {'EF' * 32}"),
     Zone("hosted.south.", (NODE, NSD)),
+    Zone("inside.south.", (NSD,), names=("ten.private.south.",)),
     Zone("mail.south.", (NSD,), MAIL_TEXT),
     # Names with something amiss.
     Zone("chain.south.", (NSD,), CHAIN_TEXT),

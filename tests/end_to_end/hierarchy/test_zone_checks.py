@@ -81,7 +81,7 @@ def started(hierarchy: Hierarchy, folder: Path, nodes: int) -> Iterator[Cluster]
         for n in range(nodes):
             cluster.start(n, zones=[] if n else [faulty, *same])
         for n in range(nodes):
-            cluster.wait_ready(n, 420)
+            cluster.wait_ready(n, 120)
         cluster.done(0, "SETTINGS", "zone_checks.allowed_networks", NETWORKS)
         views = [VIEW | {"zones": ["private.counted.south"]}]
         cluster.done(0, "SETTINGS", "views", json.dumps(views))
@@ -99,7 +99,6 @@ def node(hierarchy: Hierarchy, tmp_path_factory: pytest.TempPathFactory) -> Iter
 def check(node: Cluster, zone: str) -> dict[str, Any]:
     out = io.StringIO()
     assert run_ctl(str(node.data_dir(0)), ("CHECK", zone), out, output="json") == 0, out.getvalue()
-    print(out.getvalue())
     return json.loads(out.getvalue())
 
 
@@ -139,7 +138,6 @@ def test_ten_planted_mistakes_are_found_and_nothing_else(node: Cluster) -> None:
     report = check(node, "faulty.north")
     assert kinds(report) == PLANTED
     assert len({kind for kind, _ in PLANTED}) == 10
-    print(node.say(0, "CHECK", "faulty.north").out)  # TEMP
     assert all(each["hint"] for each in report["findings"])
 
 
@@ -215,16 +213,15 @@ def test_a_zone_that_has_not_moved_here_yet_is_not_called_broken(node: Cluster) 
 
 def test_an_internal_address_gets_no_query(node: Cluster, hierarchy: Hierarchy) -> None:
     assert hierarchy.namespace
-    hierarchy.namespace.add("10.53.0.1")
-    create(node, "probe.south.", "ns.hosted.south.")
-    add(node, "ns.hosted.south A 10.53.0.1", "sub.hosted.south NS ns.hosted.south.")
-    add(node, "x.probe.south CNAME x.sub.hosted.south.")
+    hierarchy.namespace.add("10.1.2.3")
+    create(node, "probe.south.", "ten.private.south.")
+    add(node, "x.probe.south CNAME www.inside.south.")  # That zone has the same name server.
     with hierarchy.socket() as listener:
-        listener.bind(("10.53.0.1", 53))
+        listener.bind(("10.1.2.3", 53))
         found = kinds(check(node, "probe.south"))
         with pytest.raises(BlockingIOError):
             listener.recv(512, socket.MSG_DONTWAIT)
-    assert {("server_internal", "ns.hosted.south."), ("lookup_failed", "x.probe.south.")} < found
+    assert {("server_internal", "ten.private.south."), ("lookup_failed", "x.probe.south.")} < found
 
 
 @pytest.mark.parametrize(
@@ -270,5 +267,5 @@ def test_one_node_runs_the_daily_check_and_all_show_its_alarm_until_the_mistake_
         cluster.done(0, "SETTINGS", "zone_checks.daily", "true")
         eventually(lambda: all(map(alarms, range(3))), 180, "the alarm on all nodes", 1.0)
         assert sum(" says: " not in alarms(n)[0] for n in range(3)) == 1
-        cluster.done(1, "DELETE:", "dead.hosted.south", "CNAME")
+        cluster.done(1, "REMOVE:", "dead.hosted.south", "CNAME")
         eventually(lambda: not any(map(alarms, range(3))), 180, "the end of the alarm", 1.0)
