@@ -47,7 +47,7 @@ class EncryptedDns:
     certificate: str | None = setting(
         optional(pem_file()),
         "The certificate, followed by those of its issuers. It is read again when it changes. null:"
-        " the one in `http.certificate`, else the one that the node makes.",
+        " the one in `http.certificate`, else the one from `acme`, else the node's own.",
         None,
         is_live=True,
     )

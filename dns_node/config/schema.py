@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
+from dns_node.config.acme_section import AcmeSection
 from dns_node.config.alarms_section import AlarmsSection
 from dns_node.config.backends_section import BackendsSection
 from dns_node.config.backups_section import BackupsSection
@@ -236,6 +237,9 @@ class General:
     )
     encrypted_dns: EncryptedDns = setting(
         section_shape(EncryptedDns), "DNS over TLS, HTTPS and QUIC.", {}
+    )
+    acme: AcmeSection = setting(
+        section_shape(AcmeSection), "The certificate that the cluster gets by itself.", {}
     )
     kv: Kv = setting(section_shape(Kv), "Limits of the key-value protocol.", {})
     identity: Identity = setting(section_shape(Identity), "How a node identifies itself.", {})

@@ -24,6 +24,7 @@ _BY_SUBJECT: Final = {
          "workers", "hanging workers", "raft port", "dns addresses"),
         Place("cluster"),
     ),
+    **dict.fromkeys(("acme order", "acme expiry"), Place("cluster")),
     "certificate": Place("setting", "certificate"),
     "copies": Place("setting", "transfers.secondaries"),
     "duty backing up": Place("backups"),

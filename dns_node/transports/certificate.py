@@ -13,8 +13,20 @@ if TYPE_CHECKING:
 TICKETS: Final = 1
 """Number of TLS session tickets issued after a handshake; DNS clients use one at a time."""
 
+FILE_NAME: Final = "https.pem"
+"""The file in the data directory with the self-signed certificate."""
+ISSUED_FILE: Final = "acme.pem"
+"""The file in the data directory with the certificate that the cluster got from an authority."""
+
 Stamp = tuple[tuple[str, int, int], ...]
 """The files that a certificate was read from: path, time of the last change, and inode."""
+
+
+def find_own_certificate(data_dir: str) -> str:
+    """Return the path of the certificate to use if the settings name no file: the one from the
+    cluster's authority if there is one, else the self-signed one."""
+    issued = os.path.join(data_dir, ISSUED_FILE)
+    return issued if os.path.exists(issued) else os.path.join(data_dir, FILE_NAME)
 
 
 class Certificate:

@@ -1,4 +1,5 @@
-"""The HTTPS certificate: either the operator's, or a self-signed one that the node generates."""
+"""The HTTPS certificate: the operator's, the cluster's own from an authority, or a self-signed
+one."""
 
 import ipaddress
 import logging
@@ -21,8 +22,8 @@ from zope.interface import implementer
 from dns_node.config.encrypted_dns_section import EncryptedDns
 from dns_node.config.http_section import Http
 from dns_node.store.private_files import save_file
+from dns_node.transports.certificate import FILE_NAME, find_own_certificate
 
-FILE_NAME: Final = "https.pem"
 PROTOCOLS: Final = [b"h2", b"http/1.1"]
 _log = logging.getLogger("dns_node.http")
 
@@ -37,28 +38,33 @@ Stamp = tuple[tuple[str, int, int], ...]
 class ServerCertificate:
     """Provides the certificate for TLS handshakes.
 
-    It uses the certificate named in the section that *settings* returns, or else a self-signed one
+    It uses the certificate named in the section that *settings* returns, or else the node's own
     in *data_dir*. If the self-signed certificate is missing, it is generated for the host *names*;
     the constructor raises InputError if that fails.
     """
 
     def __init__(self, data_dir: str, names: list[str], settings: Callable[[], Section]):
-        self._own, self._settings = Path(data_dir) / FILE_NAME, settings
-        if not self._own.exists():
-            save_file(self._own, _make(names))
+        self._data_dir, self._settings = data_dir, settings
+        self_signed = Path(data_dir) / FILE_NAME
+        if not self_signed.exists():
+            save_file(self_signed, _make(names))
         self._stamp: Stamp = ()
         self.problem = ""
         """Why the operator's certificate is not in use."""
         self.fingerprint = ""
         """The SHA-256 of the certificate in use, in hexadecimal."""
-        self._options = self._read((str(self._own),))
+        self._options = self._read((str(self_signed),))
+        self._load((find_own_certificate(data_dir),))  # It stays if the operator's is unusable.
         self.refresh()
 
     def refresh(self) -> None:
         """Reload the certificate if its files have changed. If the new certificate is unusable, the
         previous one stays in use."""
         found = self._settings()
-        paths = tuple(path for path in (found.certificate, found.key) if path) or (str(self._own),)
+        paths = tuple(path for path in (found.certificate, found.key) if path)
+        self._load(paths or (find_own_certificate(self._data_dir),))
+
+    def _load(self, paths: tuple[str, ...]) -> None:
         try:
             stamp = tuple((path, os.stat(path).st_mtime_ns, os.stat(path).st_ino) for path in paths)
             if stamp == self._stamp:

@@ -54,7 +54,7 @@ class StreamPorts:
             kind: [socket.socket(fileno=item["fd"]) for item in start.get(kind, ())]
             for kind in ("tcp", *(each.name for each in ENCRYPTED))
         }
-        self._own = str(Path(start["store"]).parent / "https.pem")
+        self._data_dir = str(Path(start["store"]).parent)
         self._certificate: Certificate | None = None
         self._named = EncryptedDns()
         self._ports: list[Any] = []
@@ -84,20 +84,19 @@ class StreamPorts:
 
     def refresh(self) -> None:
         """Read the certificate again if it has changed."""
-        if self._certificate is None:
-            if not self._awaits_certificate:
-                return
-            from dns_node.transports.certificate import (
-                Certificate,  # the library takes long to load
-            )
+        if self._certificate is None and not self._awaits_certificate:
+            return
+        # The TLS library takes long to load.
+        from dns_node.transports.certificate import Certificate, find_own_certificate
 
+        if self._certificate is None:
             wanted = [each for each in ENCRYPTED if self._waiting[each.name]]
             self._certificate = Certificate(wanted, self._report)
         named = [path for path in (self._named.certificate, self._named.key) if path]
         if named:
             self._certificate.refresh(named)
         if not named or not self._certificate:
-            self._certificate.refresh([self._own], is_own=True)
+            self._certificate.refresh([find_own_certificate(self._data_dir)], is_own=True)
         if self._certificate and self._awaits_certificate:
             self._listen_encrypted(self._certificate)
 

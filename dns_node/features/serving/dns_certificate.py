@@ -1,5 +1,6 @@
 """Creates the certificate for encrypted DNS if there is none, and monitors it."""
 
+from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
@@ -49,9 +50,11 @@ class DnsCertificate:
         path = self._section().certificate
         if self._has_quic and path and (why := explain_unusable_key(path)):
             return why
+        name, issued = self._api.settings.encrypted_dns.name, self._api.settings.acme
         if self._found.problem or not path:
-            return self._found.problem
-        name = self._api.settings.encrypted_dns.name
+            # The expiry of the cluster's own certificate has its own alarm.
+            is_issued = issued.is_enabled and not path
+            return self._found.problem or (_check_name(issued.names, name) if is_issued else "")
         return evaluate(self._found.certificate, name, datetime.now(UTC))
 
 
@@ -65,6 +68,10 @@ def evaluate(certificate: x509.Certificate, name: str | None, now: datetime) -> 
         names = found.get_values_for_type(x509.DNSName)
     except x509.ExtensionNotFound:
         names = []
+    return _check_name(names, name)
+
+
+def _check_name(names: Sequence[str], name: str | None) -> str:
     host = (name or "").rstrip(".").lower()
     if host and not {host, f"*.{host.partition('.')[2]}"} & {each.lower() for each in names}:
         return (

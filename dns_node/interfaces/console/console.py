@@ -203,7 +203,7 @@ class Console:
                 continue
             finally:
                 self._is_prompting = False
-            if readline is not None and '"password"' in line:
+            if readline is not None and ('"password"' in line or "password=" in line.lower()):
                 readline.remove_history_item(readline.get_current_history_length() - 1)
             self._pasted += split_lines(line)
             while self._pasted:

@@ -17,6 +17,7 @@ from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.sealing import NONCE_SIZE_OCTETS, seal, unseal
 from dns_node.cluster.operations.secrets import PutSecret
 from dns_node.cluster.operations.settings import PutSetting, changed_settings
+from dns_node.config.acme_section import ExternalAccount
 from dns_node.config.backends_section import BackendSection, port_of
 from dns_node.config.directadmin_section import DirectAdminServer
 from dns_node.config.list_passwords import HIDDEN, take_list_passwords
@@ -50,6 +51,11 @@ def _of_provider(server: Mapping[str, Any]) -> str:
     return _secret("openid", f"{server['client_id']} at {server['issuer']}")
 
 
+def _of_external_account(account: Mapping[str, Any]) -> str:
+    # This key only signs requests and is never sent, so it need not be bound to a server.
+    return _secret("acme", account["key_id"])
+
+
 def _secret(kind: str, place: str) -> str:
     if len(place.encode()) > PLACE_OCTETS_MAX:
         place = sha256(place.encode()).hexdigest()
@@ -57,6 +63,7 @@ def _secret(kind: str, place: str) -> str:
 
 
 _SECRET_OF: Final[dict[str, Callable[[Mapping[str, Any]], str]]] = {
+    "acme.external_account": _of_external_account,
     "directadmin.servers": _of_panel,
     "backends.servers": _of_backend,
     "openid.provider": _of_provider,
@@ -193,7 +200,7 @@ def seal_for_voters(
 
 def find_password(
     snapshot: StoreSnapshot,
-    server: BackendSection | DirectAdminServer | Provider,
+    server: BackendSection | DirectAdminServer | ExternalAccount | Provider,
     keys: Mapping[str, bytes],
 ) -> str | None:
     """Return the password for *server*, '' if none was set, and None if this node can't read it."""
@@ -201,6 +208,8 @@ def find_password(
         return server.password
     if isinstance(server, DirectAdminServer):
         name = _of_panel(asdict(server))
+    elif isinstance(server, ExternalAccount):
+        name = _of_external_account(asdict(server))
     elif isinstance(server, Provider):
         name = _of_provider(asdict(server))
     else:

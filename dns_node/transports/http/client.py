@@ -15,7 +15,7 @@ from collections.abc import Callable, Mapping
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from http.client import HTTPConnection, HTTPException, HTTPMessage, HTTPResponse, HTTPSConnection
-from typing import IO, Any, Final
+from typing import IO, TYPE_CHECKING, Any, Final, TypeVar
 from urllib.error import HTTPError, URLError
 from urllib.parse import unquote_to_bytes, urlsplit
 from urllib.request import (
@@ -28,6 +28,11 @@ from urllib.request import (
 )
 
 from dns_node import __version__
+
+if TYPE_CHECKING:
+    from twisted.internet.defer import Deferred
+
+_Result = TypeVar("_Result")
 
 USER_AGENT: Final = f"dns-node/{__version__}"
 _READ_OCTETS: Final = 1 << 16
@@ -63,6 +68,7 @@ def fetch(
     headers: Mapping[str, str],
     body: bytes | None = None,
     *,
+    method: str | None = None,
     timeout_s: float,
     size_octets_max: int,
     total_s: float = math.inf,
@@ -73,7 +79,7 @@ def fetch(
     login: str | None = None,
     target: IO[bytes] | None = None,
 ) -> Response:
-    """Send a GET request, or a POST request if there is a *body*; raises FetchError.
+    """Send a request; raises FetchError. The default *method* is GET, or POST with a *body*.
 
     *timeout_s* limits each wait for the server, and the response must be complete within *total_s*.
     Reading stops once the body exceeds *size_octets_max*, so a caller recognizes an oversized body
@@ -91,7 +97,8 @@ def fetch(
             _Connector(deadline, is_public, verifies_certificate),
         )
         try:
-            request = Request(url, body, {"User-Agent": USER_AGENT, **headers})  # noqa: S310
+            fields = {"User-Agent": USER_AGENT, **headers}
+            request = Request(url, body, fields, method=method)  # noqa: S310
             if login is not None:
                 token = base64.b64encode(unquote_to_bytes(login)).decode()
                 request.add_unredirected_header("Authorization", f"Basic {token}")
@@ -117,29 +124,36 @@ async def fetch_in_thread(
     total_s: float,
     **options: Any,
 ) -> Response:
-    """Return the result of `fetch` without blocking *reactor*.
-
-    Each request has its own daemon thread.  In the reactor's thread pool, a slow server would delay
-    other work and the shutdown of the process.
-    """
-    from twisted.internet.defer import Deferred  # Slow to load; blocking callers don't need it.
-
-    done: Deferred[Response] = Deferred()
-
-    def run() -> None:
-        try:
-            response = fetch(url, headers, body, total_s=total_s, **options)
-        except Exception as error:
-            reactor.callFromThread(done.errback, error)
-        else:
-            reactor.callFromThread(done.callback, response)
+    """Return the result of `fetch` without blocking *reactor*."""
 
     def time_out(*_: object) -> Response:
         raise _timeout_error(total_s)
 
-    threading.Thread(target=run, name="http-client", daemon=True).start()
+    done = run_in_thread(reactor, lambda: fetch(url, headers, body, total_s=total_s, **options))
     # The thread can miss its deadline, because a name lookup can't be interrupted.
     return await done.addTimeout(total_s, reactor, time_out)
+
+
+def run_in_thread(reactor: Any, work: Callable[[], _Result]) -> "Deferred[_Result]":
+    """Return the future result of *work*, which waits for another server.
+
+    Each call has its own daemon thread.  In the thread pool of *reactor*, a slow server would delay
+    other work and the shutdown of the process.
+    """
+    from twisted.internet.defer import Deferred  # Slow to load; blocking callers don't need it.
+
+    done: Deferred[_Result] = Deferred()
+
+    def run() -> None:
+        try:
+            result = work()
+        except Exception as error:
+            reactor.callFromThread(done.errback, error)
+        else:
+            reactor.callFromThread(done.callback, result)
+
+    threading.Thread(target=run, name="http-client", daemon=True).start()
+    return done
 
 
 def _read(reply: HTTPResponse, size_octets_max: int, target: IO[bytes] | None) -> Response:

@@ -1,0 +1,70 @@
+"""Opens sessions with the certificate authority, and keeps the key of the cluster's account."""
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from twisted.internet import reactor as _reactor
+
+from dns_node.config.acme_section import AcmeSection
+from dns_node.features.certificates.state import (
+    KeyMissingError,
+    OrderError,
+    account_secret,
+    read_secret,
+    write_secret,
+)
+from dns_node.service.changes.replicated_store import ReplicatedStore
+from dns_node.service.changes.request import Edits
+from dns_node.service.changes.sealed_settings import find_password
+from dns_node.store.rows import StoreSnapshot
+from dns_node.transports.http.client import run_in_thread
+
+if TYPE_CHECKING:
+    from dns_node.features.certificates.authority import Authority
+
+reactor: Any = _reactor
+_Result = TypeVar("_Result")
+
+
+async def in_thread(work: Callable[..., _Result], *arguments: Any) -> _Result:
+    """Call the blocking function *work* without blocking the reactor, and return its result."""
+    if not reactor.running:
+        return work(*arguments)
+    return await run_in_thread(reactor, lambda: work(*arguments))
+
+
+async def connect(section: AcmeSection) -> "Authority":
+    """Return a session with the authority of *section*, without an account. Raises OrderError."""
+
+    def work() -> "Authority":
+        from dns_node.features.certificates.authority import Authority  # Slow to load.
+
+        return Authority(section)
+
+    return await in_thread(work)
+
+
+async def log_in(
+    authority: "Authority", section: AcmeSection, store: ReplicatedStore
+) -> Edits | None:
+    """Use the cluster's account at *authority*. If there is none, register one, and return the
+    change that stores its key. The store must be current. Raises OrderError or StoreError."""
+    name, external = account_secret(section), section.external_account
+    with store.snapshot() as snapshot:
+        _voters_key(snapshot, store)  # Don't register an account whose key can't be stored.
+        stored = read_secret(snapshot, name, store.keys())
+        mac_key = find_password(snapshot, external, store.keys()) if external else ""
+    if external and not mac_key and stored is None:
+        raise OrderError("the key of the external account is missing; set its password again.")
+    key = await in_thread(authority.log_in, stored, mac_key or "")
+    if key == stored:
+        return None
+    with store.snapshot() as snapshot:
+        return write_secret(snapshot, name, key, _voters_key(snapshot, store))
+
+
+def _voters_key(snapshot: StoreSnapshot, store: ReplicatedStore) -> bytes:
+    keyring, keys = snapshot.keyring(), store.keys()
+    if keyring is None or keyring.voters not in keys:
+        raise KeyMissingError
+    return keys[keyring.voters]

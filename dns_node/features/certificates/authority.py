@@ -1,0 +1,349 @@
+"""The requests to a certificate authority, made with the library `acme`.
+
+All functions block, so call them in a thread. They raise OrderError. The library takes long to
+load; import this module only when it is needed.
+"""
+
+import io
+import logging
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from datetime import UTC
+from email.utils import parsedate_to_datetime
+from typing import Any, Final, NamedTuple, TypeVar
+from urllib.parse import urlsplit
+
+import josepy as jose
+import requests
+from acme import challenges, client, crypto_util, errors, messages
+from cryptography import x509
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import ec
+from requests.adapters import BaseAdapter
+
+from dns_node.config.acme_section import AcmeSection
+from dns_node.config.openid_section import is_on_this_machine
+from dns_node.diagnostics.printable import printable
+from dns_node.features.certificates.state import Order, OrderError
+from dns_node.transports.http.client import USER_AGENT, FetchError, fetch
+
+TIMEOUT_S: Final = 30.0
+REPLY_OCTETS_MAX: Final = 1 << 20
+DETAIL_CHARACTERS_MAX: Final = 500
+NONCE_TRIES: Final = 4
+RATE_LIMIT_S: Final = 3600.0
+"""The wait after a rate limit, if the authority does not name one."""
+
+_MALFORMED: Final = (
+    errors.Error, jose.Error, requests.RequestException, ValueError, LookupError, TypeError,
+    AttributeError,
+)  # fmt: skip
+"""What the library raises for replies that it does not understand."""
+_Result = TypeVar("_Result")
+
+# At the level debug, the library would log every request and reply in full.
+logging.getLogger("acme").setLevel(logging.WARNING)
+
+
+class Proof(NamedTuple):
+    """The TXT record *value* that proves control of *name*. *challenge* is the authority's object,
+    or None if the authority is validating it already."""
+
+    name: str
+    value: str
+    challenge: messages.ChallengeBody | None
+
+
+class _RefusalError(OrderError):
+    """The authority has refused a request; *code* is its ACME error type, or ''."""
+
+    def __init__(self, text: str, code: str, wait_s: float):
+        super().__init__(text, wait_s)
+        self.code = code
+
+
+class _ReplacingOrder(messages.NewOrder):
+    """A new order that names the certificate that it replaces (RFC 9773 section 5)."""
+
+    replaces: str | None = jose.field("replaces", omitempty=True)
+
+
+class _Transport(BaseAdapter):
+    """Sends the library's requests with our HTTP client, which limits their time and size and
+    trusts the machine's authorities. Keeps the last reply, which the library's errors omit."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.last = requests.Response()
+
+    def send(self, request: requests.PreparedRequest, *_: Any, **__: Any) -> requests.Response:
+        """Return the reply to *request*; raises FetchError."""
+        self.last = reply = requests.Response()
+        url, body = request.url or "", request.body
+        if urlsplit(url).scheme != "https":
+            raise FetchError("it refers to a URL without HTTPS")
+        kind = request.headers.get("Content-Type")
+        found = fetch(
+            url,
+            {"Content-Type": str(kind)} if kind else {},
+            body.encode() if isinstance(body, str) else None,
+            method=request.method,
+            timeout_s=TIMEOUT_S,
+            total_s=TIMEOUT_S,
+            size_octets_max=REPLY_OCTETS_MAX,
+            uses_proxy=not is_on_this_machine(url),
+        )
+        if found.is_cut or len(found.body) > REPLY_OCTETS_MAX:
+            raise FetchError("its reply is incomplete or too large")
+        reply.status_code, reply.url, reply.request = found.status, url, request
+        reply.raw = io.BytesIO(found.body)
+        for name in found.headers:
+            reply.headers[name] = ", ".join(found.headers.get_all(name, []))
+        return reply
+
+    def close(self) -> None:
+        """Do nothing: no connection stays open."""
+
+
+class Authority:
+    """A session with the authority of *section*. The constructor fetches its directory."""
+
+    def __init__(self, section: AcmeSection):
+        self._section, self._transport = section, _Transport()
+        self._name = f"the certificate authority at {urlsplit(section.directory or '').netloc}"
+        self._net = client.ClientNetwork(alg=jose.ES256, user_agent=USER_AGENT)
+        self._net.session.trust_env = False
+        for scheme in ("https://", "http://"):
+            self._net.session.mount(scheme, self._transport)
+        with self._explained():
+            self._directory = client.ClientV2.get_directory(section.directory or "", self._net)
+            self._nonce_url, self._order_url = (
+                self._directory[n] for n in ("newNonce", "newOrder")
+            )
+            self._client = client.ClientV2(self._directory, self._net)
+            self._renewal_url = self._directory.to_partial_json().get("renewalInfo")
+            self.terms = _shown(self._directory.meta.terms_of_service or "")
+            """The URL of the terms of service, or ''."""
+
+    @property
+    def wait_s(self) -> float:
+        """The time that the last reply asks us to wait (RFC 9110 section 10.2.3), or 0."""
+        text = self._transport.last.headers.get("Retry-After", "").strip()
+        with suppress(ValueError, OverflowError):
+            if text.isdecimal():
+                return float(text)
+            moment = parsedate_to_datetime(text)
+            return max(0.0, moment.replace(tzinfo=moment.tzinfo or UTC).timestamp() - time.time())
+        return 0.0
+
+    def check_profile(self) -> None:
+        """Raise OrderError if the authority does not offer the configured profile."""
+        with self._explained():
+            profile, offered = self._section.profile, self._directory.meta.profiles or {}
+            if profile and profile not in offered:
+                listed = _shown(", ".join(offered)) or "none"
+                raise OrderError(f"{self._name} has no profile {profile}; it offers {listed}.")
+
+    def log_in(self, key: bytes | None, mac_key: str) -> bytes:
+        """Use the account with the private *key* (PEM) from now on, or register one if the
+        authority has none. Return the account's key. *mac_key* belongs to the external account."""
+        if key is not None:
+            try:
+                self._use_account(key)
+                return key
+            except _RefusalError as error:
+                if error.code not in ("accountDoesNotExist", "unauthorized"):
+                    raise
+        key = new_key()
+        self._register(key, mac_key)
+        return key
+
+    def _use_account(self, key: bytes) -> None:
+        self._net.key = jose.JWKEC.load(key)
+        unknown = messages.RegistrationResource(body=messages.Registration())
+        account = self._ask(lambda: self._client.query_registration(unknown))
+        if (contact := self._contact()) != tuple(account.body.contact):
+            self._post(account.uri, messages.UpdateRegistration(contact=contact))
+
+    def _register(self, key: bytes, mac_key: str) -> None:
+        self._net.key, self._net.account = jose.JWKEC.load(key), None
+        external, binding = self._section.external_account, None
+        with self._explained():
+            if external is not None:
+                binding = messages.ExternalAccountBinding.from_data(
+                    self._net.key.public_key(), external.key_id, mac_key, self._directory
+                )
+            elif self._client.external_account_required():
+                raise OrderError(
+                    f"{self._name} requires the key id and key of an external account."
+                )
+        wanted = messages.NewRegistration.from_data(
+            email=self._section.email,
+            terms_of_service_agreed=True,
+            external_account_binding=binding,
+        )
+        self._ask(lambda: self._client.new_account(wanted))
+
+    def _contact(self) -> tuple[str, ...]:
+        return (f"mailto:{self._section.email}",) if self._section.email else ()
+
+    def place_order(self, replaced: x509.Certificate | None) -> Order:
+        """Order a certificate with a new key, as the successor of *replaced* if there is one."""
+        names = self._section.names
+        wanted = _ReplacingOrder(
+            identifiers=[messages.Identifier(typ=messages.IDENTIFIER_FQDN, value=n) for n in names],
+            profile=self._section.profile,
+            replaces=_certificate_id(replaced) if replaced and self._renewal_url else None,
+        )
+        try:
+            reply = self._post(self._order_url, wanted)
+        except _RefusalError as error:
+            if wanted.replaces is None or error.wait_s:
+                raise
+            # An abandoned order may have replaced it already, or another account has ordered it.
+            return self.place_order(None)
+        with self._explained():
+            return Order(reply.headers["Location"], new_key())
+
+    def can_continue(self, order: Order) -> bool:
+        """Return whether the authority still knows *order*, and may complete it."""
+        try:
+            return bool(self._read(order.url, messages.Order).status != messages.STATUS_INVALID)
+        except _RefusalError as error:
+            if error.wait_s or error.code == "serverInternal":
+                raise
+            return False
+
+    def find_proofs(self, order: Order) -> list[Proof]:
+        """Return the proofs that the authority still needs for *order*."""
+        proofs = []
+        with self._explained():
+            for authorization in self._authorizations(self._read(order.url, messages.Order)):
+                if authorization.status != messages.STATUS_PENDING:
+                    continue
+                name = authorization.identifier.value.lower()
+                if name not in (each.removeprefix("*.") for each in self._section.names):
+                    raise OrderError(f"{self._name} asks about a name that was not ordered.")
+                offered = authorization.challenges
+                found = next((c for c in offered if isinstance(c.chall, challenges.DNS01)), None)
+                if found is None:
+                    raise OrderError(f"{self._name} does not offer DNS-01 for {name}.")
+                unanswered = found if found.status == messages.STATUS_PENDING else None
+                proofs.append(Proof(name, found.chall.validation(self._net.key), unanswered))
+        return proofs
+
+    def answer(self, proofs: list[Proof]) -> None:
+        """Tell the authority that *proofs* are published."""
+        for challenge in (each.challenge for each in proofs if each.challenge is not None):
+            self._post(challenge.uri, challenge.chall.response(self._net.key))
+
+    def advance(self, order: Order) -> bytes | None:
+        """Take the next step of *order*. Return the certificate chain (PEM), or None if the
+        authority needs more time."""
+        with self._explained():
+            found = self._read(order.url, messages.Order)
+            if found.status == messages.STATUS_READY:
+                request = crypto_util.make_csr(order.key, list(self._section.names))
+                message = messages.CertificateRequest(csr=x509.load_pem_x509_csr(request))
+                self._post(found.finalize, message)
+            elif found.status == messages.STATUS_VALID:
+                return self._post(found.certificate, None).content
+            elif found.status == messages.STATUS_INVALID:
+                failed = (c.error for one in self._authorizations(found) for c in one.challenges)
+                why = next(filter(None, failed), found.error)
+                detail = _describe(why) if why else "it gives no reason"
+                raise OrderError(f"{self._name} has rejected the order: {detail}.")
+        return None
+
+    def find_window(self, certificate: x509.Certificate) -> tuple[float, float] | None:
+        """Return the period in which the authority suggests to renew *certificate* (RFC 9773), or
+        None if it offers no renewal information."""
+        if not self._renewal_url or (identifier := _certificate_id(certificate)) is None:
+            return None
+        with self._explained():
+            reply = self._net.get(f"{self._renewal_url.rstrip('/')}/{identifier}")
+            window = messages.RenewalInfo.from_json(reply.json()).suggested_window
+            if window.end <= window.start:
+                raise ValueError("empty window")
+            return window.start.timestamp(), window.end.timestamp()
+
+    def _authorizations(self, order: messages.Order) -> Iterator[Any]:
+        return (self._read(url, messages.Authorization) for url in order.authorizations)
+
+    def _read(self, url: str, kind: Any) -> Any:
+        with self._explained():
+            return kind.from_json(self._post(url, None).json())
+
+    def _post(self, url: str, message: Any) -> requests.Response:
+        return self._ask(lambda: self._net.post(url, message, new_nonce_url=self._nonce_url))
+
+    def _ask(self, request: Callable[[], _Result]) -> _Result:
+        """Return the result of *request*. The library repeats it only once after a rejected nonce,
+        which is not enough for an authority with many servers."""
+        with self._explained():
+            for _ in range(NONCE_TRIES - 1):
+                try:
+                    return request()
+                except messages.Error as error:
+                    if error.code != "badNonce":
+                        raise
+            return request()
+
+    @contextmanager
+    def _explained(self) -> Iterator[None]:
+        """Convert the library's exceptions to OrderError."""
+        try:
+            yield
+        except FetchError as error:
+            why = getattr(error.cause, "verify_message", None)
+            why = f"its certificate is not trusted ({why})" if why else error
+            raise OrderError(f"{self._name} can't be reached: {_shown(str(why))}.") from None
+        except _MALFORMED as error:
+            raise self._explain(error) from None
+
+    def _explain(self, error: Exception) -> OrderError:
+        status = self._transport.last.status_code or 0
+        if status < 400:
+            return OrderError(
+                f"{self._name} does not answer as ACME requires. Check the URL of its directory."
+            )
+        code = (error.code or "") if isinstance(error, messages.Error) else ""
+        code = code or ("serverInternal" if status >= 500 else "")
+        detail = _describe(error) if isinstance(error, messages.Error) else ""
+        is_limited = status == 429 or code == "rateLimited"
+        wait_s = self.wait_s or (RATE_LIMIT_S if is_limited else 0.0)
+        text = f"{self._name} refuses: {detail or f'HTTP status {status}'}."
+        return _RefusalError(text, code, wait_s)
+
+
+def new_key() -> bytes:
+    """Return a new P-256 key as PEM. Every authority and every transport supports this type."""
+    return ec.generate_private_key(ec.SECP256R1()).private_bytes(
+        serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
+    )
+
+
+def _certificate_id(certificate: x509.Certificate) -> str | None:
+    """Return the identifier of RFC 9773 section 4.1, or None if *certificate* lacks its parts."""
+    serial = certificate.serial_number
+    with suppress(x509.ExtensionNotFound):
+        issuer = certificate.extensions.get_extension_for_class(x509.AuthorityKeyIdentifier).value
+        if issuer.key_identifier:
+            parts = (
+                issuer.key_identifier,
+                serial.to_bytes(serial.bit_length() // 8 + 1, signed=True),
+            )
+            return ".".join(jose.b64encode(part).decode() for part in parts)
+    return None
+
+
+def _describe(error: messages.Error) -> str:
+    details = [error.detail, *(each.detail for each in error.subproblems or ())]
+    text = "; ".join(str(each).rstrip(". ") for each in details if each)
+    return _shown(f"{text} ({error.code})".strip() if error.code else text)
+
+
+def _shown(text: str) -> str:
+    """Return the authority's *text* as one line of limited length."""
+    return printable(str(text)[:DETAIL_CHARACTERS_MAX].encode(errors="replace").decode())

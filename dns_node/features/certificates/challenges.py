@@ -1,0 +1,185 @@
+"""Finds where the TXT records of DNS-01 challenges belong (RFC 8555 section 8.4)."""
+
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from itertools import takewhile
+from typing import Final, NamedTuple
+
+from dns_node.cluster.operations.needs import plain, secret_name
+from dns_node.cluster.operations.records import Add, Remove
+from dns_node.config.acme_section import AcmeSection
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
+from dns_node.dns.zone.differences import merge
+from dns_node.dns.zone.owner import Cluster, File, Panel, describe_owner, owner_of
+from dns_node.dns.zone.signed import is_signed
+from dns_node.dns.zone.snapshot import ZoneHeader
+from dns_node.features.certificates.state import Challenge
+from dns_node.service.known_views import view_overlays
+from dns_node.store.rows import StoreSnapshot
+from dns_node.wire.names import ancestors, parent, parse_name
+from dns_node.wire.rrset import RRset, WireName
+from dns_node.wire.rrtypes import CNAME, DNAME, NS, TXT
+
+TTL_S: Final = 1
+"""The TTL of challenge records. The next order must not meet a cached record of this one."""
+ALIASES_MAX: Final = 8
+NAME_OCTETS_MAX: Final = 255
+
+
+class Place(NamedTuple):
+    """The name *owner* in the zone at *apex*."""
+
+    apex: WireName
+    owner: WireName
+
+
+class _UnusableError(Exception):
+    """No record can be published at a name; the text says why."""
+
+
+class _ElsewhereError(_UnusableError):
+    """Other servers decide what is published at a name."""
+
+
+class ChallengePlaces:
+    """The places for the challenges of the names in *section*, according to *snapshot*."""
+
+    def __init__(self, snapshot: StoreSnapshot, visibility: ZoneVisibility, section: AcmeSection):
+        self._snapshot, self._visibility, self._section = snapshot, visibility, section
+
+    def find(self, name: str) -> list[Place]:
+        """Return where the challenge for *name* belongs, after following CNAME and DNAME records.
+        Raises InputError if the cluster can't publish it.
+
+        The challenge of a name in a private zone stays private. It is also published for everybody
+        only if the operator has put a CNAME record for it into the public zone above.
+        """
+        start = _challenge_name(name)
+        try:
+            places = [self._follow_or_use_alias(start)]
+            public = self._visibility.zones_for(self._snapshot, PUBLIC).enclosing_zone(start)
+            if public and self._visibility.closest_private(start):
+                node = self._snapshot.node(public[1].zone_id, start) or {}
+                places += [self._follow(node[CNAME].rdatas[0])] if CNAME in node else []
+        except _UnusableError as error:
+            what = f"the cluster can't prove that it controls {name}: {error}."
+            hint = (
+                f"Host the zone here, or point a CNAME record at {plain(start)} to a name in one "
+                "of your zones, and give that name as the alias."
+            )
+            hint = hint if isinstance(error, _ElsewhereError) else ""
+            raise InputError([Problem("", what, hint)]) from None
+        return list(dict.fromkeys(places))
+
+    def find_warnings(self) -> Iterator[str]:
+        """Yield what may prevent the validation of a name, or disturb its clients."""
+        for name in dict.fromkeys(each.removeprefix("*.") for each in self._section.names):
+            try:
+                places = self.find(name)
+            except InputError as error:
+                yield from map(str, error.problems)
+                continue
+            if not any(self._visibility.is_visible(place.apex) for place in places):
+                yield (
+                    f"the challenge for {name} is in the private zone {plain(places[0].apex)}, "
+                    "where a public authority can't see it. For such an authority, add a CNAME "
+                    f"record at {plain(_challenge_name(name))} to the public zone."
+                )
+            for place in places:
+                yield from self._find_differing_views(place)
+                yield from self._find_hidden_wildcard(place)
+
+    def _follow_or_use_alias(self, start: WireName) -> Place:
+        try:
+            return self._follow(start)
+        except _ElsewhereError:
+            if self._section.alias is None:
+                raise
+            return self._follow(parse_name(self._section.alias))
+
+    def _follow(self, name: WireName) -> Place:
+        for _ in range(ALIASES_MAX):
+            found = self._snapshot.enclosing_zone(name)
+            private = self._visibility.closest_private(name)
+            if private and (found is None or len(private) > len(found[0])):
+                raise _UnusableError(f"the private zone {plain(private)} does not exist yet")
+            if found is None:
+                raise _ElsewhereError(f"{plain(name)} is in no zone of this cluster")
+            if (target := self._find_target(name, *found)) is None:
+                _require_writable(self._snapshot, *found)
+                return Place(found[0], name)
+            name = target
+        raise _UnusableError(f"the aliases at {plain(name)} form a loop or too long a chain")
+
+    def _find_target(self, name: WireName, apex: WireName, header: ZoneHeader) -> WireName | None:
+        """Return the name to which the zone at *apex* redirects *name*, or None."""
+        for each in reversed(list(takewhile(lambda one: len(one) >= len(apex), ancestors(name)))):
+            node = self._snapshot.node(header.zone_id, each) or {}
+            if NS in node and each != apex:
+                raise _ElsewhereError(f"{plain(each)} is delegated to other servers")
+            if DNAME in node and each != name:
+                target = name[: -len(each)] + node[DNAME].rdatas[0].lower()
+                if len(target) > NAME_OCTETS_MAX:
+                    raise _UnusableError(f"the DNAME at {plain(each)} makes the name too long")
+                return target
+            if CNAME in node and each == name:
+                return node[CNAME].rdatas[0].lower()
+        return None
+
+    def _find_differing_views(self, place: Place) -> Iterator[str]:
+        header = self._snapshot.zone(place.apex)
+        base = {TXT: RRset(TXT, TTL_S, (b"\0",))}
+        for overlay in view_overlays(header) if header else ():
+            own = self._snapshot.node(overlay.zone_id, place.owner) or {}
+            if merge(base, own).get(TXT) != base[TXT]:
+                yield (
+                    f"the view {overlay.name} replaces or hides the records at "
+                    f"{plain(place.owner)}, so an authority among its clients can't see the "
+                    "challenge."
+                )
+
+    def _find_hidden_wildcard(self, place: Place) -> Iterator[str]:
+        """Warn if the challenge brings the name above it into existence, so that a wildcard stops
+        matching that name (RFC 4592 section 2.2.2)."""
+        header = self._snapshot.zone(place.apex)
+        if header is None or place.owner == place.apex:
+            return
+        host = parent(place.owner)
+        for each in takewhile(lambda one: len(one) >= len(place.apex), ancestors(host)):
+            if each != host and self._snapshot.node(header.zone_id, b"\x01*" + each):
+                yield (
+                    f"{plain(host)} has no records of its own, and *.{plain(each)} does not match "
+                    "it while a challenge is published below it. Add its addresses to the zone."
+                )
+                return
+            if self._snapshot.node(header.zone_id, each):
+                return
+
+
+def additions(challenges: Iterable[Challenge]) -> Iterator[Add]:
+    """Yield the operations that publish *challenges*. Other TXT records at their names stay."""
+    for each in challenges:
+        yield Add(each.owner, TXT, None, (each.rdata,), TTL_S, zone=each.apex)
+
+
+def removals(snapshot: StoreSnapshot, challenges: Iterable[Challenge]) -> Iterator[Remove]:
+    """Yield the operations that remove *challenges*, except from zones that have been deleted or
+    handed over to other servers since."""
+    for each in challenges:
+        if header := snapshot.zone(each.apex):
+            with suppress(_ElsewhereError):
+                _require_writable(snapshot, each.apex, header)
+                yield Remove(each.owner, TXT, (each.rdata,), each.apex)
+
+
+def _challenge_name(name: str) -> WireName:
+    return parse_name(f"_acme-challenge.{name.removeprefix('*.')}.")
+
+
+def _require_writable(snapshot: StoreSnapshot, apex: WireName, header: ZoneHeader) -> None:
+    if not isinstance(owner := owner_of(header), Cluster | File | Panel):
+        raise _ElsewhereError(f"the zone {plain(apex)} belongs to {describe_owner(owner)}")
+    has_keys = snapshot.secret(secret_name(apex)) is not None
+    if is_signed(snapshot.node(header.zone_id, apex)) and not has_keys:
+        raise _ElsewhereError(f"the zone {plain(apex)} is signed elsewhere")

@@ -1,0 +1,151 @@
+"""The background task that installs and renews the certificate, and its alarms."""
+
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+from twisted.internet.defer import ensureDeferred
+
+from dns_node.config.acme_section import AcmeSection
+from dns_node.diagnostics.alarm_text import AlarmText
+from dns_node.features.certificates import schedule
+from dns_node.features.certificates.renewal import Renewal, SupersededError
+from dns_node.features.certificates.state import (
+    KeyMissingError,
+    State,
+    effective_section,
+    read_state,
+)
+from dns_node.service.alarms import alarm_check
+from dns_node.service.node import NodeApi
+from dns_node.service.scheduler import task
+from dns_node.store.private_files import save_file
+from dns_node.transports.certificate import ISSUED_FILE
+
+RENEWING: Final = "renewing the certificate"
+KEY_WAIT_S: Final = 30.0
+"""A new member, or any member after a key rotation, gets the cluster key within this time."""
+FIRST_WAIT_S: Final = 1200.0
+"""Time after which a missing certificate raises an alarm, even if no attempt has failed."""
+
+
+class CertificateTasks:
+    """Copies the cluster's certificate into the data directory, where the listeners find it. On
+    the leader, also runs the renewal. *seconds* is a monotonic clock."""
+
+    def __init__(self, api: NodeApi, is_leading: Callable[[], bool], seconds: Callable[[], float]):
+        self._api, self._is_leading, self._seconds = api, is_leading, seconds
+        self._path = Path(api.launch.node.data_dir) / ISSUED_FILE
+        self._renewal = Renewal(api, is_leading)
+        self._section, self._state = AcmeSection(), State()
+        self._installed: bytes | None = None
+        """The contents of the file: empty if there is none, None if that is not known yet."""
+        self._readable_s = self._complete_s = seconds()
+        """When this node last could decrypt the state, and last lacked no certificate."""
+        self._is_busy = False
+        self._pause_s = self._resume_s = 0.0
+
+    def has_work(self) -> bool:
+        """Return whether a certificate is configured, or challenge records are left."""
+        return self._api.settings.acme.is_enabled or bool(self._state.challenges)
+
+    @task("installing the certificate", interval_s=1.0, has_work=has_work, follows_settings=True)
+    def follow(self) -> None:
+        """Install the stored certificate, and start a step of the renewal if one is due."""
+        if self._api.waiting() or not self._read():
+            return
+        issued = self._state.issued if self._section.is_enabled else None
+        if not self._is_leading() or not self._renewal.has_work(self._section, self._state):
+            self._pause_s = self._resume_s = 0.0
+            self._api.alarms.note_task(RENEWING, None)
+        elif not self._is_busy and self._seconds() >= self._resume_s:
+            self._is_busy = True
+            ensureDeferred(self._renew())
+        self._install(issued.pem if issued else b"")
+
+    def _read(self) -> bool:
+        """Read the settings and the state, and return whether that was possible. Raises
+        KeyMissingError if the cluster key has been missing for long."""
+        now_s, was_enabled = self._seconds(), self._section.is_enabled
+        with self._api.store.snapshot() as snapshot:
+            if not snapshot.cluster_uuid():
+                return False
+            self._section = effective_section(snapshot, self._api.settings)
+            if not was_enabled:
+                self._readable_s = self._complete_s = now_s
+            try:
+                self._state = read_state(snapshot, self._api.store.keys())
+            except KeyMissingError:
+                if now_s - self._readable_s > KEY_WAIT_S:
+                    raise
+                return False
+        self._readable_s = now_s
+        if self._state.issued_for(self._section):
+            self._complete_s = now_s
+        return True
+
+    def _install(self, pem: bytes) -> None:
+        if self._installed is None:
+            with suppress(OSError):
+                self._installed = self._path.read_bytes()
+        if not pem and not self._section.is_enabled and self._installed != b"":
+            self._path.unlink(missing_ok=True)
+            self._installed = b""
+        elif pem and (pem != self._installed or not self._path.exists()):
+            save_file(self._path, pem)
+            self._installed = pem
+
+    async def _renew(self) -> None:
+        try:
+            with suppress(SupersededError):
+                await self._renewal.step()
+            self._pause_s = 0.0
+            self._api.alarms.note_task(RENEWING, None)
+        except Exception as error:
+            # The stored back-off does not cover this: the failure itself could not be stored.
+            self._pause_s = min(2 * self._pause_s + 1, schedule.HOUR_S)
+            self._resume_s = self._seconds() + self._pause_s
+            self._api.alarms.note_task(RENEWING, error if self._is_leading() else None)
+        finally:
+            self._is_busy = False
+
+    @alarm_check(may_begin=has_work)
+    def problems(self) -> dict[str, str]:
+        """Return the alarms by subject. Only the leader reports failed orders; each node reports
+        the expiry of the certificate that it serves."""
+        if not self._section.is_enabled:
+            return {}
+        return {"acme order": self._order_problem(), "acme expiry": self._expiry_problem()}
+
+    def _order_problem(self) -> str:
+        section, state = self._section, self._state
+        attempts = state.attempts_for(section)
+        if self._api.store.now_ms() / 1000 < schedule.needed_time(state, section):
+            return ""
+        if attempts.problem and self._is_leading():
+            retry = schedule.time_text(schedule.order_time(state, section))
+            return AlarmText.with_hints(
+                f"the cluster can't get a certificate for {section.names[0]}: {attempts.problem} "
+                f"The next attempt is at {retry}.",
+                console="To try now: CERTIFICATE renew",
+            )
+        if attempts.problem or self._seconds() - self._complete_s < FIRST_WAIT_S:
+            return ""
+        return (
+            f"there is no certificate for {section.names[0]} yet. Check that the leader has the "
+            "same settings under acme, and that the cluster is not quiet."
+        )
+
+    def _expiry_problem(self) -> str:
+        issued, now_s = self._state.issued, self._api.store.now_ms() / 1000
+        if not issued or self._api.settings.http.certificate:
+            return ""
+        if not schedule.is_expiring(issued, now_s):
+            return ""
+        verb = "expires" if now_s < issued.expires_s else "has expired"
+        return AlarmText.with_hints(
+            f"the certificate for {issued.request.names[0]} {verb} at "
+            f"{schedule.time_text(issued.expires_s)}, and has not been renewed.",
+            console="CERTIFICATE shows why.",
+        )

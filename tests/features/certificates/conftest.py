@@ -1,0 +1,101 @@
+"""A node with one zone and a clock that tests move, and an authority for it."""
+
+import asyncio
+import json
+import time
+
+import pytest
+
+from dns_node.features.certificates.renewal import Renewal
+from dns_node.features.certificates.schedule import DAY_S
+from dns_node.features.certificates.state import read_state
+from dns_node.wire.names import name_text
+from dns_node.wire.rrtypes import TXT
+from tests.cluster.operations.keyrings import first_keyring
+from tests.features.certificates.authority import Authority
+from tests.interfaces.fake_node import FakeNode, ask, session_at
+from tests.needs import need
+
+NAME = "dns.example.com"
+LIFETIME_S = int(90 * DAY_S)
+
+
+class Node(FakeNode):
+    """A node that has the cluster keys. Its clock is *ahead_s* ahead, and sleeping moves it."""
+
+    def __init__(self, folder, **settings):
+        super().__init__(folder, data_dir=str(folder), **settings)
+        self.store.keys().update(first_keyring()[1])
+        self.ahead_s, self.is_leading = 0.0, True
+        self.replica.progress.now_ms = lambda: int(self.now_s() * 1000)
+
+    def now_s(self):
+        return time.time() + self.ahead_s
+
+    def move_to(self, time_s):
+        self.ahead_s = time_s - time.time()
+
+    def say(self, line):
+        return ask(session_at(self), line)
+
+    def do(self, *lines):
+        """Type *lines*, which must succeed; return the reply to the last one."""
+        for line in lines:
+            reply = self.say(line)
+            assert reply.exit_status == 0, reply
+        return reply.lines
+
+    def step(self):
+        """Run one step as a leader that has just been elected, and so knows only the store."""
+
+        async def sleep(seconds):
+            self.ahead_s += seconds
+
+        asyncio.run(Renewal(self, lambda: self.is_leading, sleep).step())
+        return self.state()
+
+    def state(self):
+        with self.store.snapshot() as snapshot:
+            return read_state(snapshot, self.store.keys())
+
+    def revision(self):
+        with self.store.snapshot() as snapshot:
+            return snapshot.revision()
+
+    def texts(self):
+        """Return the TXT records of all zones by (apex, owner)."""
+        with self.store.snapshot() as snapshot:
+            return {
+                (name_text(apex), name_text(owner)): node[TXT]
+                for apex, header in snapshot.zones()
+                for owner, node in snapshot.walk(header.zone_id)
+                if TXT in node
+            }
+
+    def make_private(self, zone):
+        view = {"name": "lan", "networks": ["10.0.0.0/8"], "zones": [zone]}
+        self.do(f"SETTINGS views {json.dumps([view])}")
+
+
+@pytest.fixture
+def node(tmp_path, no_threads):
+    made = Node(tmp_path)
+    made.do(f"ADD: {NAME} A 192.0.2.1")
+    yield made
+    made.close()
+
+
+@pytest.fixture(scope="package")
+def running_authority(tmp_path_factory):
+    need("pebble")
+    made = Authority(tmp_path_factory.mktemp("authority"), LIFETIME_S)
+    yield made
+    made.stop()
+
+
+@pytest.fixture
+def authority(running_authority, monkeypatch):
+    monkeypatch.setenv("SSL_CERT_FILE", running_authority.trusted)
+    running_authority.requests.clear()
+    running_authority.hooks.clear()
+    return running_authority
