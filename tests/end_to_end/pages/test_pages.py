@@ -67,6 +67,9 @@ PLANS = {
             ("dns-node import", "ctl POLICY", "ctl SETTINGS"), "test_moving_resolvers.py has it"
         ),
     ),
+    "certificates.md": Plan(
+        left_out={"ctl ADD: dns.example.com": "test_acme.py has it", "state: valid": SHOWN},
+    ),
     "openid.md": Plan(left_out={"id=$(kcadm.sh": "test_keycloak.py has it"}),
     "http.md": Plan(
         left_out={

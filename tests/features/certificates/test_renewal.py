@@ -107,7 +107,8 @@ def test_a_rotation_of_the_cluster_key_does_not_end_an_order(node, authority):
         await node.apply(change)
 
     async def sleep(seconds):
-        if key_id(fresh(1, True).voters) not in node.store.keys():
+        keys = node.store.keys()
+        if key_id(fresh(1, True).voters) not in keys:
             await rotate()
 
     asyncio.run(Renewal(node, lambda: True, sleep).step())

@@ -3,6 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import { ask, get, may, type JoinToken, type Member, type Statistics, type Status } from "../api";
 import { Backends } from "../parts/backends";
 import { Backups } from "../parts/backups";
+import { Certificate } from "../parts/certificate";
 import { Contents, Problems, useAction, useLoad } from "../parts/loading";
 import { NewNode } from "../parts/new_node";
 import { isConfirmed } from "../parts/question";
@@ -94,6 +95,7 @@ export function Cluster() {
       </Contents>
       <Backends />
       <Secondaries />
+      <Certificate />
       <Backups />
     </section>
   );
