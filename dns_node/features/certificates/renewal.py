@@ -7,15 +7,16 @@ which records to remove.
 
 import logging
 import random
-import time
 from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import replace as replace_fields
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from cryptography import x509
 from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 from msgspec.structs import replace
+from twisted.internet import reactor as _reactor
+from twisted.internet.task import deferLater
 
 from dns_node.cluster.operations.needs import plain
 from dns_node.config.acme_section import AcmeSection
@@ -43,6 +44,8 @@ from dns_node.service.node import NodeApi
 if TYPE_CHECKING:
     from dns_node.features.certificates.authority import Authority, Proof
 
+reactor: Any = _reactor
+
 PROPAGATION_S: Final = 300.0
 """Maximum wait for members and secondary servers to serve a challenge."""
 SILENCE_S: Final = 10.0
@@ -66,7 +69,7 @@ class SupersededError(Exception):
 
 
 async def _sleep(seconds: float) -> None:
-    await in_thread(time.sleep, seconds)
+    await deferLater(reactor, seconds)
 
 
 class Renewal:
