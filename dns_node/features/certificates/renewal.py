@@ -1,7 +1,7 @@
 """The leader's work: orders the certificate, and follows the authority's renewal information.
 
-Every step is stored before the authority hears of its result, and challenge records change in the
-same transaction as their list in the state. So a new leader can continue an order, and always knows
+An order is stored before its challenges are answered, and challenge records change in the same
+transaction as their list in the state. So a new leader can continue an order, and always knows
 which records to remove.
 """
 
@@ -139,8 +139,8 @@ class Renewal:
             _log.info("ordering a certificate for %s", names)
             self._require_current()
             order = await in_thread(authority.place_order, self._replaced_certificate())
-            attempts = replace(attempts, order=order)
-            await self._save(replace(self._state, attempts=attempts), "certificate ordered")
+            state = replace(self._state, attempts=replace(attempts, order=order))
+            await self._save(state, "certificate ordered", must_lead=False)
         if proofs := await in_thread(authority.find_proofs, order):
             await self._publish(proofs, is_strict=attempts.failures < STRICT_ATTEMPTS)
             self._require_current()
@@ -214,7 +214,8 @@ class Renewal:
     async def _note_failure(self, error: OrderError | InputError) -> None:
         failure = error if isinstance(error, OrderError) else OrderError(str(error))
         attempts = schedule.after_failure(self._state, self._section, failure, self._now_s())
-        await self._save(replace(self._state, attempts=attempts), "certificate order failed")
+        state = replace(self._state, attempts=attempts)
+        await self._save(state, "certificate order failed", must_lead=not failure.wait_s)
         _log.info("attempt %d to get a certificate has failed: %s", attempts.failures, error)
 
     async def _follow_window(self) -> None:
@@ -237,11 +238,13 @@ class Renewal:
             await self._save(state, f"certificate renewal at {schedule.time_text(renew_s)}")
         self._window_check = issued.obtained_s, self._now_s() + wait_s
 
-    async def _save(self, state: State, reason: str) -> None:
-        """Store *state*, and make the challenge records in the zones match its list."""
+    async def _save(self, state: State, reason: str, *, must_lead: bool = True) -> None:
+        """Store *state*, and make the challenge records in the zones match its list. Without
+        *must_lead*, a former leader stores it too, so that its successor does not repeat a request
+        that counts against the authority's limits."""
 
         async def plan() -> Edits:
-            self._require_current()
+            self._require_current(must_lead=must_lead)
             snapshot, before = self._store.shared_snapshot(), self._state.challenges
             edits = write_state(snapshot, state, self._store.keys())
             gone = (each for each in before if each not in state.challenges)
@@ -253,12 +256,12 @@ class Renewal:
             _require_done(await self._store.change_as_planned(self._actor, (), plan))
             self._state = state
 
-    def _require_current(self) -> None:
+    def _require_current(self, *, must_lead: bool = True) -> None:
         """Raise SupersededError unless the step may go on. The decrypted state is compared, so that
         a rotation of the cluster key does not end an order."""
         snapshot = self._store.shared_snapshot()
         if (
-            not self._is_leading()
+            (must_lead and not self._is_leading())
             or effective_section(snapshot, self._api.settings) != self._section
             or read_state(snapshot, self._store.keys()) != self._state
         ):

@@ -8,6 +8,7 @@ import ssl
 import subprocess
 import threading
 from collections.abc import Callable
+from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
@@ -127,8 +128,9 @@ class Authority:
                 for name, value in (fields | {"Content-Length": str(len(octets))}).items():
                     if name != "Transfer-Encoding":
                         self.send_header(name, value)
-                self.end_headers()
-                self.wfile.write(octets)
+                with suppress(OSError):  # A test may have killed the client.
+                    self.end_headers()
+                    self.wfile.write(octets)
 
             do_POST = do_HEAD = do_GET  # noqa: N815
 

@@ -71,11 +71,11 @@ def test_it_is_renewed_with_a_new_key_when_it_is_due_and_not_before(node, author
     assert all(each.get("onlyReturnExisting") for each in authority.payloads(paths.ACCOUNT))
 
 
-@pytest.mark.parametrize("path", [paths.CHALLENGE, paths.FINALIZE, paths.DOWNLOAD])
+@pytest.mark.parametrize("path", [paths.ORDER, paths.CHALLENGE, paths.FINALIZE, paths.DOWNLOAD])
 def test_a_new_leader_completes_the_order_of_the_old_one(node, authority, path):
     interrupt(node, authority, path)
     order = node.state().attempts.order
-    assert node.texts()
+    assert node.texts() or path == paths.ORDER
     assert node.step().issued.pem.startswith(order.key)
     assert not node.texts()
 
@@ -145,6 +145,15 @@ def test_retry_after_is_honoured_unless_it_is_forced(node, authority, is_date):
     assert node.step().issued is None
     node.do("CERTIFICATE renew force")
     assert node.step().issued
+
+
+def test_a_former_leader_passes_on_a_rate_limit(node, authority):
+    def limit():
+        node.is_leading = False
+        return problem(429, "rateLimited")
+
+    authority.hooks[paths.ORDER] = limit
+    assert node.step().attempts.held_until_s > node.now_s() + HOUR_S / 2
 
 
 def test_rfc9773_the_renewal_follows_the_suggested_window(node, authority):
