@@ -28,7 +28,11 @@ export function Certificate() {
   const renew = () => run(() => ask("POST", `${PATH}/renew`).then(found.reload));
   const turnOff = () =>
     run(async () => {
-      const question = { title: texts.turnOffSure, lines: [texts.turnOffMeans], yes: texts.turnOff };
+      const question = {
+        title: texts.turnOffSure,
+        lines: [texts.turnOffMeans],
+        yes: texts.turnOff,
+      };
       if (await isConfirmed(question)) await ask("DELETE", PATH).then(found.reload);
     });
   const close = () => {
@@ -74,12 +78,20 @@ function Summary({ of: status }: { of: Status }) {
   const { state, settings, certificate, next_order_at_ms: next } = status;
   if (!settings) return <p class="dim">{texts.help}</p>;
   const lines = [
-    certificate && texts.issued(certificate.names.join(", "), certificate.issuer, time(certificate.expires_at_ms)),
+    certificate &&
+      texts.issued(
+        certificate.names.join(", "),
+        certificate.issuer,
+        time(certificate.expires_at_ms),
+      ),
     state === "ordering" && texts.ordering(settings.names.join(", ")),
     next && (state === "valid" ? texts.renewal : texts.retry)(time(next)),
     status.overridden && texts.fixed,
   ];
-  const warnings = [...(status.problem ? [texts.failed(status.problem)] : []), ...(status.warnings ?? [])];
+  const warnings = [
+    ...(status.problem ? [texts.failed(status.problem)] : []),
+    ...(status.warnings ?? []),
+  ];
   return (
     <div role="status">
       <p>{lines.filter(Boolean).join(" ")}</p>
@@ -101,7 +113,10 @@ function Editor({ of: settings, onClose }: { of: Settings | undefined; onClose: 
     const value = (name: keyof typeof texts.fields) => String(form.get(name)).trim() || null;
     const [key_id, password] = [value("key_id"), value("password")];
     const body = {
-      names: value("names")?.split(/[\s,]+/).filter(Boolean) ?? [],
+      names:
+        value("names")
+          ?.split(/[\s,]+/)
+          .filter(Boolean) ?? [],
       directory: value("directory"),
       email: value("email"),
       profile: value("profile"),
@@ -113,7 +128,13 @@ function Editor({ of: settings, onClose }: { of: Settings | undefined; onClose: 
   const field = (name: keyof typeof texts.fields, value?: string | null, more: object = {}) => (
     <label>
       {texts.fields[name][0]}
-      <input name={name} defaultValue={value ?? ""} placeholder={texts.fields[name][1]} autocapitalize="none" {...more} />
+      <input
+        name={name}
+        defaultValue={value ?? ""}
+        placeholder={texts.fields[name][1]}
+        autocapitalize="none"
+        {...more}
+      />
     </label>
   );
   return (
@@ -127,7 +148,11 @@ function Editor({ of: settings, onClose }: { of: Settings | undefined; onClose: 
           {field("profile", settings?.profile)}
           {field("alias", settings?.alias)}
           {field("key_id", account?.key_id)}
-          {field("password", "", { type: "password", autocomplete: "new-password", placeholder: account ? texts.unchanged : "" })}
+          {field("password", "", {
+            type: "password",
+            autocomplete: "new-password",
+            placeholder: account ? texts.unchanged : "",
+          })}
         </details>
         <p class="dim">{texts.terms}</p>
         <Problems of={problems} />

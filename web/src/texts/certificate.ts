@@ -26,5 +26,6 @@ export const texts = {
   unchanged: "unchanged",
   terms: "By saving, you accept the terms of service of the authority.",
   turnOffSure: "Stop using the certificate?",
-  turnOffMeans: "Nodes without certificate files return to self-signed certificates, which clients don't trust.",
+  turnOffMeans:
+    "Nodes without certificate files return to self-signed certificates, which clients don't trust.",
 } as const;
