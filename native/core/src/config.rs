@@ -474,7 +474,7 @@ impl Default for Logging {
 #[serde(default)]
 pub struct EncryptedDns {
     /// The certificate, followed by those of its issuers. It is read again when it changes. null:
-    /// the one in `http.certificate`, else the one that the node makes.
+    /// the one in `http.certificate`, else the one from `acme`, else the node's own.
     pub certificate: Option<String>,
     /// The private key of the certificate; null: it is in the same file.
     pub key: Option<String>,
