@@ -9,6 +9,7 @@ so does one that starts a program without having named it.
 """
 
 import functools
+import importlib.util
 import os
 import shutil
 import socket
@@ -42,6 +43,10 @@ PACKAGES = {
     "haproxy": "haproxy",
     "ip": "iproute2",
     "jq": "jq",
+    "kadmin.local": "krb5-admin-server",
+    "kdb5_util": "krb5-kdc",
+    "kinit": "krb5-user",
+    "krb5kdc": "krb5-kdc",
     "kdig": "knot-dnsutils",
     "kea-dhcp-ddns": "kea-dhcp-ddns-server",
     "kea-dhcp4": "kea-dhcp4-server",
@@ -155,6 +160,11 @@ CONDITIONS = {
     "coredns": _program("coredns", "build CoreDNS"),
     "external-dns": _program("external-dns", "go install sigs.k8s.io/external-dns@v0.17.0"),
     "go": _program("go", "install Go 1.19 or later (Debian: golang-go)"),
+    "gssapi": Condition(
+        "install libkrb5-dev, then the extra [kerberos]",
+        lambda: importlib.util.find_spec("gssapi") is not None,
+        package="libkrb5-dev",
+    ),
     "helm": _program("helm", "install Helm"),
     "ipv6": Condition("enable IPv6", _has_ipv6),
     "knot-geoip": Condition(
@@ -184,6 +194,7 @@ CONDITIONS = {
     ),
     "npm": _program("npm", "install Node.js with npm"),
     "root": Condition("run as root", lambda: os.geteuid() == 0),
+    "samba": _program("samba_dnsupdate", "install samba and samba-ad-provision"),
     "terraform": Condition(
         "put terraform and terraform-provider-dns on the PATH",
         lambda: all(map(shutil.which, ("terraform", "terraform-provider-dns"))),

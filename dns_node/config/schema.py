@@ -17,6 +17,7 @@ from dns_node.config.devices_section import DeviceSection, device_list
 from dns_node.config.directadmin_section import DirectAdminSection
 from dns_node.config.encrypted_dns_section import EncryptedDns
 from dns_node.config.http_section import Http
+from dns_node.config.kerberos_section import KerberosSection
 from dns_node.config.limits_section import ResourceLimits
 from dns_node.config.members_section import MembersSection
 from dns_node.config.new_zone_names import mailbox, name_server
@@ -246,6 +247,9 @@ class General:
     )
     transfers: TransfersSection = setting(
         section_shape(TransfersSection), "Zone transfers and dynamic updates.", {}
+    )
+    kerberos: KerberosSection = setting(
+        section_shape(KerberosSection), "Dynamic updates with Kerberos.", {}
     )
     alarms: AlarmsSection = setting(section_shape(AlarmsSection), "Where alarms are sent.", {})
     directadmin: DirectAdminSection = setting(

@@ -24,7 +24,7 @@ _NODE_LOCAL_KEYS = (
     "zone_files", "zone_dir", "cluster", "http", "recursion.root_hints",
     "logging.query_log", "logging.dnstap",
     "recursion.trust_anchors", "recursion.policy.zones", "recursion.shared_cache",
-    "limits.disk_reserve_mib", "geo_database",
+    "limits.disk_reserve_mib", "geo_database", "kerberos",
     "encrypted_dns.certificate", "encrypted_dns.key",
     "backups.directory", "backends.directory", "backends.rndc", "backends.nsd_control",
 )  # fmt: skip

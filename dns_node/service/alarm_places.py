@@ -32,6 +32,7 @@ _BY_SUBJECT: Final = {
     "first administrator": Place("accounts"),
     "geo database": Place("setting", "geo_database"),
     "ineffective settings": Place("setting"),
+    "kerberos": Place("accounts"),
     "key space": Place("setting", "kv.size_max_mib"),
     "keys": Place("backups"),
     "openid": Place("accounts"),

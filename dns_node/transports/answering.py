@@ -246,7 +246,7 @@ class Answering:
         def finish(message: bytes | None) -> None:
             if message and len(message) <= SIZE_OCTETS + 1:
                 size = int.from_bytes(message[:SIZE_OCTETS], "big")
-                key_name = find_tsig(octets).key_name
+                key_name = find_tsig(octets).account_key
                 may_update = any(message[SIZE_OCTETS:])
                 checked = msgspec.structs.replace(
                     client, signature_octets=size, key_name=key_name, may_update=may_update
@@ -629,7 +629,7 @@ def _with_key(event: Event) -> Client:
     if client.key_name is None and event.reply[3] & 15 not in (FORMERR, SERVFAIL, NOTAUTH):
         with contextlib.suppress(WireError):
             if parse(event.query).has_tsig:
-                return msgspec.structs.replace(client, key_name=find_tsig(event.query).key_name)
+                return msgspec.structs.replace(client, key_name=find_tsig(event.query).account_key)
     return client
 
 

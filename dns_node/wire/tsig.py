@@ -2,7 +2,7 @@
 
 import hashlib
 import hmac
-from typing import Final
+from typing import Final, Protocol
 
 import msgspec
 
@@ -34,6 +34,9 @@ ALGORITHMS: Final = {
     for digest in ("sha1", "sha224", "sha256", "sha384", "sha512")
 }
 
+GSS_ALGORITHMS: Final = (parse_name("gss-tsig."), parse_name("gss.microsoft.com."))
+"""The algorithm of keys that are negotiated with Kerberos (RFC 3645), and its older name."""
+
 PEER_ERRORS: Final = {
     BADKEY: "it does not know the TSIG key, or knows it with another algorithm",
     BADSIG: "it has a different secret for the TSIG key",
@@ -43,6 +46,28 @@ PEER_ERRORS: Final = {
 """Explanations of the TSIG errors in another server's reply (RFC 8945 section 5.4)."""
 
 _CLASS_AND_TTL: Final = (ANY_CLASS << 32).to_bytes(6, "big")
+
+
+class Key(Protocol):
+    """A key that signs messages: a shared secret, or a context that was negotiated with TKEY."""
+
+    @property
+    def name(self) -> WireName:
+        """The owner of its TSIG records."""
+
+    @property
+    def algorithm(self) -> WireName:
+        """The algorithm in its TSIG records."""
+
+    @property
+    def signature_octets(self) -> int:
+        """The room that the TSIG record of a reply without an error needs."""
+
+    def compute_mac(self, octets: bytes) -> bytes:
+        """Return the MAC for *octets*."""
+
+    def check_mac(self, octets: bytes, mac: bytes) -> bool:
+        """Raise WireError unless *mac* is right for *octets*. Return False if it is truncated."""
 
 
 class TsigKey(msgspec.Struct, frozen=True):
@@ -58,6 +83,20 @@ class TsigKey(msgspec.Struct, frozen=True):
         mac = bytes(hashlib.new(ALGORITHMS[self.algorithm]).digest_size)
         return len(compose_tsig(Tsig(self.name, self.algorithm, 0, 0, mac, 0)))
 
+    def compute_mac(self, octets: bytes) -> bytes:
+        """Return the HMAC of *octets*."""
+        digest = getattr(hashlib, ALGORITHMS[self.algorithm])
+        return hmac.new(self.secret, octets, digest).digest()
+
+    def check_mac(self, octets: bytes, mac: bytes) -> bool:
+        """Raise WireError unless *mac* is right for *octets*. Return False if it is truncated."""
+        whole, size = self.compute_mac(octets), len(mac)
+        if size > len(whole) or size < max(MAC_SIZE_OCTETS_MIN, len(whole) // 2):
+            raise WireError("the MAC has the wrong size")
+        if not hmac.compare_digest(whole[:size], mac):
+            raise TsigError("the signature is wrong", BADSIG)
+        return size == len(whole)
+
 
 class Tsig(msgspec.Struct, frozen=True, gc=False):
     """The fields of a TSIG record (RFC 8945 section 4.2).  *error* is 0, BADSIG, BADKEY, BADTIME or
@@ -71,6 +110,17 @@ class Tsig(msgspec.Struct, frozen=True, gc=False):
     original_id: int
     error: int = NOERROR
     other: bytes = b""
+
+    @property
+    def is_gss(self) -> bool:
+        """Whether the key was negotiated with Kerberos."""
+        return self.algorithm in GSS_ALGORITHMS
+
+    @property
+    def account_key(self) -> WireName | None:
+        """The name of the key if it is that of an account. The client chooses the name of a
+        negotiated key, so that name must select neither rights nor a view."""
+        return None if self.is_gss else self.key_name
 
 
 class TsigError(WireError):
@@ -139,7 +189,7 @@ def compose_tsig(tsig: Tsig) -> bytes:
 
 def sign(
     octets: bytes,
-    key: TsigKey,
+    key: Key,
     now_s: int,
     *,
     earlier_mac: bytes = b"",
@@ -154,14 +204,14 @@ def sign(
     """
     message_id = int.from_bytes(octets[:2], "big")
     unsigned = Tsig(key.name, key.algorithm, now_s, FUDGE_S, b"", message_id, error, other)
-    mac = _mac(octets, unsigned, key, earlier_mac, is_continuation)
+    mac = key.compute_mac(_covered(octets, unsigned, earlier_mac, is_continuation))
     return append_tsig(octets, msgspec.structs.replace(unsigned, mac=mac)), mac
 
 
 def check(
     octets: bytes,
     tsig: Tsig,
-    key: TsigKey | None,
+    key: Key | None,
     now_s: int,
     *,
     earlier_mac: bytes = b"",
@@ -176,34 +226,38 @@ def check(
     """
     if key is None or (key.name, key.algorithm) != (tsig.key_name, tsig.algorithm):
         raise TsigError("the key is not known", BADKEY)
-    signed = octets[: _signed_size_octets(octets)]
-    records = int.from_bytes(octets[10:12], "big") - 1
-    original = tsig.original_id.to_bytes(2, "big")
-    signed = original + signed[2:10] + records.to_bytes(2, "big") + signed[12:]
-    mac = _mac(unsigned + signed, tsig, key, earlier_mac, is_continuation)
-    size = len(tsig.mac)
-    if size > len(mac) or size < max(MAC_SIZE_OCTETS_MIN, len(mac) // 2):
-        raise WireError("the MAC has the wrong size")
-    if not hmac.compare_digest(mac[:size], tsig.mac):
-        raise TsigError("the signature is wrong", BADSIG)
-    if abs(now_s - tsig.signed_at_s) > tsig.fudge_s:
+    covered = _covered(unsigned + _before_signing(octets, tsig), tsig, earlier_mac, is_continuation)
+    is_whole = key.check_mac(covered, tsig.mac)
+    # Windows allows ten hours, far longer than a repeated update is recognized.
+    fudge_s = min(tsig.fudge_s, FUDGE_S) if tsig.is_gss else tsig.fudge_s
+    if abs(now_s - tsig.signed_at_s) > fudge_s:
         raise TsigError("the clocks are too far apart", BADTIME)
-    if size < len(mac):
+    if not is_whole:
         raise TsigError("the signature is truncated", BADTRUNC)
 
 
-def _mac(
-    octets: bytes, tsig: Tsig, key: TsigKey, earlier_mac: bytes, is_continuation: bool
-) -> bytes:
-    """Return the MAC over the fields listed in RFC 8945 section 4.3."""
+def signed_form(octets: bytes, tsig: Tsig) -> bytes:
+    """Return the message *octets* with only what its signature *tsig* covers. All copies of a
+    signed message have the same form, even if somebody has changed their id."""
+    return append_tsig(_before_signing(octets, tsig), msgspec.structs.replace(tsig, mac=b""))
+
+
+def _before_signing(octets: bytes, tsig: Tsig) -> bytes:
+    """Return the message *octets* with its original id, and without its record *tsig*."""
+    records = int.from_bytes(octets[10:12], "big") - 1
+    header = tsig.original_id.to_bytes(2, "big") + octets[2:10] + records.to_bytes(2, "big")
+    return header + octets[12 : _signed_size_octets(octets)]
+
+
+def _covered(octets: bytes, tsig: Tsig, earlier_mac: bytes, is_continuation: bool) -> bytes:
+    """Return the input of the MAC: the fields listed in RFC 8945 section 4.3."""
     parts = [len(earlier_mac).to_bytes(2, "big"), earlier_mac] if earlier_mac else []
     parts.append(octets)
     if is_continuation:
         parts.append(_times(tsig))
     else:
         parts += tsig.key_name, _CLASS_AND_TTL, tsig.algorithm, _times(tsig), _error(tsig)
-    digest = getattr(hashlib, ALGORITHMS[key.algorithm])
-    return hmac.new(key.secret, b"".join(parts), digest).digest()
+    return b"".join(parts)
 
 
 def _times(tsig: Tsig) -> bytes:

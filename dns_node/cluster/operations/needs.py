@@ -1,5 +1,6 @@
 """The rights that a change requires, and the zone lookups that determine them."""
 
+import re
 from collections.abc import Callable, Iterator
 from functools import lru_cache
 from typing import Final
@@ -26,6 +27,15 @@ CHECKS: Final = "checks"
 DENIALS_SINCE: Final = 5
 """The first schema with rules that deny. Older releases would skip them, and so allow too much."""
 
+PRINCIPALS_SINCE: Final = 8
+"""The first schema with rules for Kerberos principals. Older releases would take the principals for
+names, and apply the rule to the token of the account."""
+
+PRINCIPALS_CLAUSE: Final = re.compile(
+    r"(?<=[^\s,])(?<!\bon)(?<!\bnames)\s+principals(?:[\s,]+|$)", re.IGNORECASE
+)
+"""The word that begins the principals of a rule. As an item of a list, it is a zone or a name."""
+
 ZoneFound = tuple[WireName, ZoneHeader] | None
 
 
@@ -38,6 +48,11 @@ def secret_name(apex: WireName) -> str:
 def is_denial(rule: str) -> bool:
     """Return whether the text *rule* is meant to deny, even if it is malformed."""
     return rule.replace(",", " ").lstrip().lower().startswith("deny")
+
+
+def names_principals(rule: str) -> bool:
+    """Return whether the text *rule* is for Kerberos principals."""
+    return "@" in rule and PRINCIPALS_CLAUSE.search(rule) is not None
 
 
 class Need(msgspec.Struct, frozen=True):

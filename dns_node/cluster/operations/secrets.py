@@ -10,10 +10,12 @@ import msgspec
 from dns_node.cluster.operations.draft import Draft
 from dns_node.cluster.operations.needs import (
     DENIALS_SINCE,
+    PRINCIPALS_SINCE,
     SIGNING,
     AuthorizationContext,
     Need,
     is_denial,
+    names_principals,
 )
 from dns_node.cluster.operations.operation import LogOperation
 from dns_node.cluster.operations.sealing import sealing_key_id
@@ -112,6 +114,8 @@ class PutAccount(LogOperation, frozen=True, tag="account"):
         return "" if _is_account(self.name, self.account) else "name or rules are too long"
 
     def needed_schema(self) -> int:
+        if self.account is not None and any(map(names_principals, self.account.rules)):
+            return PRINCIPALS_SINCE
         if self.account is not None and any(map(is_denial, self.account.rules)):
             return DENIALS_SINCE
         return 1 if self.account is None else _schema_for_secret(totp_secret(self.name))

@@ -513,7 +513,7 @@ def _refuse_signature(octets: bytes, now_s: float) -> Reply:
 
 
 def _is_relayed(query: Query) -> bool:
-    return query.opcode != QUERY or query.qtype in (AXFR, IXFR)
+    return query.opcode != QUERY or query.qtype in (AXFR, IXFR, TKEY)
 
 
 def _rcode_of_opcode(query: Query, snapshot: ZoneSnapshot | None) -> int:

@@ -8,13 +8,13 @@ from dns_node.dns.answer.query import parse
 from dns_node.wire import tsig
 from dns_node.wire.codes import BADTIME, BADTRUNC, CD, OPCODE_MASK, QR, RD
 from dns_node.wire.rrset import WireName
-from dns_node.wire.tsig import FUDGE_S, Tsig, TsigError, TsigKey
+from dns_node.wire.tsig import FUDGE_S, Key, Tsig, TsigError
 
 
 class ReplySigner:
     """Signs the messages that answer one request with *key*, in their order (section 5.3.1)."""
 
-    def __init__(self, key: TsigKey, request_mac: bytes):
+    def __init__(self, key: Key, request_mac: bytes):
         self.key, self._mac = key, request_mac
         self._is_continuation = False
 
@@ -37,7 +37,7 @@ class BadSignature(Exception):
         self.reply, self.reason, self.key_name = reply, reason, key_name
 
 
-def check_signature(octets: bytes, keys: Mapping[WireName, TsigKey], now_s: int) -> ReplySigner:
+def check_signature(octets: bytes, keys: Mapping[WireName, Key], now_s: int) -> ReplySigner:
     """Verify the TSIG of the request *octets* and return a signer for its replies.
 
     The request must be accepted by `query.parse` and end with a TSIG record.  Raises BadSignature.
@@ -66,7 +66,7 @@ def _compose_reply(octets: bytes, rcode: int) -> bytes:
     return header.to_bytes(12, "big") + query.question + opt
 
 
-def _add_error(reply: bytes, found: Tsig, key: TsigKey | None, error: int, now_s: int) -> bytes:
+def _add_error(reply: bytes, found: Tsig, key: Key | None, error: int, now_s: int) -> bytes:
     """Return *reply* with the TSIG record for *error*.  It is signed if the key and the MAC of the
     request were right (section 5.3.2)."""
     if key is None or error not in (BADTIME, BADTRUNC):

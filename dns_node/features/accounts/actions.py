@@ -7,6 +7,7 @@ from typing import Annotated
 from msgspec import Meta, Struct
 
 from dns_node.cluster.operations.conditions import AccountIs
+from dns_node.cluster.operations.needs import is_denial, names_principals
 from dns_node.cluster.operations.secrets import TSIG_SECRETS
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
@@ -127,7 +128,9 @@ class AccountActions:
             return await _share_key(call, name, rules, asked.tsig)
         with call.api.store.snapshot() as snapshot:
             before = snapshot.account(name)
-        wants_token = before is None if asked.token is None else asked.token
+        # A token would have no rights if all rules are for Kerberos principals.
+        is_usable = not all(names_principals(rule) or is_denial(rule) for rule in rules)
+        wants_token = before is None and is_usable if asked.token is None else asked.token
         rng = secrets.token_bytes(accounts.SECRET_OCTETS) if wants_token else None
         password = None if asked.password is None else await self._logins.hash(asked.password)
         try:

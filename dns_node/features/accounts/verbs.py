@@ -43,7 +43,7 @@ DETAILS = (
     "  zone-viewer ZONE     only read one zone\n"
     "  certificates ZONE    only the TXT records at _acme-challenge\n"
     "A rule: allow VERBS [on ZONES] [names NAMES] [types TYPES] [from NETWORKS] [until DATE]\n"
-    "  [through INTERFACES]\n"
+    "  [through INTERFACES] [principals KERBEROS-PRINCIPALS]\n"
     "  allow update on example.com names www.* types A, AAAA from 192.0.2.0/24\n"
     "A rule that begins with deny refuses instead. The first rule that matches decides:\n"
     "  deny update types NS; allow update on example.com"

@@ -15,15 +15,18 @@ from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.operations.needs import DENIALS_SINCE
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
+from dns_node.features.kerberos.service import KerberosService
 from dns_node.features.transfers.dynamic_update import update
 from dns_node.features.transfers.notify import NotifiedServers, allows_transfers
 from dns_node.features.transfers.processes.copy_list import plain_keys
 from dns_node.features.transfers.processes.current_views import FixedViews
 from dns_node.features.transfers.processes.exchange_control import (
     AccessPart,
+    CatchUp,
     ConfigureNotify,
     ExchangeCommand,
     ExchangeReport,
+    KerberosReport,
     Notified,
     RequestCounts,
     SecondaryReport,
@@ -34,7 +37,7 @@ from dns_node.features.transfers.processes.messages import SOCKET, ExchangeOutco
 from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.service.access.rules import known_rules
 from dns_node.service.alarms import alarm_check
-from dns_node.service.changes.request import Actor, actor_of
+from dns_node.service.changes.request import Actor, actor_of, principal_actor
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
@@ -44,7 +47,7 @@ from dns_node.system.typed_messages import parse_message
 from dns_node.system.unix_socket import bind_privately
 from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
 from dns_node.transports.worker_control import FollowExchange
-from dns_node.wire.codes import SERVFAIL
+from dns_node.wire.codes import NOERROR, SERVFAIL
 from dns_node.wire.messages import BULK_LIMITS, parse
 from dns_node.wire.tsig import TsigKey
 
@@ -72,13 +75,14 @@ class TransferServer:
         workers: Workers,
         notices: NotifiedServers,
         zones: SecondaryZones,
+        kerberos: KerberosService,
     ):
         self._api, self._member, self._workers = api, member, workers
         self._processes = ChannelProcesses(reactor, _MODULE, "exchanges", self._take)
         self._keys: dict[tuple[str, str], TsigKey | None] = {}
         self._revision = (-1, 0)
         self._sent_state: Any = None
-        self._notices, self._zones = notices, zones
+        self._notices, self._zones, self._kerberos = notices, zones, kerberos
         self._notice_orders: Any = None
         self._views = FixedViews(Path(api.launch.node.data_dir))
         self._key_rules_transfer = False
@@ -92,8 +96,8 @@ class TransferServer:
 
     def has_work(self) -> bool:
         """Return whether any TSIG key or setting needs the process for transfers and updates."""
-        section = self._api.settings.transfers
-        return bool(self._keys or section.rules or section.notify or section.secondaries)
+        section, has_keys = self._api.settings.transfers, self._keys or self._kerberos.keytab
+        return bool(has_keys or section.rules or section.notify or section.secondaries)
 
     @task("looking after transfers", interval_s=0.5, has_work=has_work, follows_settings=True)
     def look(self) -> None:
@@ -106,8 +110,8 @@ class TransferServer:
             return  # Just after startup, the key to decrypt the secrets is about to arrive.
         keys = [key for key in self._keys.values() if key is not None]
         wanted = {}
-        section = settings.transfers
-        has_clients = keys or section.rules or section.notify or section.secondaries
+        section, keytab = settings.transfers, self._kerberos.keytab
+        has_clients = keys or keytab or section.rules or section.notify or section.secondaries
         if has_clients and not self._member.members.is_removed:
             wanted[SUBJECT] = ProcessStart({
                 "data_dir": node.data_dir,
@@ -121,9 +125,9 @@ class TransferServer:
         self._announce(is_wanted=bool(wanted))
         self._processes.look(wanted)
         pid = self._processes.pids.get(SUBJECT)
-        if pid is not None and (state := (pid, keys, settings.transfers.rules)) != self._sent_state:
+        if pid is not None and (state := (pid, keys, section.rules, keytab)) != self._sent_state:
             self._sent_state = state
-            self._send_keys(keys, settings.transfers.rules)
+            self._send_keys(keys, section.rules, keytab)
         orders = pid, self._notices.orders(may_transfer=self.may_transfer())
         if pid is not None and orders != self._notice_orders:
             self._notice_orders = orders
@@ -166,12 +170,12 @@ class TransferServer:
                 allows_transfers(account.rules) for account in accounts if account is not None
             )
 
-    def _send_keys(self, keys: list[TsigKey], rules: Iterable[str]) -> None:
+    def _send_keys(self, keys: list[TsigKey], rules: Iterable[str], keytab: str) -> None:
         parts = [keys[at : at + KEYS_PER_PART] for at in range(0, len(keys), KEYS_PER_PART)] or [[]]
         for number, part in enumerate(parts):
             is_first, is_last = number == 0, number == len(parts) - 1
             own_rules = tuple(rules) if is_first else ()
-            self._send(AccessPart(plain_keys(part), own_rules, is_first, is_last))
+            self._send(AccessPart(plain_keys(part), own_rules, is_first, is_last, keytab))
 
     # ---- requests from other servers
 
@@ -179,6 +183,10 @@ class TransferServer:
         match parse_message(message, ExchangeReport):
             case UpdatePart() as part:
                 self._take_update(part)
+            case CatchUp(number):
+                ensureDeferred(self._catch_up(number))
+            case KerberosReport(state):
+                self._kerberos.take(state)
             case Notified(zones):
                 for zone, address in zones.items():
                     self._zones.check(zone, address)
@@ -186,6 +194,14 @@ class TransferServer:
                 self._counts = counts
             case SecondaryReport() as report:
                 self._notices.take(report)
+
+    async def _catch_up(self, number: int) -> None:
+        try:
+            await self._api.store.catch_up()
+        except DnsNodeError as error:
+            self._answer(number, ExchangeOutcome(SERVFAIL, str(error)))
+        else:
+            self._answer(number, ExchangeOutcome(NOERROR))
 
     def _take_update(self, part: UpdatePart) -> None:
         number = part.number
@@ -202,16 +218,23 @@ class TransferServer:
 
     async def _apply_update(self, octets: bytes, asked: UpdatePart) -> ExchangeOutcome:
         message = parse(octets, BULK_LIMITS)
-        actor = self._find_actor(asked.account, asked.address)
+        actor = self._find_actor(asked)
         wait = self._api.settings.transfers.update_wait
         try:
             return await update(self._api.store, actor, octets, message, wait, asked.view_name)
         except DnsNodeError as error:
             return ExchangeOutcome(SERVFAIL, str(error))
 
-    def _find_actor(self, account: str | None, address: str) -> Actor:
+    def _find_actor(self, asked: UpdatePart) -> Actor:
+        account, address = asked.account, asked.address
+        if asked.principal:
+            with self._api.store.snapshot() as snapshot:
+                rows = {name: row for name in asked.grantors if (row := snapshot.account(name))}
+            return principal_actor(asked.principal, rows, address)
         if account is None:
             rules = known_rules(self._api.settings.transfers.rules)
+            # These have no effect here, but an older leader would take principals for names.
+            rules = tuple(rule for rule in rules if not rule.principals)
             with self._api.store.snapshot() as snapshot:
                 if snapshot.meta().schema < DENIALS_SINCE:
                     # An older leader would skip the denials of this node's configuration file.

@@ -218,7 +218,7 @@ class RunningNode:
         self._change(f"ACCOUNT {name} tsig {key.algorithm}:{key.secret} {'; '.join(rules)}")
 
     def put_rules(self, name: str, rules: Sequence[str]) -> None:
-        """Replace the rules of the existing account *name*."""
+        """Set the rules of the account *name*, which is created if it does not exist."""
         self._change(f"ACCOUNT {name} {'; '.join(rules)}")
 
     def put_pool(self, name: str, pool: Pool | None) -> Change:

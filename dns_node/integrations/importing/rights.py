@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
-from dns_node.cluster.operations.needs import is_denial
+from dns_node.cluster.operations.needs import is_denial, names_principals
 from dns_node.config.cluster_settings import VALUE_CHARACTERS_MAX
 from dns_node.config.patterns import matches
 from dns_node.diagnostics.errors import InputError
@@ -37,7 +37,7 @@ _NO_RIGHT: Final = "allow notify on invalid"
 """A rule that allows nothing useful, for a key that only selects a view: every account needs a
 rule."""
 _VERBS: Final = frozenset({"transfer", "update", "notify"})
-_ZONES: Final = re.compile(r" on .*?(?= names | types | from | through |$)")
+_ZONES: Final = re.compile(r" on .*?(?= names | types | from | through | principals |$)")
 _UNSAFE: Final = re.compile(r"""[\s,;"'`$\\]""")
 """Characters that separate words in a rule or are special to a shell. A name containing them could
 inject extra rights into a rule, or a command into a line that the operator is meant to paste."""
@@ -99,6 +99,7 @@ def _parts(names: Sequence[str]) -> Iterator[list[str]]:
 
 def _rule(grant: Grant, zones: Iterable[str]) -> str:
     parts = {"on": zones, "names": grant.names, "types": grant.types, "from": grant.networks}
+    parts["principals"] = grant.principals
     if grant.needs_tls and grant.verb == "transfer":
         parts["through"] = (TRANSFER_OVER_TLS,)
     said = (f" {word} {', '.join(values)}" for word, values in parts.items() if values)
@@ -362,6 +363,8 @@ def _is_plain(zone: ConfiguredZone, grant: Grant) -> bool:
     """Return whether *grant* and the name of *zone* are safe to put into a rule: they contain no
     separators or shell characters."""
     words = name_text(zone.apex), *grant.names, *grant.types, *grant.networks
+    # The names of computer accounts end with a dollar sign; commands quote their rules.
+    words += tuple(each.replace("$@", "@") for each in grant.principals)
     is_key_plain = not grant.key or is_key_text(canonical_key_name(grant.key))
     return is_key_plain and not any(map(_UNSAFE.search, words))
 
@@ -385,11 +388,13 @@ def _import_key(
     is_known: bool,
 ) -> str:
     """Create the account *name* with the TSIG *key* and *rules*; return a line that reports the
-    result."""
+    result. An account for Kerberos principals has no key."""
     text, why = "; ".join(rules), ""
+    if key is None and any(map(names_principals, rules)):
+        return _import_principals(node, name, rules, is_known=is_known)
     if is_known:
         why = "there is an account of this name with other rules; "
-        why += f'dns-node ctl ACCOUNT {shlex.quote(name)} "{text}" adds the imported ones'
+        why += f"dns-node ctl ACCOUNT {shlex.quote(name)} {_quoted(text)} adds the imported ones"
     elif key is None:
         why = "the configuration does not have its secret"
     elif _UNSAFE.search(f"{key.algorithm}{key.secret}"):
@@ -408,6 +413,27 @@ def _import_key(
         except InputError as error:
             why = " ".join(map(str, error.problems)).rstrip(".")
     return f"Key {name} not taken over: {why}." if why else f"Key {name} may: {text}"
+
+
+def _quoted(rules: str) -> str:
+    return shlex.quote(rules) if "$" in rules else f'"{rules}"'
+
+
+def _import_principals(
+    node: RunningNode, name: str, rules: tuple[str, ...], *, is_known: bool
+) -> str:
+    """Create the account *name* with *rules* for principals; return a line about the result."""
+    text, refused = "; ".join(rules), "Rules for Kerberos not taken over"
+    if is_known:
+        command = f"dns-node ctl ACCOUNT {shlex.quote(name)} {_quoted(text)}"
+        return f"{refused}: the account {name} has other rules; {command} adds the imported ones."
+    try:
+        check_account(name, rules)
+        if not node.is_dry_run:
+            node.put_rules(name, rules)
+    except InputError as error:
+        return f"{refused}: {' '.join(map(str, error.problems))}"
+    return f"Kerberos principals may, by the account {name}: {text}"
 
 
 def _import_address_rules(

@@ -10,6 +10,7 @@ from dns_node.features.blocking.feature import FEATURE as BLOCKING
 from dns_node.features.devices.feature import FEATURE as DEVICES
 from dns_node.features.dnssec.feature import FEATURE as DNSSEC
 from dns_node.features.history.feature import FEATURE as HISTORY
+from dns_node.features.kerberos.feature import FEATURE as KERBEROS
 from dns_node.features.key_values.feature import FEATURE as KEY_VALUES
 from dns_node.features.members.feature import FEATURE as MEMBERS
 from dns_node.features.monitoring.feature import FEATURE as MONITORING
@@ -39,6 +40,7 @@ FEATURES: Final = (
     DEVICES,
     DNSSEC,
     HISTORY,
+    KERBEROS,
     KEY_VALUES,
     MONITORING,  # Before MEMBERS, whose alarms include the result of its disk check.
     MEMBERS,

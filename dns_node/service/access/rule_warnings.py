@@ -6,6 +6,7 @@ from typing import Final
 
 from dns_node.config.spellings import pattern_hint, unmatched_network_hint
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.service.access.principals import OWN_NAMES
 from dns_node.service.access.rules import Rule, known_rules, plain_pattern
 from dns_node.wire.rrtypes import ANY
 
@@ -56,6 +57,8 @@ def _check_parts(rule: Rule) -> Iterator[tuple[str, str]]:
             hint = f'Put {verb} in a rule of its own, without "{part}".'
             effect = "always denied" if rule.is_denial else "never allowed"
             yield f'{verb} is {effect}, because it can\'t be limited by "{part}".', hint
+    if rule.principals and rule.interfaces and "dns" not in rule.interfaces:
+        yield "principals never use these interfaces.", 'Leave out "through".'
     if ANY in rule.types:
         yield "ANY does not stand for all types.", 'For all types, leave out "types".'
     for text in rule.networks.texts if rule.networks else ():
@@ -69,6 +72,8 @@ def _check_names(rule: Rule) -> Iterator[tuple[str, str]]:
     if unfit or (not rule.zones and rule.verbs & {"keys", "all"}):
         return  # The names may be keys, which can be any text.
     for name in rule.names:
+        if rule.principals and name.lower() in OWN_NAMES:
+            continue
         plain = plain_pattern(name)
         if rule.zones and not any(_may_contain(zone, plain) for zone in rule.zones):
             whole = rule.zones[0] if name == "@" else f"{name.rstrip('.')}.{rule.zones[0]}"

@@ -8,19 +8,30 @@ and, with ``through``, interface. ``*`` in a zone or name matches any characters
 
 The first rule that matches decides, and without one the request is refused. ``allow`` matches if it
 covers all that is needed, and ``deny`` if it may cover any part of it.
+
+A rule with ``principals`` is for clients that sign updates with Kerberos, and not for those that
+authenticate as the account. It has no effect until `rules_for_principal` has resolved it.
 """
 
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from functools import lru_cache
 
-from dns_node.cluster.operations.needs import Need, is_denial
+from dns_node.cluster.operations.needs import PRINCIPALS_CLAUSE, Need, is_denial
 from dns_node.config.patterns import matches
 from dns_node.config.spellings import ascii_pattern, network_hint
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.answer.access import Networks
+from dns_node.service.access.principals import (
+    OWN_NAME,
+    OWN_NAMES,
+    check_pattern,
+    is_machine,
+    is_matched,
+    own_name,
+)
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rdata import parse_type
 from dns_node.wire.rrtypes import ANY
@@ -55,13 +66,15 @@ INTERFACES = ("http", "directadmin", "dns", TRANSFER_OVER_TLS)
 """The interfaces that accounts can use. ``dns`` includes `TRANSFER_OVER_TLS`."""
 
 _PARTS = ("on", "names", "types", "from", "until", "through")
+_PRINCIPAL_VERBS = ("update", "apex")
 _EXAMPLE = "For example: allow read, update on example.com"
 
 
 @dataclass(frozen=True, slots=True)
 class Rule:
     """A rule parsed from *text*. Empty *zones*, *names*, *types* or *interfaces* (a subset of
-    `INTERFACES`) mean no restriction. *until_ms* is Unix time."""
+    `INTERFACES`) mean no restriction. *until_ms* is Unix time. *principals* are patterns. *grantor*
+    is the account from which a principal has the rule."""
 
     verbs: frozenset[str]
     zones: tuple[str, ...] = ()
@@ -72,6 +85,8 @@ class Rule:
     interfaces: tuple[str, ...] = ()
     text: str = field(default="", compare=False)
     is_denial: bool = False
+    principals: tuple[str, ...] = ()
+    grantor: str = ""
 
     def allows(self, need: Need, address: str, now_ms: int, interface: str = "") -> bool:
         """Return whether this rule grants the permission *need* at *now_ms* to a client at
@@ -107,6 +122,8 @@ class Rule:
         return need.name is None or _is_listed(names, need.name)
 
     def _is_in_force(self, now_ms: int, interface: str) -> bool:
+        if self.principals:
+            return False
         is_included = interface == TRANSFER_OVER_TLS and "dns" in self.interfaces
         if self.interfaces and interface not in self.interfaces and not is_included:
             return False
@@ -122,16 +139,18 @@ def _is_listed(patterns: tuple[str, ...], text: str | None) -> bool:
 @lru_cache(maxsize=4096)
 def parse_rule(text: str) -> Rule:
     """Parse the rule in *text*. Raises InputError with every problem."""
-    words = text.replace(",", " ").split()
+    # No word of a rule has a space, so this one can't be mistaken for a zone or a name.
+    first, *others = (each.replace(",", " ").split() for each in PRINCIPALS_CLAUSE.split(text))
+    words = [*first, *(word for each in others for word in (" principals", *each))]
     if not words or words[0].lower() not in ("allow", "deny"):
         raise InputError([Problem(text[:80], "a rule begins with allow or deny.", _EXAMPLE)])
     part, problems = words[0].lower(), []
     parts: dict[str, list[str]] = {part: []}
     for word in words[1:]:
-        if word.lower() not in _PARTS:
+        if word.lower() not in (*_PARTS, " principals"):
             parts[part].append(word)
             continue
-        part = word.lower()
+        part = word.lower().strip()
         if part in parts:
             problems.append(f"{part} is given twice.")
         parts[part] = []
@@ -155,7 +174,15 @@ class _Fields:
         for verb in self._verbs:
             if verb.lower() not in VERBS and verb.lower() != "all":
                 yield f'"{verb[:40]}" is not a known verb; expected one of all, {", ".join(VERBS)}.'
-        for read, part in ((parse_type, "types"), (_network, "from"), (_day_end_ms, "until")):
+        is_limited = "principals" in self._parts and "allow" in self._parts
+        if is_limited and any(verb.lower() not in _PRINCIPAL_VERBS for verb in self._verbs):
+            yield f"principals can be allowed only {' and '.join(_PRINCIPAL_VERBS)}."
+        for read, part in (
+            (parse_type, "types"),
+            (_network, "from"),
+            (_day_end_ms, "until"),
+            (check_pattern, "principals"),
+        ):
             for word in self._parts.get(part, ()):
                 try:
                     read(word)
@@ -182,6 +209,7 @@ class _Fields:
             tuple(map(str.lower, parts.get("through", ()))),
             text,
             is_denial="deny" in parts,
+            principals=tuple(parts.get("principals", ())),
         )
 
 
@@ -223,13 +251,35 @@ def known_rules(texts: tuple[str, ...]) -> tuple[Rule, ...]:
     return tuple(found)
 
 
+def rules_for_principal(principal: str, account: str, rules: Iterable[Rule]) -> tuple[Rule, ...]:
+    """Return those *rules* of *account* that apply to *principal*, with its own name in place of
+    `OWN_NAME`. These are the rules that name it, and the denials that name no principals. The
+    result is empty if none of them allows anything."""
+    found, own = [], own_name(principal)
+    for rule in rules:
+        patterns = rule.principals or (("*",) if rule.is_denial else ())
+        if not any(is_matched(each, principal, is_denial=rule.is_denial) for each in patterns):
+            continue
+        relative = [name.lower() for name in rule.names if name.lower() in OWN_NAMES]
+        names = [name for name in rule.names if name.lower() not in OWN_NAMES]
+        if own is not None:
+            names += (name.removesuffix(OWN_NAME) + own for name in relative)
+        elif relative and rule.is_denial and is_machine(principal):
+            names = ["*"]  # It is not known which name is meant.
+        if names or not rule.names:
+            found.append(replace(rule, names=tuple(names), principals=(), grantor=account))
+    return () if all(rule.is_denial for rule in found) else tuple(found)
+
+
 def find_bad_rules(texts: Iterable[str], where: str) -> list[Problem]:
     """Return the problems of the invalid rules in *texts*, which come from the setting *where*.
     Invalid rules allow nothing."""
     problems: list[Problem] = []
     for text in texts:
         try:
-            parse_rule(text)
+            if parse_rule(text).principals:
+                hint = "Give the rule to an account."
+                raise InputError([Problem(text[:80], "principals have no effect here.", hint)])
         except InputError as error:
             problems += (
                 Problem(f"{where}: {one.where}", one.what, one.hint) for one in error.problems

@@ -40,6 +40,7 @@ class _Actor(msgspec.Struct, frozen=True, array_like=True):
     address: str
     account: str | None
     proof: str
+    grantors: tuple[str, ...] = ()
 
 
 class Submission(msgspec.Struct, frozen=True, array_like=True):
@@ -57,9 +58,12 @@ class Submission(msgspec.Struct, frozen=True, array_like=True):
     ) -> "Submission":
         """Build the message that forwards *request* to the leader; `Edits.large` must be empty."""
         rules = None if actor.rules is None else tuple([rule.text for rule in actor.rules])
+        if actor.grantors:
+            rules = ()  # The leader reads them from its store.
         sender = _Actor(
-            actor.interface, actor.name, rules, actor.address, actor.account, actor.proof
-        )
+            actor.interface, actor.name, rules, actor.address, actor.account, actor.proof,
+            actor.grantors,
+        )  # fmt: skip
         if isinstance(request, Update):
             return cls(operation_id, sender, request, options)
         body = _Edits(
@@ -73,8 +77,9 @@ class Submission(msgspec.Struct, frozen=True, array_like=True):
         sender = self.sender
         rules = None if sender.rules is None else known_rules(sender.rules)
         return Actor(
-            sender.interface, sender.name, rules, sender.address, sender.account, sender.proof
-        )
+            sender.interface, sender.name, rules, sender.address, sender.account, sender.proof,
+            sender.grantors,
+        )  # fmt: skip
 
     def to_request(self) -> Edits | Update:
         """Return the submitted request."""

@@ -37,7 +37,15 @@ from dns_node.service.changes.mass_removal import (
     may_remove_much,
     removes_little,
 )
-from dns_node.service.changes.request import Actor, BringBack, Edits, Options, Request, Undo
+from dns_node.service.changes.request import (
+    Actor,
+    BringBack,
+    Edits,
+    Options,
+    Request,
+    Undo,
+    principal_actor,
+)
 from dns_node.service.changes.rights import authorize
 from dns_node.service.changes.sealed_settings import seal_settings
 from dns_node.service.changes.signed_overlays import sign_overlays
@@ -281,6 +289,10 @@ def _refresh_actor(snapshot: LmdbSnapshot, actor: Actor) -> tuple[Actor, tuple[P
     """Return *actor* with the current rules of its account, and a precondition that they stay
     unchanged. The actor gets no rules if the account was deleted or its token or password
     changed."""
+    if actor.grantors:
+        rows = {name: row for name in actor.grantors if (row := snapshot.account(name))}
+        unchanged = (RightsAre(name, row.identity, row.rules) for name, row in rows.items())
+        return principal_actor(actor.name, rows, actor.address), tuple(unchanged)
     if actor.account is None:
         return actor, ()
     row = snapshot.account(actor.name)

@@ -10,7 +10,7 @@ import msgspec
 from dns_node.cluster.operations.command import Command, Operation
 from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.needs import plain
-from dns_node.service.access.rules import Need, Rule, known_rules
+from dns_node.service.access.rules import Need, Rule, known_rules, rules_for_principal
 from dns_node.service.changes.mass_removal import Loss
 from dns_node.service.signing.zone_keys import ZoneKeys
 from dns_node.store.rows import AccountRow
@@ -34,6 +34,9 @@ class Actor:
     If *account* (an account's identity) is set, that account's rules at the time of the change
     apply. *proof* is the hash of the token or password used to authenticate, or '' if neither was
     used.
+
+    If *grantors* is set, *name* is a Kerberos principal, and the rules that these accounts have for
+    it at the time of the change apply. A denial restricts only the rules of its own account.
     """
 
     interface: str
@@ -42,6 +45,7 @@ class Actor:
     address: str = ""
     account: str | None = None
     proof: str = ""
+    grantors: tuple[str, ...] = ()
 
     def __str__(self) -> str:
         return f"{self.name} ({self.interface})"
@@ -50,11 +54,14 @@ class Actor:
         """Return whether the actor has the permission *need* at *now_ms*."""
         if self.rules is None:
             return True
+        denied_by = None
         for rule in self.rules:
+            if rule.grantor == denied_by:
+                continue
             if rule.allows(need, self.address, now_ms, self.interface):
                 return True
             if rule.denies(need, self.address, now_ms, self.interface):
-                return False
+                denied_by = rule.grantor
         return False
 
     def may_some_type(self, need: Need, now_ms: int) -> bool:
@@ -98,6 +105,17 @@ def actor_of(
 ) -> Actor:
     """Return the actor for a client at *address* that authenticated as *account* with *proof*."""
     return Actor(interface, name, known_rules(account.rules), address, account.identity, proof)
+
+
+def principal_actor(principal: str, grantors: Mapping[str, AccountRow], address: str) -> Actor:
+    """Return the actor for a Kerberos *principal* at *address*, with the rules that the accounts
+    *grantors* have for it."""
+    rules = (
+        rule
+        for name, account in grantors.items()
+        for rule in rules_for_principal(principal, name, known_rules(account.rules))
+    )
+    return Actor("dns", principal, tuple(rules), address, grantors=tuple(grantors))
 
 
 @dataclass(frozen=True, slots=True)

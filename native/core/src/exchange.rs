@@ -7,7 +7,7 @@ use crate::decision::{Decision, ERROR};
 use crate::edns::Opt;
 use crate::message::finish;
 use crate::query::{is_cookie, Query, FORMERR, HEADER_SIZE_OCTETS, NOERROR, QUERY};
-use crate::rrtypes::{AXFR, IXFR};
+use crate::rrtypes::{AXFR, IXFR, TKEY};
 use crate::scratch::Scratch;
 use crate::settings::Settings;
 use crate::views::View;
@@ -164,7 +164,7 @@ impl<'x> Exchange<'x> {
 
     /// Whether the process for transfers, updates and notices answers the query.
     pub fn is_relayed(&self) -> bool {
-        self.query.opcode != QUERY || matches!(self.query.qtype, IXFR | AXFR)
+        self.query.opcode != QUERY || matches!(self.query.qtype, TKEY | IXFR | AXFR)
     }
 
     /// The scope of an answer that may depend on the view, and on the location.

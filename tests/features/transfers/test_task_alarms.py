@@ -8,6 +8,7 @@ import pytest
 from twisted.internet.task import Clock
 
 from dns_node.diagnostics.errors import StoreError
+from dns_node.features.kerberos.service import KerberosService
 from dns_node.features.transfers.catalog_zone import CatalogUpdater
 from dns_node.features.transfers.exchange import TransferServer
 from dns_node.features.transfers.secondary_zones import SecondaryZones
@@ -33,7 +34,9 @@ def secondary_zones(node):
 
 def server(node):
     notices = SimpleNamespace(orders=lambda may_transfer: None)
-    return TransferServer(Clock(), node, FOLLOWER, node.workers, notices, None)
+    return TransferServer(
+        Clock(), node, FOLLOWER, node.workers, notices, None, KerberosService(node)
+    )
 
 
 PARTS = {

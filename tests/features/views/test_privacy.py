@@ -188,7 +188,7 @@ class Site:
         """Return the replies to transfers of all zones, whole and since their first serial."""
         store, views = OneStore(self.node.machine.writer), CurrentViews(self.folder)
         outgoing = OutgoingTransfers(store, str(self.folder), views)
-        responder = Responder(store, outgoing, None, None, ExpiredZones(self.folder), views)
+        responder = Responder(store, outgoing, None, None, ExpiredZones(self.folder), views, None)
         responder.access = KeysAndRules(rules=("allow transfer",))
 
         async def fetch(query):

@@ -31,7 +31,7 @@ class Asking:
         asyncio.run(self.node.store.change(ME, Edits((change,))))
         intake = NotifyReceiver(folder, self.passed.append)
         files = ExpiredZones(folder), CurrentViews(folder)
-        self.responder = Responder(self.node.store, None, self._take, intake, *files)
+        self.responder = Responder(self.node.store, None, self._take, intake, *files, None)
 
     async def _take(self, asked, view_name):
         self.passed.append(asked)

@@ -2,17 +2,20 @@
 
 import msgspec
 
+from dns_node.features.kerberos.negotiation import NegotiationState
 from dns_node.transfers.secondary_state import SecondaryState
 
 
 class AccessPart(msgspec.Struct, frozen=True):
     """Sends the exchange process a batch of TSIG *keys* (see `plain_keys`). The first batch starts
-    a new key set and has the access *rules*; the last one activates the set."""
+    a new key set and has the access *rules*; the last one activates the set, and the Kerberos
+    *keytab* at that path."""
 
     keys: list[list[str]]
     rules: tuple[str, ...]
     is_first: bool = msgspec.field(name="first")
     is_last: bool = msgspec.field(name="last")
+    keytab: str = ""
 
 
 class NotifyOrders(msgspec.Struct, frozen=True):
@@ -51,7 +54,8 @@ ExchangeCommand = UpdateResult | AccessPart | ConfigureNotify
 
 class UpdatePart(msgspec.Struct, frozen=True):
     """A part of the DNS UPDATE with this *number*, from the client at *address*. *account* is None
-    if the update is not signed."""
+    unless the update is signed with the key of an account. If it is signed with Kerberos, the
+    accounts *grantors* have rules for its *principal*."""
 
     number: int = msgspec.field(name="ask")
     octets: bytes
@@ -59,6 +63,21 @@ class UpdatePart(msgspec.Struct, frozen=True):
     account: str | None
     view_name: str = msgspec.field(name="view")
     is_last: bool = msgspec.field(name="last")
+    principal: str = ""
+    grantors: tuple[str, ...] = ()
+
+
+class CatchUp(msgspec.Struct, frozen=True):
+    """Asks the node for an `UpdateResult` with this *number* as soon as its store has all
+    acknowledged changes."""
+
+    number: int = msgspec.field(name="catch_up")
+
+
+class KerberosReport(msgspec.Struct, frozen=True):
+    """The state of the negotiations with Kerberos."""
+
+    state: NegotiationState = msgspec.field(name="kerberos")
 
 
 class Notified(msgspec.Struct, frozen=True):
@@ -82,4 +101,4 @@ class SecondaryReport(msgspec.Struct, frozen=True):
     is_last: bool = msgspec.field(name="last")
 
 
-ExchangeReport = UpdatePart | Notified | RequestCounts | SecondaryReport
+ExchangeReport = UpdatePart | CatchUp | KerberosReport | Notified | RequestCounts | SecondaryReport

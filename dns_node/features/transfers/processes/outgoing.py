@@ -168,7 +168,7 @@ class OutgoingTransfers:
         transfer's own snapshot, because the request may have waited long.  Raises StoreError if the
         zone has become private."""
         assert message.question is not None
-        views, key = self._views.read(snapshot), message.tsig.key_name if message.tsig else None
+        views, key = self._views.read(snapshot), message.tsig.account_key if message.tsig else None
         if not views.is_visible(message.question.qname, views.name_of(request.address, key)):
             raise StoreError("the zone was removed meanwhile.")
         return views.records_for(request.address, key, may_update=may_update)

@@ -18,19 +18,25 @@ import logging
 import os
 import socket
 import sys
+import time
 from collections import Counter
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Callable, Iterable
 from itertools import count
 from pathlib import Path
 from typing import Final
 
+from msgspec import Struct
+
 from dns_node.diagnostics import logs
+from dns_node.features.kerberos.negotiation import Negotiator
 from dns_node.features.transfers.processes.copy_list import parse_keys
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.exchange_control import (
     AccessPart,
+    CatchUp,
     ConfigureNotify,
     ExchangeCommand,
+    KerberosReport,
     Notified,
     RequestCounts,
     SecondaryReport,
@@ -52,6 +58,7 @@ from dns_node.features.transfers.processes.outgoing import OutgoingTransfers
 from dns_node.features.transfers.processes.responder import (
     Asked,
     ExchangeOutcome,
+    KerberosAccess,
     KeysAndRules,
     Responder,
 )
@@ -63,6 +70,7 @@ from dns_node.system.unix_socket import bind_privately
 from dns_node.transfers.secondary_state import SecondaryState
 from dns_node.transports.framing import frame
 from dns_node.wire.codes import SERVFAIL
+from dns_node.wire.tsig import signed_form
 
 NICENESS: Final = 5
 """Run at a lower priority than the workers that answer queries."""
@@ -86,7 +94,11 @@ class Exchange:
         expired = ExpiredZones(Path(data_directory))
         notices = NotifyReceiver(Path(data_directory), self._report_notifies)
         self._transfers = transfers
-        self._responder = Responder(store, transfers, self._forward_update, notices, expired, views)
+        self._negotiator = Negotiator(Path(data_directory))
+        kerberos = KerberosAccess(self._negotiator, self._catch_up)
+        self._responder = Responder(
+            store, transfers, self._forward_update, notices, expired, views, kerberos
+        )
         self._channel, self._numbers = channel, count(1)
         self._asked: dict[int, asyncio.Future[ExchangeOutcome]] = {}
         self._coming = KeysAndRules()
@@ -103,12 +115,16 @@ class Exchange:
         await asyncio.gather(server.serve_forever(), notifying, self._report_counts())
 
     async def _report_counts(self) -> None:
-        """Send the request counters to the node whenever they change."""
+        """Send the request counters and the state of Kerberos to the node whenever they change."""
         told: Counter[str] = Counter()
+        told_state = None
         while True:
             counts = self._responder.counts + self._transfers.counts
             if counts != told and send_message(self._channel, RequestCounts(counts)):
                 told = counts
+            state = self._negotiator.state(int(time.time()))
+            if state != told_state and send_message(self._channel, KerberosReport(state)):
+                told_state = state
             await asyncio.sleep(COUNTS_S)
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -176,6 +192,7 @@ class Exchange:
             self._coming.keys[key.name] = key
         if part.is_last:
             self._responder.access = self._coming
+            self._negotiator.use_keytab(part.keytab)
 
     def _report_notifies(self, zones: dict[str, str]) -> None:
         send_message(self._channel, Notified(zones))
@@ -192,23 +209,34 @@ class Exchange:
 
     async def _forward_update(self, asked: Asked, view_name: str) -> ExchangeOutcome:
         """Forward an update for the view *view_name* to the node, and return the outcome."""
-        number, octets, actor = next(self._numbers), asked.request.octets, asked.actor
+        octets, actor, signature = asked.request.octets, asked.actor, asked.message.tsig
+        account = actor.name if actor.account is not None else None
+        principal = actor.name if actor.grantors else ""
+        if signature is not None and signature.is_gss:
+            # The node recognizes a repeated update by its octets.
+            octets = signed_form(octets, signature)
+
+        def compose_parts(number: int) -> Iterable[UpdatePart]:
+            for at in range(0, len(octets), PART_OCTETS):
+                end = at + PART_OCTETS
+                yield UpdatePart(
+                    number, octets[at:end], actor.address, account, view_name, end >= len(octets),
+                    principal, actor.grantors,
+                )  # fmt: skip
+
+        return await self._ask_node(compose_parts)
+
+    async def _catch_up(self) -> ExchangeOutcome:
+        """Wait until the store has all acknowledged changes; the rcode tells whether it has."""
+        return await self._ask_node(lambda number: [CatchUp(number)])
+
+    async def _ask_node(self, compose: Callable[[int], Iterable[Struct]]) -> ExchangeOutcome:
+        """Send the messages that *compose* makes for a new number, and return the outcome."""
+        number = next(self._numbers)
+        if not all(send_message(self._channel, message) for message in compose(number)):
+            return ExchangeOutcome(SERVFAIL, "too much to do; try again")
         future: asyncio.Future[ExchangeOutcome] = asyncio.get_running_loop().create_future()
         self._asked[number] = future
-        account = actor.name if actor.account is not None else None
-        for at in range(0, len(octets), PART_OCTETS):
-            end = at + PART_OCTETS
-            part = UpdatePart(
-                number,
-                octets[at:end],
-                actor.address,
-                account,
-                view_name,
-                is_last=end >= len(octets),
-            )
-            if not send_message(self._channel, part):
-                del self._asked[number]
-                return ExchangeOutcome(SERVFAIL, "too much to do; try again")
         try:
             return await asyncio.wait_for(future, OUTCOME_S)
         except TimeoutError:

@@ -1,10 +1,10 @@
 """Answers the requests that workers relay: authenticates the client, then handles the transfer,
-update, NOTIFY or TSIG signing."""
+update, NOTIFY, TKEY query or TSIG signing."""
 
 import logging
 import time
 from collections import Counter
-from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Final
@@ -14,9 +14,13 @@ from dns_node.diagnostics.errors import StoreError, WireError
 from dns_node.diagnostics.logs import LineLimit
 from dns_node.dns.answer import query
 from dns_node.dns.answer.closest_zone import NO_ROUTES, closest_zone_for
+from dns_node.dns.answer.edns import reply_size_octets_max
 from dns_node.dns.answer.signatures import BadSignature, ReplySigner, check_signature
 from dns_node.dns.answer.views import Views
-from dns_node.features.transfers.processes.clients import find_actor
+from dns_node.features.kerberos.acceptor import Context
+from dns_node.features.kerberos.grants import find_updater
+from dns_node.features.kerberos.negotiation import Negotiator
+from dns_node.features.transfers.processes.clients import INTERFACE, find_actor
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones
 from dns_node.features.transfers.processes.incoming_notify import NOT_COPIED, NotifyReceiver
@@ -38,6 +42,7 @@ from dns_node.wire.codes import (
     QUERY,
     REFUSED,
     SERVFAIL,
+    TC,
     UPDATE,
 )
 from dns_node.wire.edns import Edns
@@ -46,9 +51,9 @@ from dns_node.wire.key_names import key_text
 from dns_node.wire.messages import BULK_LIMITS, Message, Question, compose, parse
 from dns_node.wire.names import end_of_name, name_text
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import AXFR, IXFR, SOA
+from dns_node.wire.rrtypes import AXFR, IXFR, SOA, TKEY
 from dns_node.wire.transport import TLS, UDP
-from dns_node.wire.tsig import TsigKey, find_tsig
+from dns_node.wire.tsig import Key, Tsig, TsigKey, find_tsig
 
 REASON_OCTETS_MAX: Final = 200
 
@@ -60,18 +65,16 @@ _log = logging.getLogger("dns_node.exchange")
 
 @dataclass(frozen=True, slots=True)
 class Asked:
-    """A parsed request with its actor, the TSIG signer for its replies, and the views in effect."""
+    """A parsed request with its actor, the TSIG signer for its replies, and the views in effect.
+    *key_name* selects the view: it is the name of the account whose key signed the request, or
+    whose rules apply to its principal."""
 
     request: RelayedRequest
     message: Message
     actor: Actor
     signature: ReplySigner | None
     views: Views
-
-    @property
-    def key_name(self) -> WireName | None:
-        """The key that signed the request."""
-        return None if self.signature is None else self.signature.key.name
+    key_name: WireName | None
 
     @property
     def view_name(self) -> str:
@@ -98,6 +101,15 @@ class KeysAndRules:
     rules: tuple[str, ...] = ()
 
 
+@dataclass(frozen=True, slots=True)
+class KerberosAccess:
+    """The *negotiator* has the keys of principals. *catch_up* returns when the store has all
+    acknowledged changes, or with an error."""
+
+    negotiator: Negotiator
+    catch_up: Callable[[], Awaitable[ExchangeOutcome]]
+
+
 class Responder:
     """Answers transfer, UPDATE and NOTIFY requests.
 
@@ -113,12 +125,14 @@ class Responder:
         notices: NotifyReceiver,
         expired: ExpiredZones,
         views: CurrentViews,
+        kerberos: KerberosAccess,
     ):
         self.access = KeysAndRules()
         self.counts: Counter[str] = Counter()
         self._store, self._transfers, self._pass_on = store, transfers, pass_on
         self._refusals = LineLimit()
         self._notices, self._expired, self._views = notices, expired, views
+        self._kerberos = kerberos
 
     async def answer(self, request: RelayedRequest) -> AsyncGenerator[bytes, None]:
         """Yield the reply messages for *request*.  A malformed request gets a header-only error
@@ -133,7 +147,7 @@ class Responder:
                 raise WireError("there is no question", NOTIMP)
             signature = None
             if message.tsig is not None:
-                signature = check_signature(request.octets, self.access.keys, now_s)
+                signature = check_signature(request.octets, self._keys(message.tsig, now_s), now_s)
         except WireError as error:
             yield _header(request.octets, error.rcode)
             return
@@ -142,16 +156,61 @@ class Responder:
             self._log_refusal(request, bad.key_name, bad.reason)
             yield bad.reply
             return
+        if message.opcode == QUERY and message.question.qtype == TKEY:
+            yield self._negotiate(request, message, signature, now_s)
+            return
         try:
-            with self._store.snapshot() as snapshot:
-                name = None if signature is None else signature.key.name
-                actor = find_actor(snapshot, name, request.address, self.access.rules)
-                asked = Asked(request, message, actor, signature, self._views.read(snapshot))
+            asked = await self._identify(request, message, signature)
             async for reply in self._route(asked):
                 yield reply if signature is None else signature.sign(reply, int(time.time()))
         except StoreError as error:
             reply = _compose_reply(request, message, ExchangeOutcome(SERVFAIL, str(error)))
             yield reply if signature is None else signature.sign(reply, now_s)
+
+    def _keys(self, found: Tsig, now_s: int) -> Mapping[WireName, Key]:
+        """Return the keys among which that of the signature *found* has to be."""
+        if not found.is_gss:
+            return self.access.keys
+        contexts = self._kerberos.negotiator.contexts
+        return contexts if contexts.find(found.key_name, now_s) else {}
+
+    def _negotiate(
+        self, request: RelayedRequest, message: Message, signature: ReplySigner | None, now_s: int
+    ) -> bytes:
+        """Return the reply to the TKEY query *message*."""
+        reply = self._kerberos.negotiator.answer(message, now_s)
+        self.counts["negotiations"] += 1
+        if reply.refusal:
+            self.counts["negotiations_refused"] += 1
+            self._log_refusal(request, None, reply.refusal)
+        octets = reply.octets
+        size_octets = len(octets) + (signature.key.signature_octets if signature else 0)
+        if request.transport == UDP.name and size_octets > reply_size_octets_max(message.edns, UDP):
+            octets = _compose_reply(request, message, ExchangeOutcome(NOERROR), TC)
+        return octets if signature is None else signature.sign(octets, now_s)
+
+    async def _identify(
+        self, request: RelayedRequest, message: Message, signature: ReplySigner | None
+    ) -> Asked:
+        """Return the request with its actor. Raises StoreError."""
+        assert message.question is not None
+        key, address = signature and signature.key, request.address
+        is_update = message.opcode == UPDATE
+        if isinstance(key, Context) and is_update:
+            # The rules of all accounts decide, and one of them may have changed on another node.
+            if (outcome := await self._kerberos.catch_up()).rcode != NOERROR:
+                raise StoreError(outcome.reason)
+        with self._store.snapshot() as snapshot:
+            views = self._views.read(snapshot)
+            if not isinstance(key, Context):
+                name = None if key is None else key.name
+                actor = find_actor(snapshot, name, address, self.access.rules)
+            elif is_update:
+                apex, now_ms = message.question.qname, int(time.time() * 1000)
+                actor, name = find_updater(snapshot, key.principal, address, apex, views, now_ms)
+            else:
+                actor, name = Actor(INTERFACE, key.principal, (), address), None
+        return Asked(request, message, actor, signature, views, name)
 
     def _sign_for_worker(self, request: RelayedRequest, reply: bytes, now_s: int) -> bytes:
         """Do the TSIG work for a query that a worker answers itself.
@@ -162,12 +221,17 @@ class Responder:
 
         Otherwise return *reply* signed, or b'' if the key no longer exists.
         """
+        try:
+            found = find_tsig(request.octets)
+        except WireError:
+            check_signature(request.octets, {}, now_s)  # It raises BadSignature, with the reply.
+            raise
+        keys = self._keys(found, now_s)
         if not reply:
-            signer = check_signature(request.octets, self.access.keys, now_s)
-            may_update = self._may_update_asked_zone(request, signer.key.name)
+            signer = check_signature(request.octets, keys, now_s)
+            may_update = not found.is_gss and self._may_update_asked_zone(request, found.key_name)
             return signer.key.signature_octets.to_bytes(2, "big") + bytes((may_update,))
-        found = find_tsig(request.octets)
-        key = self.access.keys.get(found.key_name)
+        key = keys.get(found.key_name)
         return b"" if key is None else ReplySigner(key, found.mac).sign(reply, now_s)
 
     def _may_update_asked_zone(self, request: RelayedRequest, key_name: WireName) -> bool:
@@ -207,10 +271,11 @@ class Responder:
             async for reply in self._transfers.answer(request, message, may_update=may_update):
                 yield reply
             return
+        key_name = message.tsig and message.tsig.account_key
         if asked.is_hidden and outcome.rcode == NOTAUTH:
-            self._log_refusal(request, asked.key_name, _PRIVATE, asked.view_name)
+            self._log_refusal(request, key_name, _PRIVATE, asked.view_name)
         elif is_transfer or outcome.rcode == REFUSED:
-            self._log_refusal(request, asked.key_name, outcome.reason, view_name)
+            self._log_refusal(request, key_name, outcome.reason, view_name)
         yield _compose_reply(request, message, outcome)
 
     def _find_updated_view(self, asked: Asked) -> str:
@@ -228,6 +293,8 @@ class Responder:
         asked = query.parse(request.octets)
         is_transfer = asked.opcode == QUERY and asked.qtype in (AXFR, IXFR)
         what = "transfer" if is_transfer else _KINDS[asked.opcode]
+        if asked.opcode == QUERY and asked.qtype == TKEY:
+            what = "key negotiation"
         who = request.address
         if key_name is not None:
             key = key_text(key_name)
@@ -282,7 +349,9 @@ def _may_update(actor: Actor, apex: WireName) -> bool:
     return any(actor.may_somewhere(Need(verb, zone), now_ms) for verb in ("update", "apex"))
 
 
-def _compose_reply(request: RelayedRequest, message: Message, outcome: ExchangeOutcome) -> bytes:
+def _compose_reply(
+    request: RelayedRequest, message: Message, outcome: ExchangeOutcome, flags: int = 0
+) -> bytes:
     """Return a reply without records that reports *outcome*.  *message* is the parsed form of
     *request*."""
     assert message.question is not None
@@ -297,7 +366,7 @@ def _compose_reply(request: RelayedRequest, message: Message, outcome: ExchangeO
     name = request.octets[HEADER_SIZE_OCTETS : end_of_name(request.octets, HEADER_SIZE_OCTETS)]
     question = Question(name, message.question.qtype, message.question.qclass)
     return compose(
-        Message(message.message_id, message.opcode, QR, outcome.rcode, question, edns=edns)
+        Message(message.message_id, message.opcode, QR | flags, outcome.rcode, question, edns=edns)
     )
 
 

@@ -8,6 +8,7 @@ from dns_node.integrations.importing.bind.match_lists import Estimate, MatchList
 from dns_node.integrations.importing.bind.named_clients import Reach
 from dns_node.integrations.importing.bind.named_syntax import Statement
 from dns_node.integrations.importing.bind.update_policy import read_update_policy
+from dns_node.integrations.importing.bind.update_principals import KERBEROS_OPTIONS
 from dns_node.integrations.importing.model.clients import EVERYBODY, NOBODY, Addresses
 from dns_node.integrations.importing.model.configuration import ConfiguredZone, Grant
 from dns_node.integrations.importing.model.grant_networks import restricted
@@ -64,7 +65,10 @@ class Access:
         if zone.primaries:
             yield from self._list_grants("notify")
         elif policy := self.options.get("update-policy"):
-            yield from read_update_policy(policy, name_text(zone.apex)[:-1], keys, self.lists.leave)
+            yield from read_update_policy(
+                policy, name_text(zone.apex)[:-1], keys, self.lists.leave,
+                has_kerberos=not self.options.keys().isdisjoint(KERBEROS_OPTIONS),
+            )  # fmt: skip
         else:
             yield from self._list_grants("update")
 

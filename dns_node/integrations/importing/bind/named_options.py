@@ -32,6 +32,12 @@ def _identity(text: str) -> str | None:
     return None if text.lower() == "none" else text
 
 
+def _keytab(text: str) -> str:
+    if not (path := text.removeprefix("FILE:")).startswith("/"):
+        raise ValueError(text)
+    return path
+
+
 COUNTERPARTS: Final[Mapping[str, tuple[str, Callable[[str], object]]]] = {
     "answer-cookie": ("cookies.enabled", _boolean),
     "max-cache-ttl": ("recursion.cache.ttl_max_s", _seconds),
@@ -48,6 +54,7 @@ COUNTERPARTS: Final[Mapping[str, tuple[str, Callable[[str], object]]]] = {
     "servfail-ttl": ("recursion.cache.failure_ttl_s", _seconds),
     "tcp-clients": ("limits.tcp_connections", int),
     "tcp-idle-timeout": ("limits.tcp_idle_s", lambda tenths: max(1, int(tenths) // 10)),
+    "tkey-gssapi-keytab": ("kerberos.keytab", _keytab),
     "version": ("identity.version", _identity),
 }
 """For each option, our setting and a function that converts the value or raises ValueError."""

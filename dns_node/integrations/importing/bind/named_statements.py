@@ -227,9 +227,10 @@ _OPTIONS: Final[StatementTable] = {
     **_reported("hostname", "a node identifies itself by its id.", "identity.server_id"),
     **_reported("keep-response-order", "answers over TCP may be reordered.", unless=("none",)),
     **_reported("querylog responselog", "queries are not logged.", "logging.query_log", NO),
+    **_reported("tkey-dhkey tkey-domain", "keys are negotiated only with Kerberos."),
     **_reported(
-        "tkey-dhkey tkey-domain tkey-gssapi-credential tkey-gssapi-keytab",
-        "updates with negotiated keys, such as those of Active Directory, are refused.",
+        "tkey-gssapi-credential", "a node accepts tickets for all keys in its keytab.",
+        "kerberos.keytab",
     ),
 }  # fmt: skip
 

@@ -36,6 +36,9 @@ class Grant:
     A zone's grants are ordered: of those with the client's key ('' if it has none), the first that
     matches decides. It refuses the request if it *is_denial*. *needs_tls* restricts a grant to
     encrypted connections.
+
+    A grant with *principals* is for the Kerberos clients that match these patterns. Its *key* names
+    the account that gets such grants; a denial of that account without principals is for them all.
     """
 
     verb: str
@@ -45,6 +48,7 @@ class Grant:
     types: tuple[str, ...] = ()
     is_denial: bool = False
     needs_tls: bool = False
+    principals: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

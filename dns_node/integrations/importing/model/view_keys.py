@@ -86,4 +86,9 @@ def _note_loss(grant: Grant, version: Version, leave: ProblemReporter, *, is_par
         f"the key {grant.key} loses {'part of ' if is_partial else ''}its right to {grant.verb} it "
         f"in {view}. It needs to select that view, and be allowed to query it, from every address."
     )
+    if grant.principals:
+        what = (
+            f"the right of {', '.join(grant.principals)} to update it in {view} is left out. Give "
+            "it to an account that the view lists in its keys."
+        )
     leave(version.zone.where, what, version.zone.apex)

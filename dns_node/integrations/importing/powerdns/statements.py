@@ -37,7 +37,9 @@ _AXFR_SCRIPT: Final = Reported("incoming transfers are stored unfiltered.", "", 
 _CDS: Final = Reported(
     "the cluster manages the CDS and CDNSKEY records of zones that it signs.", equivalent=_UNSET
 )
-_GSS: Final = Reported("clients that use Kerberos are refused.", "Give them TSIG keys.", OFF)
+_GSS: Final = Reported(
+    "the rights of Kerberos clients are not imported.", "See docs/kerberos.md.", OFF
+)
 
 SETTINGS: Final[StatementTable] = {
     **_each(

@@ -123,7 +123,9 @@ class AccessComparison:
         rules = list(self.cluster.rules_about(verb, self.zone.apex))
         sets = [Addresses.of(*each.networks) for each in grants]
         sets += (addresses_of(rule.networks.texts) for _, rule in rules if rule.networks)
-        keys = [each.key for each in grants if each.key]
+        if of_principals := {each.key for each in grants if each.principals}:
+            self.found.gaps.append("updates with Kerberos")
+        keys = [each.key for each in grants if each.key and each.key not in of_principals]
         keys += (key for key, _ in rules if key in self.kinds.keys)
         return self.kinds.find(f"{verb}s", sets, keys, self.found)
 

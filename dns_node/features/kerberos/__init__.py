@@ -1,0 +1,1 @@
+"""Dynamic updates with Kerberos (GSS-TSIG, RFC 3645)."""
