@@ -87,6 +87,7 @@ FOR_ANY_ACCOUNT = {"GET /v1/session", "POST /v1/session/totp"}
 
 REFUSED = {
     "GET /v1/accounts": Case([ACCOUNTS]),
+    "GET /v1/kerberos": Case([ACCOUNTS]),
     "PUT /v1/accounts/{name}": Case([ACCOUNTS], {"rules": ["no rule"]}, path={"name": "new"}),
     "DELETE /v1/accounts/{name}": Case([ACCOUNTS], path={"name": "nobody"}),
     "POST /v1/accounts/{name}/login-link": Case([ACCOUNTS], path={"name": "owner"}),

@@ -91,13 +91,15 @@ def accept(
     try:
         credentials = gss.acquire_cred_from(store, mechs=mechanisms, usage="accept").creds
         result = gss.accept_sec_context(token, credentials)
-        if result.more_steps or result.mech_type.dotted_form not in _KERBEROS:
+        if result.more_steps or result.mech.dotted_form not in _KERBEROS:
             raise KerberosError("the client did not begin with a Kerberos ticket")
         principal = _parse_principal(gss.display_name(result.initiator_name).name)
     except gss.GSSError as error:
         text = printable(_describe(error))
         is_mismatch = any(word in text.lower() for word in _KEY_ERRORS)
         raise (MismatchError if is_mismatch else KerberosError)(text) from None
+    except UnicodeDecodeError:  # The text of the library's error repeats names from the ticket.
+        raise KerberosError("the ticket is malformed") from None
     context = Context(name, algorithm, principal, result.lifetime or 0, result.context)
     return context, result.token or b""
 
@@ -113,10 +115,7 @@ def _parse_principal(octets: bytes) -> str:
 
 def _describe(error: Any) -> str:
     """Return the most specific text of the GSSError *error*."""
-    try:
-        texts = error.get_all_statuses(error.min_code, False) if error.min_code else []
-        if not texts or texts[0] in ("Success", "Unknown error"):
-            texts = error.get_all_statuses(error.maj_code, True)
-    except UnicodeDecodeError:  # The text repeats names from the ticket.
-        return "the ticket is malformed"
+    texts = error.get_all_statuses(error.min_code, False) if error.min_code else []
+    if not texts or texts[0] in ("Success", "Unknown error"):
+        texts = error.get_all_statuses(error.maj_code, True)
     return "; ".join(texts)[:300].rstrip(".")

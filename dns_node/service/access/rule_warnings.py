@@ -69,6 +69,8 @@ def _check_parts(rule: Rule) -> Iterator[tuple[str, str]]:
 def _check_names(rule: Rule) -> Iterator[tuple[str, str]]:
     unfit = [(zone, hint) for zone in rule.zones if (hint := pattern_hint(zone))]
     yield from ((f"{zone} matches no zone.", hint) for zone, hint in unfit)
+    for word in (zone for zone in rule.zones if "@" in zone and not pattern_hint(zone)):
+        yield f"{word} is taken for a zone.", 'Write "principals" before it, without a comma.'
     if unfit or (not rule.zones and rule.verbs & {"keys", "all"}):
         return  # The names may be keys, which can be any text.
     for name in rule.names:

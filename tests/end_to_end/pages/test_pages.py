@@ -46,6 +46,13 @@ PLANS = {
             "certbot certonly": "test_certificates.py has it",
         },
     ),
+    "kerberos.md": Plan(
+        left_out={
+            "apt install": "the package index can't be reached",
+            '"kerberos"': "test_kerberos.py has it",
+            "kinit": "test_kerberos.py has it",
+        },
+    ),
     "proxies.md": Plan(
         left_out={
             '"nodes"': "test_proxies.py has it",

@@ -1,6 +1,7 @@
 import { useState } from "preact/hooks";
 import { ask, begin, findMe, get, may, me, readsAll, type Account, type Problem } from "../api";
 import { AccountDialog } from "../parts/account";
+import { Kerberos } from "../parts/kerberos";
 import { Contents, Problems, problemsOf, useAction, useLoad } from "../parts/loading";
 import { IdentityProvider } from "../parts/provider";
 import { isConfirmed } from "../parts/question";
@@ -86,6 +87,7 @@ function Accounts() {
           </table>
         )}
       </Contents>
+      <Kerberos onAccount={found.reload} />
       {opened && (
         <AccountDialog key={opened === "new" ? "" : opened.name} {...(opened === "new" ? {} : { of: opened })} onClose={close} onEdit={setOpened} />
       )}

@@ -198,7 +198,8 @@ class Responder:
         is_update = message.opcode == UPDATE
         if isinstance(key, Context) and is_update:
             # The rules of all accounts decide, and one of them may have changed on another node.
-            if (outcome := await self._kerberos.catch_up()).rcode != NOERROR:
+            outcome = await self._kerberos.catch_up()
+            if outcome.rcode != NOERROR:
                 raise StoreError(outcome.reason)
         with self._store.snapshot() as snapshot:
             views = self._views.read(snapshot)
