@@ -3,7 +3,9 @@
 
 import os
 import shutil
+import socket
 import subprocess
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -14,7 +16,7 @@ import dns.rcode
 import dns.tsig
 import pytest
 
-from tests.end_to_end.cluster import Cluster
+from tests.end_to_end.cluster import Cluster, environment
 from tests.end_to_end.hierarchy.namespace import Namespace
 from tests.end_to_end.realm import CLIENT_CONFIGURATION, PROGRAMS, REALM, Realm
 from tests.end_to_end.waiting import eventually
@@ -25,12 +27,18 @@ NAMES = {n: f"ns{n}.ad.example" for n in ADDRESSES}
 ZONE = "$TTL 60\n@ SOA ns0 h 1 3600 600 86400 60\n" + "".join(
     f"@ NS ns{n}\nns{n} A {address}\n" for n, address in ADDRESSES.items()
 )
-MACHINES = f"allow update on ad.example names self types A principals host/*@{REALM}, *$@{REALM}"
+NAMED_CONF = f"""
+options {{ tkey-gssapi-keytab "/etc/dns.keytab"; }};
+zone "ad.example" {{
+    type primary; file "ad.example.zone";
+    update-policy {{ grant {REALM} krb5-self . A; grant {REALM} ms-self . A; }};
+}};
+"""
 
 
 @contextmanager
 def three_nodes(folder: Path, space: Namespace, keytab: Path) -> Iterator[Cluster]:
-    """Run nodes with the zone ad.example on port 53. The last one has no native data path."""
+    """Run nodes on port 53, and import `NAMED_CONF`. The last node has no native data path."""
     places = {n: {"query_loc": f"{address}:53"} for n, address in ADDRESSES.items()}
     settings = {"kerberos": {"keytab": str(keytab)}}
     cluster = Cluster(folder / "cluster", settings=settings, node_settings=places)
@@ -39,7 +47,12 @@ def three_nodes(folder: Path, space: Namespace, keytab: Path) -> Iterator[Cluste
     try:
         cluster.start_all(180, zones=False)
         (folder / "ad.example.zone").write_text(ZONE)
-        cluster.done_with_keys(0, "LOAD", str(folder / "ad.example.zone"), "wait=all")
+        (folder / "named.conf").write_text(NAMED_CONF)
+        words = "import", "-n", "0", "-c", cluster.config_file, folder / "named.conf"
+        command = [*space.prefix, sys.executable, "-m", "dns_node", *words]
+        subprocess.run(command, env=environment(), check=True, stdin=subprocess.DEVNULL)
+        for n in ADDRESSES:
+            eventually(lambda n=n: values(space, n, "ns0"), 60, "the zone")
         yield cluster
     finally:
         cluster.stop()
@@ -87,7 +100,6 @@ def test_machines_change_their_own_names_at_each_node(tmp_path, monkeypatch):
             return done.stdout + done.stderr
 
         with three_nodes(tmp_path, space, keytab) as cluster:
-            cluster.done(0, "ACCOUNT", "machines", MACHINES)
             for n in ADDRESSES:
                 for principal, name in zip(realm.caches, ("pc", "win"), strict=True):
                     assert nsupdate(n, principal, f"{name}.ad.example", f"192.0.2.{n}") == ""
@@ -161,11 +173,11 @@ class Samba:
     @contextmanager
     def serving(self) -> Iterator[None]:
         """Run the KDC."""
-        words = "samba", "--foreground", "--model=single", self._configuration
+        words = "samba", "--foreground", "--debug-stdout", "--model=single", self._configuration
         server = subprocess.Popen([*self._space.prefix, *words], start_new_session=True)
 
         def connect() -> bool:
-            with self._space.socket(kind=1) as end:
+            with self._space.socket(kind=socket.SOCK_STREAM) as end:
                 return end.connect_ex(("127.0.0.1", 88)) == 0
 
         try:
@@ -191,7 +203,7 @@ def test_a_domain_controller_publishes_its_records_at_each_node(tmp_path):
             for n in ADDRESSES:
                 # Samba sends its updates to the server in the SOA record.
                 soa = f"{NAMES[n]}. h.ad.example. {2_100_000_000 + 1000 * n} 3600 600 86400 60"
-                cluster.done(0, "REPLACE:", "ad.example", "SOA", soa, "wait=all")
+                cluster.done(0, "REPLACE:", "ad.example", "SOA", *soa.split(), "wait=all")
                 assert f"DNS/{NAMES[n]}" in samba.update_dns(f"192.0.2.{10 + n}")
                 for m in ADDRESSES:
                     assert f"192.0.2.{10 + n}" in values(space, m, "dc1")

@@ -292,7 +292,8 @@ def test_failed_negotiations_leave_nothing_behind(realm, server):
     client.query.additional.clear()
     assert dns.message.from_wire(server.send(client.query.to_wire())).rcode() == dns.rcode.FORMERR
     assert not server.alarm()
-    assert tkey_error(server, client.tkey_query(token.replace(b"ns1.", b"\xff\n1."))) == BADKEY
+    damaged = token[:300].replace(b"ns1.", b"\xff\n1.") + bytes(9) + token[309:]
+    assert tkey_error(server, client.tkey_query(damaged)) == BADKEY
     assert not server.negotiator.contexts
 
 
