@@ -52,7 +52,7 @@ class Contexts(Mapping[WireName, Context]):
         """Keep *new*, whose name must be unused."""
         name, principal = new.context.name, new.context.principal
         assert name not in self._by_name
-        if len(own := self._names.get(principal, ())) >= self._per_principal_max:
+        if len(own := self._names.get(principal, [])) >= self._per_principal_max:
             self.remove(own[0])
         elif len(self._by_name) >= self._size_max:
             self.remove(next(iter(self._by_name)))

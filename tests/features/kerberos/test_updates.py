@@ -111,8 +111,9 @@ class Client:
     ):
         import gssapi
 
+        target = f"DNS/{service}.ad.example@{REALM}"
         self.context = gssapi.SecurityContext(
-            name=gssapi.Name(f"DNS/{service}.ad.example@{REALM}", gssapi.NameType.kerberos_principal),
+            name=gssapi.Name(target, gssapi.NameType.kerberos_principal),
             creds=gssapi.Credentials(usage="initiate", store={"ccache": realm.caches[principal]}),
             mech=gssapi.OID.from_int_seq(mechanism),
         )  # fmt: skip
