@@ -194,7 +194,7 @@ class Responder:
     ) -> Asked:
         """Return the request with its actor. Raises StoreError."""
         assert message.question is not None
-        key, address = signature and signature.key, request.address
+        key, address = signature.key if signature else None, request.address
         is_update = message.opcode == UPDATE
         if isinstance(key, Context) and is_update:
             # The rules of all accounts decide, and one of them may have changed on another node.
@@ -272,7 +272,7 @@ class Responder:
             async for reply in self._transfers.answer(request, message, may_update=may_update):
                 yield reply
             return
-        key_name = message.tsig and message.tsig.account_key
+        key_name = message.tsig.account_key if message.tsig else None
         if asked.is_hidden and outcome.rcode == NOTAUTH:
             self._log_refusal(request, key_name, _PRIVATE, asked.view_name)
         elif is_transfer or outcome.rcode == REFUSED:
