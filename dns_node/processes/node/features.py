@@ -12,6 +12,7 @@ from dns_node.features.certificates.feature import FEATURE as CERTIFICATES
 from dns_node.features.devices.feature import FEATURE as DEVICES
 from dns_node.features.dnssec.feature import FEATURE as DNSSEC
 from dns_node.features.history.feature import FEATURE as HISTORY
+from dns_node.features.kerberos.feature import FEATURE as KERBEROS
 from dns_node.features.key_values.feature import FEATURE as KEY_VALUES
 from dns_node.features.members.feature import FEATURE as MEMBERS
 from dns_node.features.monitoring.feature import FEATURE as MONITORING
@@ -45,6 +46,7 @@ FEATURES: Final = (
     DEVICES,
     DNSSEC,
     HISTORY,
+    KERBEROS,
     KEY_VALUES,
     MONITORING,  # Before MEMBERS, whose alarms include the result of its disk check.
     MEMBERS,
