@@ -7,8 +7,8 @@ from dns_node.features.alarms.feature import FEATURE as ALARMS
 from dns_node.features.aliases.feature import FEATURE as ALIASES
 from dns_node.features.backups.feature import FEATURE as BACKUPS
 from dns_node.features.blocking.feature import FEATURE as BLOCKING
-from dns_node.features.delegations.feature import FEATURE as DELEGATIONS
 from dns_node.features.certificates.feature import FEATURE as CERTIFICATES
+from dns_node.features.delegations.feature import FEATURE as DELEGATIONS
 from dns_node.features.devices.feature import FEATURE as DEVICES
 from dns_node.features.dnssec.feature import FEATURE as DNSSEC
 from dns_node.features.history.feature import FEATURE as HISTORY
