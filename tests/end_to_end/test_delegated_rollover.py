@@ -63,7 +63,7 @@ class Life:
     def ds(self) -> list[str]:
         """Return the DS records of the parent."""
         shown = self.scene.cluster.say(self.scene.leader(), "SHOW", CHILD, "zone=z.example").lines
-        return [line for line in shown if "DS" in line.split()]
+        return [line for line in shown if line.split()[3:4] == ["DS"]]
 
     def pass_time(self, seconds: int) -> set[str]:
         """Let *seconds* pass, and ask the resolvers on the way."""
