@@ -117,7 +117,7 @@ REFUSED = {
     "GET /v1/zones/{zone}/dnssec": Case([READ]),
     "GET /v1/reverse-records": Case([READ_ALL]),
     "GET /v1/zones/{zone}/reverse-records": Case([READ]),
-    "PUT /v1/zones/{zone}/reverse-records": Case([SETTINGS], {"enabled": True}),
+    "PUT /v1/zones/{zone}/reverse-records": Case([SETTINGS, UPDATE], {"enabled": True}),
     "POST /v1/zones/{zone}/dnssec": Case([APEX], {"order": "on"}),
     "GET /v1/zones/{zone}/delegation": Case([READ]),
     "PUT /v1/zones/{zone}/delegation": Case([READ, APEX], {}),

@@ -21,9 +21,11 @@ from dns_node.config.cluster_settings import (
     parse_setting,
     read_setting,
 )
+from dns_node.config.reverse_records import REVERSE_RECORDS
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone.check import ZoneLimits
 from dns_node.store.rows import VALUE_OCTETS_MAX, StoreSnapshot
+from dns_node.wire.rrtypes import PTR
 
 SHARED_OCTETS_MAX = 32 * 1024
 """Maximum total size of all settings except the `LARGE` ones."""
@@ -103,6 +105,9 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
         yield Need("resolver" if self.name.startswith(ORDERS) else "settings")
         if self.name.startswith("openid."):
             yield Need("accounts")  # These settings grant rights.
+        if self.name == REVERSE_RECORDS.name:
+            # It lets other accounts cause PTR records in any reverse zone, even in a future one.
+            yield Need("update", rrtype=PTR)
 
 
 def changed_settings(operations: Iterable[LogOperation]) -> dict[str, str | None]:

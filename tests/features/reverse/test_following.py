@@ -252,6 +252,25 @@ def test_an_account_needs_no_right_to_the_reverse_zone_and_learns_no_names(node)
     assert tenant.ask("POST", "/v1/changes", {"changes": [edit]})[0] == 403
 
 
+@pytest.mark.parametrize(("more", "status"), [
+    ("allow read", 403),
+    (f"allow update on example.com, {REVERSE}", 403),
+    (f"deny update on {REVERSE}; allow update", 403),
+    ("allow update types PTR", 200),
+])  # fmt: skip
+def test_changing_the_setting_needs_the_right_to_all_ptr_records(node, more, status):
+    node.do("REVERSE example.com off")
+    off = node.revision()
+    client = Client(node, *f"allow read, settings; {more}".split("; "), name="other")
+    for request in [
+        ("PUT", "/v1/zones/example.com/reverse-records", {"enabled": True}),
+        ("PUT", "/v1/settings/reverse_records", {"value": [{"zone": "example.com"}]}),
+        *[("POST", f"/v1/history/{off}/undo")] * (status == 403),
+    ]:
+        assert client.ask(*request)[0] == status
+    assert node.pointers() == ({"1": WWW} if status == 200 else {})
+
+
 def test_undo_spares_a_record_that_somebody_has_set_since(node):
     node.do(f"ADD: {APP} A 192.0.2.2")
     added = node.revision()
