@@ -5,12 +5,13 @@ a change.
 """
 
 import json
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from functools import lru_cache
 from ipaddress import IPv4Network, IPv6Network, ip_network
 from typing import Any, Final
 
-from dns_node.config.cluster_settings import ClusterSetting
+from dns_node.config.cluster_settings import ClusterSetting, parse_setting
 from dns_node.config.section import section_shape
 from dns_node.config.typed_values import (
     UNREADABLE,
@@ -93,3 +94,14 @@ def read_followed_zones(stored: str | None) -> dict[WireName, Networks]:
         else tuple(map(ip_network, each.networks))
         for each in (() if found is UNREADABLE else found)
     }
+
+
+def compose_followed_zones(zones: Mapping[WireName, Iterable[object]]) -> str | None:
+    """Return the stored setting for *zones*, each with its networks as objects or as text. Raises
+    InputError if a zone or a network is invalid."""
+    texts = {apex: list(map(str, networks)) for apex, networks in zones.items()}
+    entries = [
+        {"zone": name_text(apex).removesuffix(".") or "."} | ({"networks": each} if each else {})
+        for apex, each in texts.items()
+    ]
+    return parse_setting(REVERSE_RECORDS, json.dumps(entries))

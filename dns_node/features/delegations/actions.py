@@ -131,7 +131,7 @@ async def delegate(
             call.require(Need("update", above, plain(apex), rrtype))
         creation = plan_creation(snapshot)
         return plan_delegation(
-            snapshot, apex, creation, settings, keys, is_forced=options.is_forced
+            snapshot, apex, creation, settings, keys, call.may, is_forced=options.is_forced
         )
 
     return await _change(call, apex, options, plan)

@@ -20,11 +20,12 @@ from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.dnssec.hosted_parent import Cut
+from dns_node.features.reverse.marks import is_only_mark, marked_name
 from dns_node.service.known_views import view_notes
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import is_subdomain, name_text
 from dns_node.wire.rrset import Node, RRset, WireName
-from dns_node.wire.rrtypes import AAAA, ALIAS, CNAME, DS, NS, A
+from dns_node.wire.rrtypes import AAAA, ALIAS, CNAME, DS, NS, PTR, A
 
 MOVED_MAX: Final = 2000
 """Maximum number of RRsets and notes that one change moves. Each takes two operations."""
@@ -44,15 +45,18 @@ class Child:
     """
 
     snapshot: LmdbSnapshot
+    apex: WireName
     header: ZoneHeader | None
     zone_id: int
     nodes: Mapping[WireName, Node]
     is_editable: bool
 
     def node(self, owner: WireName, overlay: str = BASE) -> Node:
-        """Return the RRsets at *owner* in the base zone or in an *overlay*."""
+        """Return the RRsets at *owner* in the base zone or in an *overlay*, without automatic PTR
+        records."""
         if overlay == BASE:
-            return self.nodes.get(owner) or self.snapshot.node(self.zone_id, owner) or {}
+            node = self.nodes.get(owner) or self.snapshot.node(self.zone_id, owner) or {}
+            return _without_automatic(self.snapshot, self.apex, owner, node)
         found = self.header and self.header.overlay(overlay)
         return (found and self.snapshot.node(found.zone_id, owner)) or {}
 
@@ -66,20 +70,35 @@ class Move:
     preconditions: list[Precondition] = field(default_factory=list)
     moved: dict[Place, RRset] = field(default_factory=dict)
     left: list[Place] = field(default_factory=list)
+    has_addresses: bool = False
+    """Whether address records other than glue leave the parent zone."""
 
 
 def search_below(snapshot: LmdbSnapshot, cut: Cut) -> Iterator[tuple[Place, RRset]]:
     """Yield the parent's RRsets at and below *cut*, including those of views and pools, but not the
-    delegation's NS and DS records or what the signer added."""
+    delegation's NS and DS records, automatic PTR records, or what the signer added."""
     header, apex = cut.header, cut.apex
     has_signatures = is_signed(snapshot.node(header.zone_id, cut.above))
     tables = {BASE: header.zone_id} | {each.name: each.zone_id for each in header.overlays}
     for overlay, zone_id in tables.items():
         below = takewhile(lambda row: is_subdomain(row[0], apex), snapshot.walk(zone_id, apex))
         for owner, node in chain([(apex, snapshot.node(zone_id, apex) or {})], below):
-            for rrtype, rrset in (without_signing(node) if has_signatures else node).items():
+            entered = (
+                _without_automatic(snapshot, cut.above, owner, node) if overlay == BASE else node
+            )
+            for rrtype, rrset in (without_signing(entered) if has_signatures else entered).items():
                 if not _is_delegation(cut, owner, rrtype):
                     yield (overlay, owner, rrtype), rrset
+
+
+def _without_automatic(snapshot: LmdbSnapshot, apex: WireName, owner: WireName, node: Node) -> Node:
+    """Return *node* without a PTR record that only follows an address. That record finds its new
+    zone by itself, and gives way to records that somebody has set."""
+    key = record_key(apex, owner, PTR) if PTR in node else None
+    note = snapshot.value(key) if key else None
+    if is_only_mark(note) and node[PTR].rdatas == (marked_name(note),):
+        return {rrtype: rrset for rrtype, rrset in node.items() if rrtype != PTR}
+    return node
 
 
 def _is_delegation(cut: Cut, owner: WireName, rrtype: int) -> bool:
@@ -114,9 +133,11 @@ def plan_move(
             move.left.append(place)
             notes.pop(place, None)
         elif overlay != BASE:
+            move.has_addresses |= overlay != POOLS and rrtype in (A, AAAA)
             move.moved[place] = rrset
             in_overlays.setdefault(overlay, []).append((owner, rrtype, rrset))
         else:
+            move.has_addresses |= rrtype in (A, AAAA) and not is_address_of(place, cut.servers)
             move.operations.append(Remove(owner, rrtype, zone=cut.above))
             if rrtype not in child.node(owner):
                 move.moved[place] = rrset
@@ -171,7 +192,7 @@ def _search_notes(snapshot: LmdbSnapshot, cut: Cut) -> Iterator[tuple[Place, str
             _, owner, rrtype = parse_key(key) or (None, None, None)
             if owner is None or rrtype is None or _is_delegation(cut, owner, rrtype):
                 continue
-            if is_subdomain(owner, cut.apex):
+            if is_subdomain(owner, cut.apex) and not (rrtype == PTR and is_only_mark(value)):
                 yield (view_name, owner, rrtype), value
 
 
@@ -183,8 +204,10 @@ def _note_key(apex: WireName, place: Place) -> str | None:
 def _is_note_free(snapshot: LmdbSnapshot, cut: Cut, place: Place, value: str) -> bool:
     """Return whether the child zone can have the note *value* at *place* without losing one."""
     key = _note_key(cut.apex, place)
-    nothing = content_of(None)
-    return key is not None and content_of(snapshot.value(key)) in (nothing, content_of(value))
+    if key is None:
+        return False
+    there = snapshot.value(key)
+    return is_only_mark(there) or content_of(there) in (content_of(None), content_of(value))
 
 
 def _move_note(snapshot: LmdbSnapshot, cut: Cut, place: Place, value: str, move: Move) -> None:

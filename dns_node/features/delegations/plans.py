@@ -1,6 +1,6 @@
 """Plans the changes that set up a managed delegation, update its DS records, and release it."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -14,6 +14,7 @@ from dns_node.cluster.operations.conditions import (
 )
 from dns_node.cluster.operations.evaluate import too_new
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
+from dns_node.cluster.operations.needs import Need
 from dns_node.cluster.operations.note_keys import delegation_key, parse_delegation_key
 from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.cluster.operations.wording import rrset_name
@@ -37,6 +38,7 @@ from dns_node.features.delegations.moving import (
     put_rrset,
     search_below,
 )
+from dns_node.features.delegations.reverse_records import inherit_reverse_records
 from dns_node.features.dnssec.hosted_parent import (
     Cut,
     DelegationNote,
@@ -109,11 +111,11 @@ def plan_new_zone(
 
 def plan_delegation(
     snapshot: LmdbSnapshot, apex: WireName, creation: Edits, settings: Settings,
-    keys: Mapping[str, bytes], *, is_forced: bool,
+    keys: Mapping[str, bytes], may: Callable[[Need], bool], *, is_forced: bool,
 ) -> Edits | Refused:  # fmt: skip
     """Return the edits that delegate the zone at *apex* from the zone above it, move the hidden
     records into it, and mark the delegation as managed. They begin with *creation*, which creates
-    the zone if it does not exist.
+    the zone if it does not exist. *may* tells whether the actor has a right.
 
     Replacing a delegation to other servers is refused unless *is_forced*. Raises InputError if the
     zone can't be delegated.
@@ -122,11 +124,11 @@ def plan_delegation(
     _check_delegable(snapshot, cut, settings, keys)
     child = open_child(snapshot, apex, creation.operations, keys)
     servers = _require_servers(snapshot, cut, child)
-    is_own = cut.is_managed and cut.note.servers == cut.servers
-    if cut.servers not in ((), servers.rdatas) and not is_own and not is_forced:
+    others = [each for each in cut.servers if each not in (*servers.rdatas, *cut.note.servers)]
+    if others and not is_forced:
         what = (
             f"{name_text(cut.above)} delegates {name_text(apex)} to other name servers "
-            f"({', '.join(map(name_text, cut.servers))}), which would no longer be asked."
+            f"({', '.join(map(name_text, others))}), which would no longer be asked."
         )
         return Refused(Code.NEEDS_FORCE, (Problem("", what, HINT),))
     # The parent's own name servers need glue too if they are in the child zone.
@@ -149,10 +151,13 @@ def plan_delegation(
     conditions = (*creation.preconditions, *move.preconditions, *_unchanged(snapshot, cut))
     notes = (*creation.notes, *_describe(snapshot, cut, child, move, has_stray_ds=bool(due.stray)))
     # The records that leave the parent zone are not lost.
-    return replace(
+    edits = replace(
         creation, operations=operations, preconditions=conditions, loss=NO_LOSS, notes=notes,
         reason=f"delegation of {name_text(apex)}",
     )  # fmt: skip
+    if move.has_addresses and not cut.is_managed:
+        return inherit_reverse_records(snapshot, cut, edits, may)
+    return edits
 
 
 def _check_delegable(
@@ -176,13 +181,15 @@ def open_child(
         is_unsigned = not is_signed(snapshot.node(header.zone_id, apex))
         may_sign = is_unsigned or is_ours(snapshot, apex, header, keys)
         is_editable = may_sign and not is_foreign(owner_of(header))
-        return Child(snapshot, header, header.zone_id, {}, is_editable)
+        return Child(snapshot, apex, header, header.zone_id, {}, is_editable)
     new = next((each for each in find_named(creation) if each.apex == apex), None)
     stage = snapshot.stage(new.stage) if new and new.stage else None
     nodes: dict[WireName, Node] = {}
     for owner, rrset in new.adds if new else ():
         nodes[owner] = {**nodes.get(owner, {}), rrset.rrtype: rrset}
-    child = Child(snapshot, None, stage.zone_id if stage else NO_ROWS, nodes, is_editable=True)
+    child = Child(
+        snapshot, apex, None, stage.zone_id if stage else NO_ROWS, nodes, is_editable=True
+    )
     return replace(child, is_editable=not is_signed(child.node(apex)))
 
 

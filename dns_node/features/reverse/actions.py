@@ -1,6 +1,5 @@
 """The actions that turn reverse records on and off for a zone, and show their state."""
 
-import json
 from collections.abc import Iterator
 from ipaddress import ip_address
 from typing import Final
@@ -13,8 +12,7 @@ from dns_node.cluster.operations.conditions import SettingIs, ZoneIs
 from dns_node.cluster.operations.effects import Effects
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.settings import PutSetting
-from dns_node.config.cluster_settings import parse_setting
-from dns_node.config.reverse_records import REVERSE_RECORDS, read_followed_zones
+from dns_node.config.reverse_records import compose_followed_zones, read_followed_zones
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.node_row import owner_key
 from dns_node.features.reverse.hooks import SETTING
@@ -134,7 +132,8 @@ def _describe(plan: Plan, apex: WireName) -> ReverseState:
     body=ReverseChange,
 )
 async def put_reverse_records(call: Call) -> Answer:
-    """Turn reverse records on or off for a zone. The PTR records change in the same revision."""
+    """Turn reverse records on or off for a zone. The PTR records change in the same revision. This
+    also needs the right to update PTR records in all zones."""
     apex, store, wanted = call.name("zone"), call.api.store, call.body
     if wanted.keep if wanted.enabled else wanted.networks:
         what = "networks is only for turning reverse records on, and keep for turning them off."
@@ -143,16 +142,14 @@ async def put_reverse_records(call: Call) -> Answer:
 
     def edits(snapshot: LmdbSnapshot) -> Edits:
         stored = snapshot.setting(SETTING)
-        zones = {each: list(map(str, nets)) for each, nets in read_followed_zones(stored).items()}
+        zones = read_followed_zones(stored)
         if wanted.enabled or apex not in zones:
             _require_zone(snapshot, apex)
-        zones[apex] = wanted.networks
-        entries = [
-            {"zone": plain(each), **({"networks": networks} if networks else {})}
-            for each, networks in zones.items()
-            if wanted.enabled or each != apex
-        ]
-        put = PutSetting(SETTING, parse_setting(REVERSE_RECORDS, json.dumps(entries)))
+        others = {each: networks for each, networks in zones.items() if each != apex}
+        value = compose_followed_zones(
+            {**zones, apex: wanted.networks} if wanted.enabled else others
+        )
+        put = PutSetting(SETTING, value)
         plan = Plan(snapshot, Effects(), settings, keys)
         released = tuple(_release(plan, apex)) if wanted.keep else ()
         zones_read = (each for each in plan.store.preconditions() if isinstance(each, ZoneIs))

@@ -71,7 +71,8 @@ def follow_addresses(change: PendingChange, effects: Effects) -> DerivedEdits | 
     snapshot, operations = change.snapshot, change.edits.operations
     if snapshot.meta().schema < REVERSE_RECORDS.since:
         return None
-    plan = Plan(snapshot, effects, change.settings, change.keys, _find_adopted(operations))
+    adopted = _find_adopted(snapshot, operations)
+    plan = Plan(snapshot, effects, change.settings, change.keys, adopted)
     if SETTING in changed_settings(operations) or VIEWS in effects.settings or plan.is_structural():
         if change.must_be_quick:
             raise NotQuickError
@@ -92,9 +93,12 @@ def follow_addresses(change: PendingChange, effects: Effects) -> DerivedEdits | 
     return DerivedEdits(tuple(_operations_for(steps)), conditions, remarks)
 
 
-def _find_adopted(operations: Sequence[Operation]) -> set[tuple[WireName, WireName]]:
+def _find_adopted(
+    snapshot: StoreSnapshot, operations: Sequence[Operation]
+) -> set[tuple[WireName, WireName]]:
     """Return (owner, target) of the PTR records that *operations* set, which are then somebody's.
-    UNDO does not count, nor does a record that comes with its mark, as in an exported zone."""
+    UNDO does not count, nor does a record that comes with its mark, from an exported zone or
+    from the parent zone."""
     written: set[tuple[WireName, WireName]] = set()
     marked: set[WireName] = set()
     for each in operations:
@@ -106,6 +110,8 @@ def _find_adopted(operations: Sequence[Operation]) -> set[tuple[WireName, WireNa
                 written.update((owner, name) for owner, rrset in pointers for name in rrset.rdatas)
             case PutComments():
                 marked.update(o for o, _, text in each.comments if find_mark(lines_of(text)))
+            case PutKey() if marked_name(each.value) and not marked_name(snapshot.value(each.key)):
+                marked.update(place.owner for place in [Place.of_key(each.key)] if place)
     return {(owner, name) for owner, name in written if owner not in marked}
 
 

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final
 
-from dns_node.cluster.operations.note_values import COMMENTS_MAX, lines_of, text_of
+from dns_node.cluster.operations.note_values import COMMENTS_MAX, disabled_in, lines_of, text_of
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
@@ -28,6 +28,11 @@ def find_mark(lines: Iterable[str]) -> WireName | None:
 def marked_name(note: str | None) -> WireName | None:
     """Return the name that the stored *note* of a PTR record marks as followed, or None."""
     return find_mark(lines_of(text_of(note))) if note and "(automatic)" in note else None
+
+
+def is_only_mark(note: str | None) -> bool:
+    """Return whether *note* has a mark, and nothing that somebody has added."""
+    return bool(marked_name(note)) and not comment_with_mark(note, None) and not disabled_in(note)
 
 
 def comment_with_mark(note: str | None, name: WireName | None) -> str:

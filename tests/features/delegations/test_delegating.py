@@ -301,3 +301,10 @@ def test_drop_keeps_the_delegation_of_a_zone_that_has_moved_away(node, line):
 def test_a_deleted_parent_leaves_no_managed_delegation(node):
     node.do(DELEGATE, f"DROP {PARENT}")
     assert not node.contents()[0]
+
+
+def test_a_delegation_that_only_lacks_a_server_is_repaired_without_force(node):
+    node.do(f"DELEGATE {CHILD}", f"ADD: zone={CHILD} {CHILD} NS ns.example.net")
+    node.do(f"DELEGATE {CHILD}", f"REMOVE: zone={PARENT} {CHILD} NS ns.example.net")
+    node.do(f"DELEGATE {CHILD}")
+    assert set(node.records(PARENT, CHILD, "NS")) == {SERVER, "ns.example.net."}

@@ -1,0 +1,44 @@
+"""Keeps the reverse records of addresses that move into a child zone."""
+
+from collections.abc import Callable
+from dataclasses import replace
+
+from dns_node.cluster.operations.conditions import SettingIs
+from dns_node.cluster.operations.needs import AuthorizationContext, Need
+from dns_node.cluster.operations.settings import PutSetting
+from dns_node.config.reverse_records import (
+    REVERSE_RECORDS,
+    compose_followed_zones,
+    read_followed_zones,
+)
+from dns_node.features.dnssec.hosted_parent import Cut
+from dns_node.service.changes.request import Edits
+from dns_node.store.rows import StoreSnapshot
+from dns_node.wire.names import name_text
+
+
+def inherit_reverse_records(
+    snapshot: StoreSnapshot, cut: Cut, edits: Edits, may: Callable[[Need], bool]
+) -> Edits:
+    """Return *edits*, extended so that the child zone of *cut* gets reverse records for the same
+    networks as its parent. If the actor *may* not turn them on, add only a warning, because other
+    accounts may have the right to change the child zone."""
+    stored = snapshot.setting(REVERSE_RECORDS.name)
+    zones = read_followed_zones(stored)
+    if cut.above not in zones or cut.apex in zones:
+        return edits
+    name, above, networks = name_text(cut.apex), name_text(cut.above), zones[cut.above]
+    put = PutSetting(REVERSE_RECORDS.name, compose_followed_zones({**zones, cut.apex: networks}))
+    if not all(map(may, put.needs(AuthorizationContext(snapshot, is_forced=False)))):
+        command = " ".join(("REVERSE", name, "on", *map(str, networks)))
+        warning = (
+            f"warning: addresses in {name} get no PTR records, unlike those in {above} "
+            f"An administrator can turn them on: {command}"
+        )
+        return replace(edits, notes=(*edits.notes, warning))
+    return replace(
+        edits,
+        operations=(*edits.operations, put),
+        preconditions=(*edits.preconditions, SettingIs(put.name, stored)),
+        notes=(*edits.notes, f"reverse records are now on for {name}, as for {above}"),
+    )
