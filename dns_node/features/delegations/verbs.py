@@ -52,6 +52,8 @@ def _render(found: actions.Delegation, call: Call) -> Iterator[str]:
         yield f"{found.parent} delegates {name} The delegation is changed by hand."
     yield from (f"{name} IN NS {server}" for server in found.name_servers)
     yield from (f"{name} IN DS {ds}" for ds in found.ds)
+    if found.managed and found.name_servers and not found.ds:
+        yield f"There is no DS record now. DNSSEC {name} shows whether one is due, and when."
     if found.hidden:
         yield f"{found.parent} has {counted(found.hidden, 'record set')} that a zone {name} hides"
     if problem := found.fault or found.obstacle:
