@@ -13,6 +13,7 @@ A rule with ``principals`` is for clients that sign updates with Kerberos, and n
 authenticate as the account. It has no effect until `rules_for_principal` has resolved it.
 """
 
+import re
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -103,7 +104,9 @@ class Rule:
         if not self.zones and not self.names:
             return True
         names = self.names if need.is_key else tuple(map(plain_pattern, self.names))
-        return _is_listed(self.zones, need.zone) and _is_listed(names, need.name)
+        if need.is_key:
+            return _is_listed(self.zones, need.zone) and _is_listed(names, need.name)
+        return _covers(self.zones, need.zone) and _covers(names, need.name)
 
     def denies(self, need: Need, address: str, now_ms: int, interface: str = "") -> bool:
         """Return whether this rule denies any part of *need*; the arguments are those of `allows`.
@@ -134,6 +137,18 @@ def _is_listed(patterns: tuple[str, ...], text: str | None) -> bool:
     if not patterns or text in patterns:
         return True
     return text is not None and any(matches(pattern, text) for pattern in patterns)
+
+
+def _covers(patterns: tuple[str, ...], name: str | None) -> bool:
+    """Return whether the domain *name* is listed. A dot within a label matches only such a dot, so
+    ``*.a.example`` does not cover the sibling of a.example whose first label is "x.a"."""
+    if name is None or "\\." not in name:
+        return _is_listed(patterns, name)
+    return _is_listed(tuple(map(_hide_inner_dots, patterns)), _hide_inner_dots(name))
+
+
+def _hide_inner_dots(name: str) -> str:
+    return re.sub(r"\\.", lambda escape: escape[0].replace(".", "\0"), name)
 
 
 @lru_cache(maxsize=4096)

@@ -39,6 +39,13 @@ def test_only_a_machine_has_a_name_of_its_own(principal, name, is_allowed):
     assert may(principal, name, OWN) is is_allowed
 
 
+def test_a_dot_within_a_label_does_not_put_a_name_below_the_machine():
+    below = OWN.replace("self", "*.self")
+    assert may("PC$@AD.EXAMPLE", r"a\.b.pc.ad.example", below)
+    assert may("PC$@AD.EXAMPLE", r"a\\.pc.ad.example", below)
+    assert not may("PC$@AD.EXAMPLE", r"a\.pc.ad.example", below)
+
+
 def test_a_denial_holds_for_every_spelling_and_for_a_machine_without_a_name():
     everybody = "allow update principals *@AD.EXAMPLE"
     assert not may(
