@@ -107,7 +107,7 @@ class Condition:
     programs: tuple[str, ...] = ()
     """What has to be installed before it can be checked or used."""
     package: str = ""
-    """The Debian package that meets it, if there is one."""
+    """The Debian packages that meet it, if there are any, separated by spaces."""
 
 
 @functools.cache
@@ -161,9 +161,9 @@ CONDITIONS = {
     "external-dns": _program("external-dns", "go install sigs.k8s.io/external-dns@v0.17.0"),
     "go": _program("go", "install Go 1.19 or later (Debian: golang-go)"),
     "gssapi": Condition(
-        "install libkrb5-dev, then the extra [kerberos]",
+        "install gcc, libkrb5-dev and python3-dev, then run DNS_NODE_PREPARE=kerberos ./dns-node",
         lambda: importlib.util.find_spec("gssapi") is not None,
-        package="libkrb5-dev",
+        package="gcc libkrb5-dev python3-dev",
     ),
     "helm": _program("helm", "install Helm"),
     "ipv6": Condition("enable IPv6", _has_ipv6),
