@@ -27,6 +27,7 @@ NAMES = {n: f"ns{n}.ad.example" for n in ADDRESSES}
 ZONE = "$TTL 60\n@ SOA ns0 h 1 3600 600 86400 60\n" + "".join(
     f"@ NS ns{n}\nns{n} A {address}\n" for n, address in ADDRESSES.items()
 )
+REVERSE_ZONE = "2.0.192.in-addr.arpa."
 NAMED_CONF = f"""
 options {{ tkey-gssapi-keytab "/etc/dns.keytab"; }};
 zone "ad.example" {{
@@ -67,7 +68,7 @@ def exchange(space: Namespace, n: int, octets: bytes) -> bytes:
 
 
 def values(space: Namespace, n: int, name: str, rrtype: str = "A") -> list[str]:
-    query = dns.message.make_query(f"{name}.ad.example", rrtype)
+    query = dns.message.make_query(name if name.endswith(".") else f"{name}.ad.example", rrtype)
     reply = dns.message.from_wire(exchange(space, n, query.to_wire()))
     return [str(each) for rrset in reply.answer for each in rrset]
 
@@ -100,10 +101,15 @@ def test_machines_change_their_own_names_at_each_node(tmp_path, monkeypatch):
             return done.stdout + done.stderr
 
         with three_nodes(tmp_path, space, keytab) as cluster:
+            cluster.done(0, "ADD:", REVERSE_ZONE, "NS", NAMES[0])
+            cluster.done(0, "REVERSE", "ad.example", "on")
             for n in ADDRESSES:
                 for principal, name in zip(realm.caches, ("pc", "win"), strict=True):
                     assert nsupdate(n, principal, f"{name}.ad.example", f"192.0.2.{n}") == ""
                     assert [values(space, m, name) for m in ADDRESSES] == [[f"192.0.2.{n}"]] * 3
+                # The PTR record has moved, and belongs to the machine that had the address first.
+                pointers = {m: values(space, n, f"{m}.{REVERSE_ZONE}", "PTR") for m in ADDRESSES}
+                assert pointers == {m: ["pc.ad.example."] if m == n else [] for m in ADDRESSES}
                 assert "REFUSED" in nsupdate(n, "WIN$", "pc.ad.example", "192.0.2.99")
                 assert cluster.say(n, "STATUS").status == 0
             assert f"WIN$@{REALM}" in cluster.done(1, "HISTORY").out
@@ -149,6 +155,9 @@ class Samba:
             f"--configfile={folder}/empty.conf",
             *(f"--option={key}={value}" for key, value in options.items()),
         )  # fmt: skip
+        # samba_dnsupdate always uses this file. Samba's own looks for the KDC in DNS, where its
+        # records are not yet.
+        (folder / "private" / "krb5.conf").write_text(client)
 
     def run(self, *words: str) -> str:
         """Run a program that finds hosts through the first node; return its output."""

@@ -204,6 +204,21 @@ def test_a_principal_changes_nothing_else(realm, server):
     assert computer.rcode(server, dns.message.make_query("ad.example", "AXFR")) == "REFUSED"
 
 
+def test_deleting_its_name_removes_only_the_types_that_a_machine_may_change(realm, server):
+    server.do("ADD: pc1.ad.example A 192.0.2.1", "ADD: pc2.ad.example A 192.0.2.2")
+    client = Client(realm, HOST).negotiate(server)
+
+    def delete(name, *types):
+        message = dns.update.UpdateMessage("ad.example")
+        message.delete(name, *types)
+        return client.rcode(server, message)
+
+    assert delete("pc2", "A") == "REFUSED"
+    assert (delete("pc2"), delete("@"), delete("pc1")) == ("REFUSED", "REFUSED", "NOERROR")
+    server.do("ADD: pc1.ad.example TXT kept")
+    assert delete("pc1") == "REFUSED"
+
+
 def test_the_rules_at_the_time_of_the_change_decide(realm, server):
     client = Client(realm, HOST).negotiate(server)
     server.catching_up = SERVFAIL

@@ -85,7 +85,8 @@ def test_options_become_valid_settings():
 
 @pytest.mark.parametrize("option", COUNTERPARTS)
 def test_each_counterpart_is_a_setting(option):
-    found = main(f"options {{ recursion no; {option} {1 if 'cookie' in option else 100}; }};")
+    value = '"/etc/dns.keytab"' if "keytab" in option else 1 if "cookie" in option else 100
+    found = main(f"options {{ recursion no; {option} {value}; }};")
     assert not with_valid_settings(found, "0").left
 
 
