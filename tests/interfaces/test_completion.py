@@ -11,10 +11,7 @@ from tests.interfaces.fake_node import VERBS, FakeNode, ask
     ("line", "found"),
     [
         ("sta", ["STATUS "]),
-        (
-            "re",
-            ["REMOVE ", "REPLACE ", "RELOAD ", "RETRANSFER ", "REMOVE-MEMBER ", "REVOKE-TOKENS "],
-        ),
+        ("rem", ["REMOVE ", "REMOVE-MEMBER "]),
         ("SHOW ", ["example.com ", "cats.net "]),
         ("show\tEX", ["example.com "]),
         ("SHOW w", ["www.example.com "]),

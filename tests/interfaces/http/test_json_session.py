@@ -23,6 +23,7 @@ LINES = [
     "MOVE-LEADER 1", "JOIN-TOKEN many edge", "REVOKE-TOKENS",
     "RETRANSFER a.example", "BLOCKING", "BLOCK ads.example", "ALLOW shop.example",
     "DEVICE set TV 192.0.2.20", "DEVICE", "QUERIES",
+    "CERTIFICATE", "REVERSE", "KERBEROS", "DELEGATE sub.b.example", "CHECK b.example",
 ]  # fmt: skip
 
 
