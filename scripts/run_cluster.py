@@ -238,8 +238,12 @@ def main(program: tuple[str, ...] = NODE_PROGRAM) -> int:
     signal.signal(signal.SIGTERM, _raise_stopped)
     cluster = RunningCluster(settings, program)
     reason = ""
+    # readline misses a signal that arrives just before it begins to wait, until another one comes.
+    signal.signal(signal.SIGALRM, lambda *_: None)
+    signal.setitimer(signal.ITIMER_REAL, 1, 1)
     with contextlib.suppress(KeyboardInterrupt, _Stopped):
         reason = cluster.run()
+    signal.setitimer(signal.ITIMER_REAL, 0)
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, signal.SIG_IGN)
     cluster.say(f"{reason}stopping all nodes ...")
