@@ -42,7 +42,7 @@ def has_names_without_dots(apex: WireName, nodes: ZoneNodes) -> bool:
         return False
     texts = [relative_text(host, apex) for host in node[NS].rdatas if host not in nodes]
     has_wildcard = b"\1*" + apex in nodes
-    return not has_wildcard and any(text.count(".") > 1 and _looks_absolute(text) for text in texts)
+    return not has_wildcard and any(text.count(".") > 1 and looks_absolute(text) for text in texts)
 
 
 def complete_owner(text: str, origin: WireName | None, apex: WireName) -> tuple[str, str]:
@@ -67,7 +67,7 @@ def complete_names(
             continue
         try:
             name = parse_name(fields[at], origin)
-            if not is_doubled(name, apex) and (name in known or not _looks_absolute(fields[at])):
+            if not is_doubled(name, apex) and (name in known or not looks_absolute(fields[at])):
                 continue
             completed.append(name_text(parse_name(fields[at])))
         except ParseError:
@@ -78,6 +78,6 @@ def complete_names(
     return " ".join(fields), f"a final dot was missing: {' and '.join(completed)}"
 
 
-def _looks_absolute(name: str) -> bool:
+def looks_absolute(name: str) -> bool:
     """Return whether *name* has no final dot but ends with an existing top-level domain."""
     return "." in name and not name.endswith(".") and bool(public_suffix(name.lower()))

@@ -39,8 +39,9 @@ RUNNING_PER_ACCOUNT_MAX: Final = 2
 
 _DETAILS: Final = """\
 Compares the parent's NS, glue and DS records with the zone, asks each name server, and follows
-CNAME, DNAME, ALIAS, MX, SRV and SPF records. It changes nothing. The exit status is 1 if there are
-mistakes, and otherwise 2 if something could not be checked."""
+CNAME, DNAME, ALIAS, NS, MX, SRV and SPF records. It also finds invalid host names and missing final
+dots. It changes nothing. The exit status is 1 if there are mistakes, and otherwise 2 if something
+could not be checked."""
 _EXIT_STATUSES: Final = {"fine": DONE, "mistakes": REFUSED, "incomplete": UNKNOWN}
 
 

@@ -6,10 +6,12 @@ from typing import Final
 
 from dns_node.dns.zone.find import find_cut
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
+from dns_node.features.zone_checks.spelling import is_misspelled
 from dns_node.features.zone_checks.spf import is_meant_as_spf
 from dns_node.store.reader import LmdbReader
-from dns_node.wire.rrset import Node, RRset, WireName
-from dns_node.wire.rrtypes import ALIAS, CNAME, DNAME, MX, SOA, SRV, TXT
+from dns_node.wire.names import parent
+from dns_node.wire.rrset import RRset, WireName
+from dns_node.wire.rrtypes import ALIAS, CNAME, DNAME, MX, NS, SOA, SRV, TXT
 from dns_node.wire.soa import soa_timers
 
 NAMES_MAX: Final = 200_000
@@ -20,8 +22,9 @@ REVISIONS_MAX: Final = 5000
 LAG_S_MIN: Final = 300
 LAG_S_MAX: Final = 86_400
 
-_ORDER: Final = (MX, TXT, ALIAS, SRV, DNAME, CNAME)
-"""The types that are checked. Those that are usually few come first, in case a limit is reached."""
+_RANKS: Final = {each: rank for rank, each in enumerate((MX, TXT, ALIAS, SRV, DNAME, NS, CNAME))}
+"""The types that are followed. Those that are usually few come first, in case a limit is
+reached."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,8 +36,8 @@ class Contents:
 
 
 def read_contents(zones: ZoneSnapshot, apex: WireName) -> Contents:
-    """Return the RRsets of the zone at *apex* that refer to other names, except those that a
-    delegation or another zone hides. Slow for a large zone."""
+    """Return the RRsets of the zone at *apex* that are followed or misspelled, except those
+    that a delegation or another zone hides. Slow for a large zone."""
     header = zones.zone(apex)
     rrsets: list[tuple[WireName, RRset]] = []
     is_whole = True
@@ -42,15 +45,22 @@ def read_contents(zones: ZoneSnapshot, apex: WireName) -> Contents:
         if number >= NAMES_MAX or len(rrsets) >= RRSETS_MAX:
             is_whole = False
             break
-        found = [(owner, node[rrtype]) for rrtype in _ORDER if _has_work(node, rrtype)]
-        if found and header and _is_served(zones, apex, header, owner):
-            rrsets += found
-    rrsets.sort(key=lambda each: _ORDER.index(each[1].rrtype))
+        for rrset in node.values():
+            has_work = is_followed(apex, owner, rrset) or is_misspelled(apex, owner, rrset)
+            # The NS records of a delegation belong to the zone above it.
+            place = parent(owner) if rrset.rrtype == NS and owner != apex else owner
+            if has_work and header and _is_served(zones, apex, header, place):
+                rrsets.append((owner, rrset))
+    rrsets.sort(key=lambda each: _RANKS.get(each[1].rrtype, -1))
     return Contents(rrsets, is_whole)
 
 
-def _has_work(node: Node, rrtype: int) -> bool:
-    return rrtype in node and (rrtype != TXT or any(map(is_meant_as_spf, node[TXT].rdatas)))
+def is_followed(apex: WireName, owner: WireName, rrset: RRset) -> bool:
+    """Return whether the names that *rrset* refers to are looked up. The zone's own name servers
+    are left to the check of its delegation."""
+    if rrset.rrtype == TXT:
+        return any(map(is_meant_as_spf, rrset.rdatas))
+    return rrset.rrtype in _RANKS and (rrset.rrtype, owner) != (NS, apex)
 
 
 def _is_served(zones: ZoneSnapshot, apex: WireName, header: ZoneHeader, owner: WireName) -> bool:

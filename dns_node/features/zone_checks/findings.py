@@ -47,10 +47,15 @@ class FindingKind(enum.Enum):
     ALIAS_DANGLING = "alias_dangling"
     MX_DANGLING = "mx_dangling"
     SRV_DANGLING = "srv_dangling"
+    NS_DANGLING = "ns_dangling"
+    CHILD_GLUE_MISSING = "child_glue_missing"
+    INVALID_HOST_NAME = "invalid_host_name"
+    FINAL_DOT_MISSING = "final_dot_missing"
     NULL_MX_INVALID = "null_mx_invalid"
     TARGET_IS_ALIAS = "target_is_alias"
     SPF_MULTIPLE = "spf_multiple"
     SPF_SYNTAX = "spf_syntax"
+    SPF_TERM_IGNORED = "spf_term_ignored"
     SPF_TOO_MANY_LOOKUPS = "spf_too_many_lookups"
     SPF_VOID_LOOKUPS = "spf_void_lookups"
     SPF_LOOP = "spf_loop"
@@ -72,6 +77,9 @@ _SEVERITIES: Final[dict[FindingKind, Severity]] = {
     FindingKind.SERIAL_BEHIND: "warning",
     FindingKind.SERIAL_AHEAD: "warning",
     FindingKind.TARGET_IS_ALIAS: "warning",
+    FindingKind.INVALID_HOST_NAME: "warning",
+    FindingKind.FINAL_DOT_MISSING: "warning",
+    FindingKind.SPF_TERM_IGNORED: "warning",
     FindingKind.DELEGATION_HIDDEN: "unchecked",
     FindingKind.PARENT_UNCHECKED: "unchecked",
     FindingKind.SERVER_UNCHECKED: "unchecked",

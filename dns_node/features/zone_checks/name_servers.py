@@ -17,6 +17,7 @@ from dns_node.features.zone_checks.findings import (
 from dns_node.features.zone_checks.internet import Internet, NoReplyError, gather, is_public
 from dns_node.features.zone_checks.lookups import Lookups
 from dns_node.features.zone_checks.parent_zone import Delegation, rdatas_in
+from dns_node.features.zone_checks.spelling import with_final_dot_hint
 from dns_node.wire.codes import AA, NOERROR
 from dns_node.wire.messages import Message
 from dns_node.wire.names import is_subdomain
@@ -93,6 +94,7 @@ class NameServers:
         if not self.addresses[name]:
             kind, text = FindingKind.SERVER_WITHOUT_ADDRESS, f"{subject} {found.why_empty}."
             hint = "Give it an A or AAAA record, or correct the NS records."
+            hint = with_final_dot_hint(hint, name, self._apex)
         elif found.alias is not None:
             kind = FindingKind.TARGET_IS_ALIAS
             text = f"{subject} is an alias, which many resolvers don't follow."

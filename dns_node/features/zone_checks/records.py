@@ -1,9 +1,9 @@
-"""Checks the records that refer to other names: aliases, MX, SRV and SPF."""
+"""Checks the records that refer to other names: aliases, delegations, MX, SRV and SPF."""
 
 from collections.abc import Sequence
 from typing import Final
 
-from dns_node.features.zone_checks.contents import NAMES_MAX, RRSETS_MAX, Contents
+from dns_node.features.zone_checks.contents import NAMES_MAX, RRSETS_MAX, Contents, is_followed
 from dns_node.features.zone_checks.findings import (
     Finding,
     FindingKind,
@@ -13,19 +13,28 @@ from dns_node.features.zone_checks.findings import (
 )
 from dns_node.features.zone_checks.internet import gather
 from dns_node.features.zone_checks.lookups import Lookups
+from dns_node.features.zone_checks.spelling import (
+    check_final_dot,
+    check_spelling,
+    subject_of,
+    targets_of,
+    with_final_dot_hint,
+)
 from dns_node.features.zone_checks.spf import check_spf
 from dns_node.service.slices import Slices
 from dns_node.wire.names import ROOT, is_subdomain, labels, parse_name
-from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import RRset, WireName
-from dns_node.wire.rrtypes import ALIAS, CNAME, DNAME, MX, SRV, TXT, A
+from dns_node.wire.rrtypes import AAAA, ALIAS, CNAME, DNAME, MX, NS, SRV, TXT, A
 
 CONCURRENCY: Final = 8
 TARGETS_MAX: Final = 50_000
 """Maximum number of records whose targets are looked up."""
 
-_TARGET_AT: Final = {MX: 2, SRV: 6}
-_DANGLING: Final = {MX: FindingKind.MX_DANGLING, SRV: FindingKind.SRV_DANGLING}
+_DANGLING: Final = {
+    MX: FindingKind.MX_DANGLING,
+    SRV: FindingKind.SRV_DANGLING,
+    NS: FindingKind.NS_DANGLING,
+}
 _NULL_MX: Final = b"\0\0" + ROOT
 _REVERSE: Final = parse_name("in-addr.arpa.")
 
@@ -42,7 +51,7 @@ async def check_records(apex: WireName, contents: Contents, lookups: Lookups) ->
             if targets > TARGETS_MAX:
                 return
             await slices.rest()
-            results[number] = await _check_rrset(owner, rrset, lookups)
+            results[number] = await _check_rrset(apex, owner, rrset, lookups)
 
     await gather(work() for _ in range(CONCURRENCY))
     findings = [each for number in sorted(results) for each in results[number]]
@@ -57,27 +66,45 @@ async def check_records(apex: WireName, contents: Contents, lookups: Lookups) ->
     return findings
 
 
-async def _check_rrset(owner: WireName, rrset: RRset, lookups: Lookups) -> list[Finding]:
+async def _check_rrset(
+    apex: WireName, owner: WireName, rrset: RRset, lookups: Lookups
+) -> list[Finding]:
     async def look_up(name: WireName, rrtype: int) -> Sequence[bytes]:
         return (await lookups.follow(name, rrtype)).rdatas
 
-    rrtype = rrset.rrtype
-    if rrtype == TXT:
-        return await check_spf(owner, rrset.rdatas, look_up)
-    subject = f"The {type_text(rrtype)} record of {host_text(owner)}"
-    findings = []
-    for target in dict.fromkeys(rdata[_TARGET_AT.get(rrtype, 0) :] for rdata in rrset.rdatas):
-        try:
-            if target == ROOT:  # There is no such service (RFC 2782, RFC 7505).
-                findings += _check_null_mx(owner, rrset) if rrtype == MX else []
-            elif rrtype in (CNAME, DNAME):
-                findings += await _check_alias(subject, owner, target, lookups)
-            else:
-                findings += await _check_host(subject, owner, rrtype, target, lookups)
-        except UncheckedError as error:
-            kind = FindingKind.RECORD_UNCHECKED
-            findings.append(error.as_finding(kind, "targets", owner, subject))
+    findings, follows = list(check_spelling(apex, owner, rrset)), is_followed(apex, owner, rrset)
+    if follows and rrset.rrtype == TXT:
+        findings += await check_spf(owner, rrset.rdatas, look_up)
+    for target in targets_of(rrset):
+        found = await _check_target(apex, owner, rrset, target, lookups) if follows else []
+        findings += found or check_final_dot(apex, owner, rrset.rrtype, target)
     return findings
+
+
+async def _check_target(
+    apex: WireName, owner: WireName, rrset: RRset, target: WireName, lookups: Lookups
+) -> list[Finding]:
+    rrtype = rrset.rrtype
+    if target == ROOT:  # There is no such service (RFC 2782, RFC 7505).
+        return _check_null_mx(owner, rrset) if rrtype == MX else []
+    if rrtype == NS and is_subdomain(target, owner):
+        return _check_glue(apex, owner, target, lookups)
+    check = _check_alias if rrtype in (CNAME, DNAME) else _check_host
+    try:
+        return await check(apex, owner, rrtype, target, lookups)
+    except UncheckedError as error:
+        kind = FindingKind.RECORD_UNCHECKED
+        return [error.as_finding(kind, "targets", owner, subject_of(owner, rrtype))]
+
+
+def _check_glue(apex: WireName, cut: WireName, server: WireName, lookups: Lookups) -> list[Finding]:
+    """Check a name *server* within the delegated zone, which resolvers find only by its glue."""
+    if not {A, AAAA}.isdisjoint(lookups.node_at(apex, server)):
+        return []
+    name = host_text(server)
+    text = f"The delegation of {host_text(cut)} has no address (glue) for its name server {name}."
+    hint = f"Add an A or AAAA record for {name} to the zone {host_text(apex)}."
+    return [finding(FindingKind.CHILD_GLUE_MISSING, "targets", cut, text, hint)]
 
 
 def _check_null_mx(owner: WireName, rrset: RRset) -> list[Finding]:
@@ -89,7 +116,7 @@ def _check_null_mx(owner: WireName, rrset: RRset) -> list[Finding]:
 
 
 async def _check_alias(
-    subject: str, owner: WireName, target: WireName, lookups: Lookups
+    apex: WireName, owner: WireName, rrtype: int, target: WireName, lookups: Lookups
 ) -> list[Finding]:
     # An ACME challenge exists only for a moment, and a classless reverse delegation (RFC 2317) has
     # aliases for unused addresses too.
@@ -101,19 +128,21 @@ async def _check_alias(
     why = found.why_empty
     if found.alias is not None and not found.is_loop:
         why = "is an alias of a name that does not exist"
-    text = f"{subject} points to {host_text(target)}, which {why}."
+    text = f"{subject_of(owner, rrtype)} points to {host_text(target)}, which {why}."
     hint = "Correct the target, or remove the record: whoever gets the target controls this name."
+    hint = with_final_dot_hint(hint, target, apex)
     return [finding(FindingKind.ALIAS_DANGLING, "targets", owner, text, hint)]
 
 
 async def _check_host(
-    subject: str, owner: WireName, rrtype: int, target: WireName, lookups: Lookups
+    apex: WireName, owner: WireName, rrtype: int, target: WireName, lookups: Lookups
 ) -> list[Finding]:
     found = await lookups.any_address(target)
-    points = f"{subject} points to {host_text(target)}"
+    points = f"{subject_of(owner, rrtype)} points to {host_text(target)}"
     if not found.rdatas:
         kind = _DANGLING.get(rrtype, FindingKind.ALIAS_DANGLING)
         hint = "Point it to a host name that has an A or AAAA record, or add such a record."
+        hint = with_final_dot_hint(hint, target, apex)
         return [finding(kind, "targets", owner, f"{points}, which {found.why_empty}.", hint)]
     if found.alias is not None and rrtype != ALIAS:
         text = f"{points}, which is an alias. Not all programs follow it."

@@ -2,7 +2,7 @@
 
 import ipaddress
 import re
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -40,6 +40,9 @@ _PREFIXES: Final = re.compile(
 _NETWORK: Final = re.compile(r":[0-9a-f:.]+(?:/(?:0|[1-9][0-9]*))?", re.I)
 _DOMAIN_MACRO: Final = re.compile(r"%\{d([0-9]*)(r?)([-.+,/_=]*)\}", re.I)
 _TERM_CHARACTERS_MAX: Final = 1000
+_TERMS_SHOWN_MAX: Final = 5
+_AS_MODIFIER: Final = re.compile(r"(?<= )(ip4|ip6|include|a|mx|ptr|exists)=[^ ]*", re.I)
+_ADDRESS_TERM: Final = re.compile(r"[-+?~]?ipv?[46]", re.I)
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +55,12 @@ class Term:
 
 class _PermanentError(Exception):
     """The evaluation ends with "permerror". The arguments are the kind, a clause and a hint."""
+
+    def as_finding(self, owner: WireName) -> Finding:
+        """Return the finding for the SPF record of *owner*."""
+        kind, clause, hint = self.args
+        text = f"The SPF record of {host_text(owner)} is invalid: {clause}."
+        return finding(kind, "spf", owner, text, hint)
 
 
 def _text_of(rdata: bytes) -> str:
@@ -71,24 +80,26 @@ def _spf_records(rdatas: Sequence[bytes]) -> list[str]:
 
 def parse_record(text: str) -> list[Term]:
     """Return the terms of the SPF record *text* in the order in which they are evaluated. Raises
-    ValueError with the first invalid term."""
-    mechanisms, modifiers = [], {}
+    ValueError with all invalid terms as its arguments."""
+    mechanisms, modifiers, invalid = [], {}, []
     for word in filter(None, text.split(" ")[1:]):
         if len(word) > _TERM_CHARACTERS_MAX:
-            raise ValueError(word)
-        if modifier := _MODIFIER.fullmatch(word):
+            invalid.append(word)
+        elif modifier := _MODIFIER.fullmatch(word):
             name, value = modifier[1].lower(), modifier[2]
             if name in ("redirect", "exp"):
                 is_valid = name not in modifiers and _is_domain_spec(value)
             else:
                 is_valid = bool(_MACRO_STRING.fullmatch(value))
             if not is_valid:
-                raise ValueError(word)
+                invalid.append(word)
             modifiers[name] = value
         elif term := _parse_mechanism(word):
             mechanisms.append(term)
         else:
-            raise ValueError(word)
+            invalid.append(word)
+    if invalid:
+        raise ValueError(*invalid)
     if Term("all") in mechanisms:  # Section 5.1: nothing after it counts, nor does a redirect.
         return mechanisms[: mechanisms.index(Term("all"))]
     redirect = [Term("redirect", modifiers["redirect"])] if "redirect" in modifiers else []
@@ -140,23 +151,46 @@ def expand(spec: str, domain: WireName) -> WireName | None:
 
 
 async def check_spf(owner: WireName, rdatas: Sequence[bytes], look_up: LookUp) -> list[Finding]:
-    """Return the findings for the TXT records *rdatas* at *owner*: the first reason why receivers
-    reject its SPF record as invalid, or else what could not be checked."""
+    """Return the findings for the TXT records *rdatas* at *owner*: the wrong terms of each SPF
+    record, and the first reason why receivers reject it, or else what could not be checked."""
     subject = f"The SPF record of {host_text(owner)}"
     if not _spf_records(rdatas):
         text = f'{subject} is ignored, because it does not begin with "v=spf1" and a space.'
         hint = "Correct its beginning. The strings of a TXT record are joined without spaces."
         return [finding(FindingKind.SPF_SYNTAX, "spf", owner, text, hint)]
+    findings = [each for text in _spf_records(rdatas) for each in _check_terms(owner, text)]
     evaluation = _Evaluation(look_up)
     try:
         await evaluation.evaluate((owner,), rdatas)
     except _PermanentError as error:
-        kind, clause, hint = error.args
-        return [finding(kind, "spf", owner, f"{subject} is invalid: {clause}.", hint)]
+        return list(dict.fromkeys([error.as_finding(owner), *findings]))
     unchecked = sorted(evaluation.unchecked, key=lambda each: not each.is_failure)[:1]
-    return [
+    return findings + [
         each.as_finding(FindingKind.RECORD_UNCHECKED, "spf", owner, subject) for each in unchecked
     ]
+
+
+def _check_terms(owner: WireName, record: str) -> Iterator[Finding]:
+    """Yield the findings for the terms of *record*, even if an evaluation never gets to them."""
+    try:
+        parse_record(record)
+    except ValueError as error:
+        yield _invalid_terms(owner, error.args).as_finding(owner)
+    # Receivers ignore unknown modifiers (section 6).
+    if term := _AS_MODIFIER.search(record):
+        text = f"Receivers ignore {term[0][:80]!a} in the SPF record of {host_text(owner)}."
+        hint = f'Write "{term[1]}:" instead of "{term[1]}=".'
+        yield finding(FindingKind.SPF_TERM_IGNORED, "spf", owner, text, hint)
+
+
+def _invalid_terms(domain: WireName, words: Sequence[str]) -> _PermanentError:
+    shown = ", ".join(ascii(word[:80]) for word in words[:_TERMS_SHOWN_MAX])
+    verdict = "is not a valid term" if len(words) == 1 else "are not valid terms"
+    hint = "Correct the record. The strings of a TXT record are joined without spaces."
+    if any(map(_ADDRESS_TERM.match, words)):
+        hint += " Write addresses as in ip4:192.0.2.1, ip4:192.0.2.0/24 or ip6:2001:db8::/32."
+    clause = f"{shown} in the record of {host_text(domain)} {verdict}"
+    return _PermanentError(FindingKind.SPF_SYNTAX, clause, hint)
 
 
 class _Evaluation:
@@ -187,9 +221,7 @@ class _Evaluation:
                 if term.name not in ("ip4", "ip6"):
                     await self._evaluate_term(path, term)
         except ValueError as error:
-            clause = f"{ascii(str(error)[:80])} in the record of {name} is not a valid term"
-            hint = "Correct the term. The strings of a TXT record are joined without spaces."
-            raise _PermanentError(FindingKind.SPF_SYNTAX, clause, hint) from None
+            raise _invalid_terms(domain, error.args) from None
 
     async def _evaluate_term(self, path: tuple[WireName, ...], term: Term) -> None:
         self._lookups += 1

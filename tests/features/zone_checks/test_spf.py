@@ -51,6 +51,9 @@ def kinds(*rdatas: bytes) -> list[str]:
         ("mx:many.example", "spf_too_many_lookups"),
         ("a:x.example mx:x.example a:six.example", None),
         ("a:x.example mx:x.example exists:six.example", "spf_void_lookups"),
+        ("ip4=192.0.2.1 -all", "spf_term_ignored"),
+        ("Include=plain.example", "spf_term_ignored"),
+        ("ra=postmaster x-ip4=1 -all", None),
         ("include:back.example", "spf_loop"),
         ("redirect=%{d}", "spf_loop"),
         ("include:none.example", "spf_target_missing"),
@@ -87,9 +90,23 @@ def test_only_spf_records_count_as_a_second_record():
     assert kinds(txt("v=spf1 -all"), txt("v=spf1 mx -all")) == ["spf_multiple"]
 
 
+@pytest.mark.parametrize(
+    "term", ["ip4:192.0.2.300", "ip4:192.0.2", "ip6:2001:db8:::1", "ip6:::/129"]
+)
+def test_an_invalid_address_is_found_behind_other_mistakes(term):
+    assert kinds(txt("v=spf1 -all"), txt(f"v=spf1 {term}")) == ["spf_multiple", "spf_syntax"]
+    assert kinds(txt(f"v=spf1 include:none.example -all {term}")) == ["spf_syntax"]
+
+
+def test_all_invalid_terms_of_a_record_are_named():
+    record = txt("v=spf1 mxx ip4:192.0.2.1 ip4:192.0.2.300 -all")
+    (found,) = asyncio.run(check_spf(parse_name("a.example."), [record], None))
+    assert "mxx" in found.text and "192.0.2.300" in found.text and "192.0.2.1" not in found.text
+
+
 PIECES = ["include:", "a", "mx", ":", "/", " ", ".", "%{d", "0", "2", "r", "}", "%", "=", "example"]
 
 
 @given(st.lists(st.sampled_from(PIECES) | st.characters(max_codepoint=255), max_size=25))
-def test_any_text_gets_at_most_one_finding(pieces):
-    assert len(kinds(txt("v=spf1 " + "".join(pieces)))) <= 1
+def test_any_text_gets_at_most_one_reason_for_its_rejection(pieces):
+    assert len(set(kinds(txt("v=spf1 " + "".join(pieces)))) - {"spf_term_ignored"}) <= 1
