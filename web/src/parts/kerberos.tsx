@@ -23,7 +23,9 @@ export function Kerberos({ onAccount }: { onAccount: () => void }) {
       {({ keytab, keys, problem, warnings }) => (
         <>
           <h2>{texts.title}</h2>
-          <Problems of={[...(problem ? [problem] : []), ...warnings].map((detail) => ({ detail }))} />
+          <Problems
+            of={[...(problem ? [problem] : []), ...warnings].map((detail) => ({ detail }))}
+          />
           {!problem && <p class="dim provider">{keytab ? texts.keytab(keytab) : texts.none}</p>}
           {keys.length > 0 && (
             <>
@@ -44,14 +46,28 @@ export function Kerberos({ onAccount }: { onAccount: () => void }) {
               </div>
             </>
           )}
-          {isOpen && <MachinesDialog realm={keys[0]?.principal.split("@").pop() ?? ""} onClose={() => setOpen(false)} onSaved={finish} />}
+          {isOpen && (
+            <MachinesDialog
+              realm={keys[0]?.principal.split("@").pop() ?? ""}
+              onClose={() => setOpen(false)}
+              onSaved={finish}
+            />
+          )}
         </>
       )}
     </Contents>
   );
 }
 
-function MachinesDialog({ realm, onClose, onSaved }: { realm: string; onClose: () => void; onSaved: () => void }) {
+function MachinesDialog({
+  realm,
+  onClose,
+  onSaved,
+}: {
+  realm: string;
+  onClose: () => void;
+  onSaved: () => void;
+}) {
   const { problems, isBusy, run } = useAction();
   const save = (event: SubmitEvent) => {
     event.preventDefault();
@@ -59,14 +75,26 @@ function MachinesDialog({ realm, onClose, onSaved }: { realm: string; onClose: (
     const given = (name: string) => String(form.get(name));
     const rule = `allow update on ${given("zone")} names self types A, AAAA principals host/*@${given("realm")}, *$@${given("realm")}`;
     void run(async () => {
-      await ask("PUT", `/v1/accounts/${encodeURIComponent(given("account"))}`, { rules: [rule] }, ONLY_NEW);
+      await ask(
+        "PUT",
+        `/v1/accounts/${encodeURIComponent(given("account"))}`,
+        { rules: [rule] },
+        ONLY_NEW,
+      );
       onSaved();
     });
   };
   const field = (name: keyof typeof texts.fields, value: string) => (
     <label>
       {texts.fields[name][0]}
-      <input name={name} defaultValue={value} placeholder={texts.fields[name][1]} pattern="[^\s,;]+" autocapitalize="none" required />
+      <input
+        name={name}
+        defaultValue={value}
+        placeholder={texts.fields[name][1]}
+        pattern="[^\s,;]+"
+        autocapitalize="none"
+        required
+      />
     </label>
   );
   return (

@@ -7,7 +7,8 @@ export const texts = {
   keys: "Keys in the keytab",
   version: (version: number) => `version ${version}`,
   allow: "Let machines change their own names",
-  means: "Each machine of the realm may then change the A and AAAA records of its own name in the zone. The rule goes into a new account.",
+  means:
+    "Each machine of the realm may then change the A and AAAA records of its own name in the zone. The rule goes into a new account.",
   fields: {
     account: ["Account", "machines"],
     zone: ["Zone", "ad.example.com"],
