@@ -130,6 +130,12 @@ def _has_ipv6() -> bool:
     return True
 
 
+def _has_samba() -> bool:
+    """Return whether Samba is there with the parts of a domain controller, which are optional."""
+    parts = "share/samba/setup", "lib/*/samba/ldb/samba_dsdb.so", "lib/*/samba/vfs/xattr_tdb.so"
+    return bool(shutil.which("samba_dnsupdate")) and all(any(Path("/usr").glob(p)) for p in parts)
+
+
 @functools.cache
 def _root_can(*command: str) -> bool:
     if os.geteuid() != 0:
@@ -194,7 +200,9 @@ CONDITIONS = {
     ),
     "npm": _program("npm", "install Node.js with npm"),
     "root": Condition("run as root", lambda: os.geteuid() == 0),
-    "samba": _program("samba_dnsupdate", "install samba and samba-ad-provision"),
+    "samba": Condition(
+        "install samba, samba-ad-provision, samba-dsdb-modules and samba-vfs-modules", _has_samba
+    ),
     "terraform": Condition(
         "put terraform and terraform-provider-dns on the PATH",
         lambda: all(map(shutil.which, ("terraform", "terraform-provider-dns"))),
