@@ -174,9 +174,17 @@ class Samba:
         """Run `samba-tool`."""
         self.run("samba-tool", *words, self._configuration)
 
+    def use_aes(self, user: str) -> None:
+        """Make the KDC use the AES keys of *user* in place of RC4."""
+        editor = self._folder / "editor"
+        editor.write_text('#!/bin/sh\nsed -i "/^cn:/a msDS-SupportedEncryptionTypes: 24" "$1"\n')
+        editor.chmod(0o700)
+        self.tool("user", "edit", user, f"--editor={editor}")
+
     def update_dns(self, address: str) -> str:
-        """Publish all records of the domain controller at *address*."""
-        words = "--use-nsupdate", "--all-names", "--fail-immediately", f"--current-ip={address}"
+        """Publish the missing records of the domain controller at *address*, and delete its
+        outdated ones."""
+        words = "--use-nsupdate", "--fail-immediately", f"--current-ip={address}"
         return self.run("samba_dnsupdate", self._configuration, "--verbose", *words)
 
     @contextmanager
@@ -203,6 +211,7 @@ def test_a_domain_controller_publishes_its_records_at_each_node(tmp_path):
     with Namespace() as space:
         samba, keytab = Samba(tmp_path / "samba", space), tmp_path / "dns.keytab"
         samba.tool("user", "create", "dns-node", "--random-password")
+        samba.use_aes("dns-node")
         for name in NAMES.values():
             samba.tool("spn", "add", f"DNS/{name}", "dns-node")
             samba.tool("domain", "exportkeytab", str(keytab), f"--principal=DNS/{name}")
@@ -215,7 +224,8 @@ def test_a_domain_controller_publishes_its_records_at_each_node(tmp_path):
                 cluster.done(0, "REPLACE:", "ad.example", "SOA", *soa.split(), "wait=all")
                 assert f"DNS/{NAMES[n]}" in samba.update_dns(f"192.0.2.{10 + n}")
                 for m in ADDRESSES:
-                    assert f"192.0.2.{10 + n}" in values(space, m, "dc1")
+                    assert values(space, m, "dc1") == [f"192.0.2.{10 + n}"]
                     assert values(space, m, "_ldap._tcp.dc._msdcs", "SRV")
                 eventually(lambda n=n: "keys: 0" not in cluster.done(n, "KERBEROS").out, 10, "keys")
+                assert "No DNS updates needed" in samba.update_dns(f"192.0.2.{10 + n}")
             assert f"DC1$@{REALM}" in cluster.done(2, "HISTORY").out
