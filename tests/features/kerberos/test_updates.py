@@ -219,6 +219,18 @@ def test_deleting_its_name_removes_only_the_types_that_a_machine_may_change(real
     assert delete("pc1") == "REFUSED"
 
 
+def test_deleting_a_record_that_does_not_exist_needs_only_some_right_in_the_zone(realm, server):
+    server.do("ADD: pc2.ad.example A 192.0.2.2")
+    machine, user = (Client(realm, each).negotiate(server) for each in (HOST, USER))
+    history = server.do("HISTORY")
+    for absent in [("pc3", "A"), ("pc2", "TXT"), ("pc2", "A", "192.0.2.3")]:
+        message = dns.update.UpdateMessage("ad.example")
+        message.delete(*absent)
+        assert machine.rcode(server, message) == "NOERROR"
+        assert user.rcode(server, message) == "REFUSED"
+    assert server.do("HISTORY") == history
+
+
 def test_the_rules_at_the_time_of_the_change_decide(realm, server):
     client = Client(realm, HOST).negotiate(server)
     server.catching_up = SERVFAIL
