@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterable, Iterator
 
 from dns_node.config import (
+    acme_section,
     alarms_section,
     backends_section,
     backups_section,
@@ -58,6 +59,8 @@ SECTIONS: tuple[tuple[str, str, type], ...] = (
     ("`logging`", "logging.", schema.Logging),
     ("`cluster`", "cluster.", cluster_section.Cluster),
     ("`http`", "http.", http_section.Http),
+    ("`acme`", "acme.", acme_section.AcmeSection),
+    ("`acme.external_account`", "acme.external_account.", acme_section.ExternalAccount),
     ("`openid`", "openid.", openid_section.OpenIdSection),
     ("`openid.provider`", "openid.provider.", openid_section.Provider),
     ("`kv`", "kv.", schema.Kv),
