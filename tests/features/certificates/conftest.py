@@ -85,7 +85,7 @@ def node(tmp_path, no_threads):
     made.close()
 
 
-@pytest.fixture(scope="package")
+@pytest.fixture(scope="module")
 def running_authority(tmp_path_factory):
     need("pebble")
     made = Authority(tmp_path_factory.mktemp("authority"), LIFETIME_S)
