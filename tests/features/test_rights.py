@@ -189,6 +189,7 @@ REFUSED = {
     "PUT /v1/certificate": Case([SETTINGS], {"names": [], "directory": "none"}),
     "DELETE /v1/certificate": Case([SETTINGS]),
     "POST /v1/certificate/renew": Case([SETTINGS]),
+    "POST /v1/certificate/account-key": Case([SETTINGS]),
     "GET /v1/devices": Case([READ_ALL]),
     "PUT /v1/devices/{device}": Case([SETTINGS], {"name": "Radio"}),
     "DELETE /v1/devices/{device}": Case([SETTINGS]),

@@ -1,6 +1,7 @@
 """Opens sessions with the certificate authority, and keeps the key of the cluster's account."""
 
 from collections.abc import Callable
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from twisted.internet import reactor as _reactor
@@ -57,10 +58,23 @@ async def log_in(
     if external and not mac_key and stored is None:
         raise OrderError("the key of the external account is missing; set its password again.")
     key = await in_thread(authority.log_in, stored, mac_key or "")
-    if key == stored:
-        return None
+    return None if key == stored else write_key(key, section, store)
+
+
+async def replace_key(section: AcmeSection, store: ReplicatedStore) -> Edits:
+    """Replace the account's key at the authority, and return the change that stores the new key.
+    If the stored key does not work, register a new account. Raises OrderError or StoreError."""
+    authority = await connect(section)
+    if registered := await log_in(authority, section, store):
+        note = "warning: the authority knew no account with the old key; a new one is registered."
+        return replace(registered, notes=(note,))
+    return write_key(await in_thread(authority.change_key), section, store)
+
+
+def write_key(key: bytes, section: AcmeSection, store: ReplicatedStore) -> Edits:
+    """Return the change that stores *key* for the account of *section*. Raises KeyMissingError."""
     with store.snapshot() as snapshot:
-        return write_secret(snapshot, name, key, _voters_key(snapshot, store))
+        return write_secret(snapshot, account_secret(section), key, _voters_key(snapshot, store))
 
 
 def _voters_key(snapshot: StoreSnapshot, store: ReplicatedStore) -> bytes:

@@ -9,13 +9,14 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from msgspec import Struct, structs, to_builtins
 
 from dns_node.cluster.operations.settings import PutSetting
+from dns_node.cluster.replication.proposer import answer_of
 from dns_node.config.acme_section import AcmeSection
 from dns_node.config.cluster_settings import parse_setting
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import find_setting, is_in_file
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.certificates import schedule
-from dns_node.features.certificates.accounts import connect, log_in
+from dns_node.features.certificates.accounts import connect, log_in, replace_key, write_key
 from dns_node.features.certificates.challenges import ChallengePlaces
 from dns_node.features.certificates.state import (
     SETTINGS,
@@ -31,13 +32,18 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.results import options_of, submit
-from dns_node.service.changes.answer import Answer, Done, Refused
+from dns_node.service.changes.answer import Answer, Done, Refused, answer_to
+from dns_node.service.changes.operation_ids import resolve_id
 from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.known_views import find_visibility
 from dns_node.service.node import NodeApi
 
 _SETTINGS: Final = Need("settings")
 _QUIET: Final = "the cluster is quiet, and orders no certificate until that setting is false."
+_NO_SUBJECT: Final = (
+    "the authority has left the certificate's subject empty. That is valid, but some clients, such "
+    "as kdig 3.2, can't connect. If you need them, choose a profile that has a common name."
+)
 
 
 class ExternalAccountKey(Struct, forbid_unknown_fields=True, omit_defaults=True):
@@ -105,6 +111,8 @@ async def show_certificate(call: Call) -> CertificateStatus:
     )  # fmt: skip
     status.certificate = _describe(state.issued) if state.issued else None
     status.warnings = _find_warnings(api, section)
+    if state.issued and not state.issued.certificate().subject:
+        status.warnings.append(_NO_SUBJECT)
     return status
 
 
@@ -188,6 +196,38 @@ async def renew_certificate(call: Call) -> Answer:
         return replace(edits, reason="certificate renewal requested", notes=notes)
 
     return await store.change_as_planned(_unrestricted(call), (), plan, options)
+
+
+@action("POST /v1/certificate/account-key", Changed, right=_SETTINGS, query=ChangeOptions)
+async def replace_account_key(call: Call) -> Answer:
+    """Replace the key of the cluster's account at the authority. The old key stops working; the
+    certificate stays. UNDO can't reverse this."""
+    store, options = call.api.store, options_of(call, call.query)
+    if refusal := await store.refuse_if_behind():
+        return refusal
+    with store.snapshot() as snapshot:
+        section = effective_section(snapshot, call.api.settings)
+        # A repeated request would change the key again, but not store it.
+        if options.operation:
+            outcome = resolve_id(snapshot, options.operation)
+            if not isinstance(outcome, bytes):
+                return answer_to(answer_of(outcome, options.operation))
+    if not section.is_enabled:
+        return Refused.because(Code.CONFLICT, "no certificate is set up.")
+    if call.api.quiet_reason():
+        # A cluster that was restored for a test has the same account as the original.
+        return Refused.because(Code.CONFLICT, "the cluster is quiet, and leaves the account alone.")
+    # No request goes to the authority for a change that would be refused.
+    actor, trial = _unrestricted(call), structs.replace(options, is_dry_run=True)
+    answer = await store.change(actor, write_key(b"", section, store), trial)
+    if not isinstance(answer, Done) or options.is_dry_run:
+        return answer
+    try:
+        edits = replace(await replace_key(section, store), reason="ACME account key replaced")
+    except OrderError as error:
+        return Refused.because(Code.CONFLICT, str(error))
+    # The authority accepts only the new key, so store it even if the revision has changed.
+    return await store.change(actor, edits, structs.replace(options, if_revision=None))
 
 
 def _unrestricted(call: Call) -> Actor:

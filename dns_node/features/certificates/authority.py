@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 
 import josepy as jose
 import requests
-from acme import challenges, client, crypto_util, errors, messages
+from acme import challenges, client, crypto_util, errors, jws, messages
 from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -67,6 +67,13 @@ class _ReplacingOrder(messages.NewOrder):
     """A new order that names the certificate that it replaces (RFC 9773 section 5)."""
 
     replaces: str | None = jose.field("replaces", omitempty=True)
+
+
+class _KeyChange(jose.JSONObjectWithFields):
+    """The request to replace the key of an account (RFC 8555 section 7.3.5)."""
+
+    account: str = jose.field("account")
+    old_key: jose.JWK = jose.field("oldKey")
 
 
 class _Transport(BaseAdapter):
@@ -184,6 +191,18 @@ class Authority:
             external_account_binding=binding,
         )
         self._ask(lambda: self._client.new_account(wanted))
+
+    def change_key(self) -> bytes:
+        """Give the account a new private key, and return it (PEM). The old key stops working."""
+        key = new_key()
+        with self._explained():
+            url, signer = self._directory["keyChange"], jose.JWKEC.load(key)
+            account, old = self._net.account, self._net.key
+            assert account is not None and old is not None
+            change = _KeyChange(account=account.uri, old_key=old.public_key()).json_dumps()
+            self._post(url, jws.JWS.sign(change.encode(), signer, jose.ES256, nonce=None, url=url))
+        self._net.key = signer
+        return key
 
     def _contact(self) -> tuple[str, ...]:
         return (f"mailto:{self._section.email}",) if self._section.email else ()

@@ -15,6 +15,7 @@ _FORMS: Final = """\
 CERTIFICATE                     show it, and when it is renewed
 CERTIFICATE set NAME... directory=URL [ITEM...]
 CERTIFICATE renew [force]       order one with a new key now
+CERTIFICATE account-key         replace the key of the account at the authority
 CERTIFICATE off
 URL is the ACME directory of a certificate authority; set accepts its terms of service.
 An ITEM is email=ADDRESS, profile=NAME, alias=NAME for challenges that are delegated to this
@@ -23,9 +24,9 @@ _ITEMS: Final = ("directory", "email", "profile", "alias", "key-id", "password")
 
 
 @verb(Verb(
-    "CERTIFICATE [set name... directory=URL | renew | off]",
+    "CERTIFICATE [set name... directory=URL | renew | account-key | off]",
     "get a certificate for HTTPS and encrypted DNS", _FORMS,
-    rank=235, is_write=True, options=(*NAMES, FORCE), places="set|renew|off",
+    rank=235, is_write=True, options=(*NAMES, FORCE), places="set|renew|account-key|off",
 ))  # fmt: skip
 def read_certificate(text: str, default_ttl_s: int) -> Invocation:
     """Parse the arguments of CERTIFICATE. Raises InputError."""
@@ -38,13 +39,16 @@ def read_certificate(text: str, default_ttl_s: int) -> Invocation:
             return Invocation(actions.put_certificate, body=_read_settings(words))
         case "renew", []:
             return Invocation(actions.renew_certificate)
+        case "account-key", []:
+            return Invocation(actions.replace_account_key)
         case "off", []:
             return Invocation(actions.delete_certificate)
     raise bad_line("CERTIFICATE has no such form.", "HELP CERTIFICATE lists the forms.")
 
 
 def _read_settings(words: list[str]) -> actions.CertificateSettings:
-    names, items = [], dict[str, str]()
+    names: list[str] = []
+    items: dict[str, str] = {}
     for word in words:
         key, is_item, value = word.partition("=")
         if not is_item:

@@ -20,6 +20,7 @@ from tests.end_to_end.waiting import eventually
 KEY_ID, MAC_KEY = "customer-1", "zWNDZM6eQGHWpSRTPal5eIUYFTu7EajVIoguysqZ9wG44nMEtx3MUAsUDkMTQ12W"
 ACCOUNT, ORDER, CHALLENGE = "/sign-me-up", "/order-plz", "/chalZ/"
 FINALIZE, DOWNLOAD, WINDOW = "/finalize-order/", "/certZ/", "/renewal-info/"
+KEY_CHANGE = "/rollover-account-key"
 
 Reply = tuple[int, dict[str, str], bytes]
 
@@ -53,7 +54,7 @@ class Authority:
             "certificate": self.trusted,
             "privateKey": self.trusted,
             "certificateValidityPeriod": lifetime_s,
-            "profiles": {"default": {"description": "", "validityPeriod": lifetime_s}},
+            "profiles": {"default": {"validityPeriod": lifetime_s, "promoteCommonName": True}},
             "externalAccountBindingRequired": binds,
             "externalAccountMACKeys": {KEY_ID: MAC_KEY},
         }

@@ -12,7 +12,9 @@ import dns.flags
 import dns.message
 import dns.rrset
 import pytest
+from cryptography import x509
 from cryptography.hazmat.primitives.hashes import SHA256
+from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -31,6 +33,7 @@ from tests.cluster.operations.keyrings import first_keyring, fresh
 from tests.features.certificates import authority as paths
 from tests.features.certificates.authority import problem
 from tests.features.certificates.conftest import NAME
+from tests.interfaces.http.conftest import Client
 
 PLACE = "example.com.", f"_acme-challenge.{NAME}."
 
@@ -69,6 +72,26 @@ def test_it_is_renewed_with_a_new_key_when_it_is_due_and_not_before(node, author
     node.move_to(first.renew_s)
     assert node.step().issued.certificate().public_key() != first.certificate().public_key()
     assert all(each.get("onlyReturnExisting") for each in authority.payloads(paths.ACCOUNT))
+
+
+def test_a_certificate_without_a_subject_is_used_with_a_warning(node, authority):
+    def without_subject():
+        key = load_pem_private_key(node.state().attempts.order.key, None)
+        names = first.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+        builder = x509.CertificateBuilder().subject_name(x509.Name([])).issuer_name(first.issuer)
+        builder = builder.public_key(key.public_key()).serial_number(1)
+        builder = builder.not_valid_before(first.not_valid_before_utc)
+        builder = builder.not_valid_after(first.not_valid_after_utc)
+        builder = builder.add_extension(names, critical=True)
+        return 200, {"Replay-Nonce": "AAAA"}, builder.sign(key, SHA256()).public_bytes(Encoding.PEM)
+
+    client, first = Client(node, "allow read"), node.step().issued.certificate()
+    assert not client.ask("GET", "/v1/certificate")[1]["warnings"]
+    node.do("CERTIFICATE renew")
+    authority.hooks[paths.DOWNLOAD] = without_subject
+    node.step()
+    status = client.ask("GET", "/v1/certificate")[1]
+    assert (status["state"], len(status["warnings"])) == ("valid", 1)
 
 
 @pytest.mark.parametrize("path", [paths.ORDER, paths.CHALLENGE, paths.FINALIZE, paths.DOWNLOAD])
