@@ -54,7 +54,7 @@ def test_every_key_that_a_document_names_exists(document):
     sections = {key.partition(".")[0] for key in known if "." in key}
     named = re.findall(rf"`((?:{'|'.join(sections)})\.[a-z_.]+)`", ours_in(document))
     missing = {key for key in named if not any(f"{each}.".startswith(f"{key}.") for each in known)}
-    missing -= {"cluster.keys"}  # a file
+    missing -= {"acme.pem", "cluster.keys"}  # files
     assert not missing, f"{document.name} names {missing}"
 
 
