@@ -190,6 +190,24 @@ def test_targets_are_seen_as_from_the_internet_and_private_names_stay_here(
     assert "www.counted.south." in asked and not any("private" in name for name in asked)
 
 
+def test_name_servers_that_do_not_exist_are_found_for_the_zone_and_its_children(
+    node: Cluster,
+) -> None:
+    create(node, "cuts.south.", "ns1.good.north.")
+    add(
+        node,
+        "cuts.south NS ns.cuts.south.cuts.south.",
+        "fine.cuts.south NS ns1.good.north.",
+        "dead.cuts.south NS gone.signed.north.",
+    )
+    findings = check(node, "cuts.south")["findings"]
+    assert [each["name"] for each in findings if each["kind"] == "ns_dangling"] == [
+        "dead.cuts.south."
+    ]
+    (server,) = (each for each in findings if each["kind"] == "server_without_address")
+    assert '"ns.cuts.south."' in server["hint"]
+
+
 @pytest.mark.parametrize(
     ("zone", "expected"),
     [
