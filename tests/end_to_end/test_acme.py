@@ -4,6 +4,7 @@ import socket
 import socketserver
 import ssl
 import struct
+import subprocess
 import threading
 from collections import Counter
 from contextlib import ExitStack
@@ -18,7 +19,7 @@ from tests.end_to_end.waiting import eventually
 from tests.features.certificates import authority as paths
 from tests.features.certificates.authority import KEY_ID, MAC_KEY, Authority, problem
 
-pytestmark = [pytest.mark.soak, pytest.mark.needs("pebble")]
+pytestmark = [pytest.mark.soak, pytest.mark.needs("kdig", "pebble")]
 
 NAME, PROOFS = "dns.example.com", "dns.proofs.example.com"
 LIFETIME_S = 150
@@ -87,9 +88,17 @@ class Site:
             if kind == "http"
             else "/dns-query?dns=AAABAAABAAAAAAAAA2RucwdleGFtcGxlA2NvbQAAAQAB"
         )
+        # On loopback, the HTTP interface refuses other names, to prevent DNS rebinding.
+        host = "localhost" if kind == "http" else NAME
         with self._connect(port) as link:
-            link.sendall(f"GET {path} HTTP/1.1\r\nHost: {NAME}\r\n\r\n".encode())
+            link.sendall(f"GET {path} HTTP/1.1\r\nHost: {host}\r\n\r\n".encode())
             assert link.recv(12) == b"HTTP/1.1 200"
+
+    def ask_with_kdig(self, n):
+        """Return what kdig, which uses GnuTLS, gets from node *n* over TLS."""
+        options = f"+tls-ca={self.root}", f"+tls-hostname={NAME}", f"+timeout={TIMEOUT_S}", "+short"
+        command = ["kdig", *options, "@127.0.0.1", "-p", str(self.ports[n]["tls"]), NAME, "A"]
+        return subprocess.check_output(command, text=True).split()
 
     def _connect(self, port):
         context = ssl.create_default_context(cafile=self.root)
@@ -178,6 +187,7 @@ def test_it_is_renewed_twice_once_while_the_leader_is_killed_and_no_client_fails
         for n in (leader, 3):
             for kind in KINDS:
                 site.ask(n, kind)
+            assert site.ask_with_kdig(n) == ["192.0.2.1"]
         is_over.set()
         clients.join()
         print(f"{len(known)} certificates, {len(site.validations)} validations, {site.successes}")
