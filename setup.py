@@ -1,5 +1,6 @@
-"""Adds what is made from a checkout to the package: the web page, and the commit for --version."""
+"""Adds what is made from a checkout to the package: the web page, and the commit."""
 
+import runpy
 import shutil
 import subprocess
 import sys
@@ -45,14 +46,12 @@ def build_page() -> None:
 
 
 def write_commit(package: Path) -> None:
-    """Write the commit of this checkout, if it is one, into the *package*."""
-    command = ["git", "rev-parse", "--short=12", "HEAD"]
-    try:
-        ran = subprocess.run(command, cwd=HERE, capture_output=True, text=True, check=True)
-    except (OSError, subprocess.CalledProcessError):
-        return  # From an archive of the sources, which has the file already.
-    package.mkdir(parents=True, exist_ok=True)
-    (package / "commit").write_text(ran.stdout)
+    """Record in the built *package* the commit that its version comes from."""
+    version = runpy.run_path(str(HERE / "dns_node" / "version.py"))
+    if commit := version["COMMIT"]:
+        file = package / version["COMMIT_FILE"]
+        file.unlink(missing_ok=True)  # It may be a hard link to the file of the checkout.
+        file.write_text(f"{commit.id} {commit.time_s} {commit.subject}\n", encoding="utf-8")
 
 
 class BuildPackage(build_py):

@@ -1,3 +1,5 @@
 """dns-node: a nameserver cluster in which every node is a primary."""
 
-__version__ = "0.1.0"
+from dns_node.version import VERSION
+
+__version__ = VERSION

@@ -128,9 +128,9 @@ class _Version(argparse.Action):
     every start."""
 
     def __call__(self, parser: argparse.ArgumentParser, *_: object) -> None:
-        from dns_node.diagnostics.release import describe_release
+        from dns_node.version import describe_version
 
-        say(f"dns-node {describe_release()}")
+        say(f"dns-node {describe_version()}")
         parser.exit()
 
 

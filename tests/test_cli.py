@@ -34,7 +34,9 @@ def run(*words, cwd=ROOT, **environment):
 def test_the_version_is_that_of_the_package_with_its_commit():
     done = run("--version")
     assert done.returncode == 0
-    assert re.fullmatch(rf"dns-node {__version__} \(commit [0-9a-f]{{12}}\)\n", done.stdout)
+    assert re.fullmatch(
+        rf"dns-node {re.escape(__version__)} \(commit [0-9a-f]{{12}}\)\n", done.stdout
+    )
 
 
 def test_the_command_line_starts_without_the_heavy_libraries():
