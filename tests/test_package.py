@@ -8,12 +8,14 @@ from pathlib import Path
 
 import pytest
 
+from dns_node.version import RELEASE, parse_commit, version_of
+
 ROOT = Path(__file__).resolve().parents[1]
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("git", "npm")]
 
 
-def test_it_has_the_web_page_and_the_commit(tmp_path: Path) -> None:
+def test_it_has_the_web_page_and_the_version_of_the_commit(tmp_path: Path) -> None:
     # Without cargo: the native data path takes minutes, and is optional.
     folders = os.environ["PATH"].split(os.pathsep)
     path = os.pathsep.join(each for each in folders if not Path(each, "cargo").exists())
@@ -30,4 +32,5 @@ def test_it_has_the_web_page_and_the_commit(tmp_path: Path) -> None:
     head = subprocess.run(
         ["git", "rev-parse", "HEAD"], cwd=ROOT, capture_output=True, text=True, check=True
     )
-    assert head.stdout.startswith(commit) and len(commit) == 12
+    assert commit.split()[0] == head.stdout.strip()
+    assert wheel.name.split("-")[1] == version_of(RELEASE, parse_commit(commit))
