@@ -3,7 +3,8 @@
 #   docker build -t dns-node .
 #
 # SYSTEM is an image of Debian 13.  If the checkout has a folder `wheels`, with the packages that
-# scripts/release has built and downloaded, they are used as they are.
+# scripts/release has built and downloaded, they are used as they are.  Otherwise, the package is
+# built here, and takes its version from .git, which does not become part of the image.
 ARG SYSTEM=debian:trixie-slim
 
 FROM $SYSTEM AS build
@@ -13,7 +14,7 @@ RUN apt-get update \
     && apt-get install -y --no-install-recommends ca-certificates python3-venv \
     && python3 -m venv /opt/dns-node
 RUN [ -d wheels ] || { \
-        apt-get install -y --no-install-recommends cargo gcc libc6-dev \
+        apt-get install -y --no-install-recommends cargo gcc git libc6-dev \
         && scripts/build-page \
         && /opt/dns-node/bin/pip wheel --wheel-dir wheels .; \
     }
