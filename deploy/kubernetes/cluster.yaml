@@ -1,5 +1,6 @@
 # Three voters and two workers.
 # From the chart in deploy/helm, by scripts/render-manifests.
+# Build the image first, and put in its name: see docs/kubernetes.md.
 apiVersion: v1
 kind: Namespace
 metadata: {name: dns-node}
@@ -12,7 +13,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 spec:
   podSelector:
     matchLabels:
@@ -37,7 +37,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 spec:
   maxUnavailable: 1
   selector:
@@ -54,7 +53,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 spec:
   maxUnavailable: 25%
   selector:
@@ -71,7 +69,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -81,7 +78,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 data:
   dns-config.json: |
     {
@@ -150,7 +146,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 data:
   cluster_secrets.py: |
     """Make the secrets of a new cluster in Kubernetes.
@@ -179,7 +174,7 @@ data:
     from cryptography.hazmat.primitives.asymmetric import ec
     
     ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
-    PATIENCE_S = 600
+    TIMEOUT_S = 600
     YEARS = 30
     LABEL = "dns-node/settings"
     REPLY_MAX = 16 << 20
@@ -297,7 +292,7 @@ data:
     
     def wait_and_log_in(node: Server, password: str) -> None:
         """Begin a session at *node* once it takes changes; exits when that takes too long."""
-        end = time.monotonic() + PATIENCE_S
+        end = time.monotonic() + TIMEOUT_S
         while True:
             try:
                 return log_in(node, password)
@@ -368,7 +363,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 rules:
   - {apiGroups: [""], resources: [secrets], verbs: [create]}
   - apiGroups: [""]
@@ -384,7 +378,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 subjects: [{kind: ServiceAccount, name: dns-node-setup, namespace: dns-node}]
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: dns-node-setup}
 ---
@@ -396,7 +389,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 spec:
   type: LoadBalancer
   externalTrafficPolicy: Local
@@ -417,7 +409,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
     app.kubernetes.io/component: http
 spec:
   selector:
@@ -436,7 +427,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -455,7 +445,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 spec:
   replicas: 2
   strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
@@ -470,7 +459,6 @@ spec:
       labels:
         app.kubernetes.io/name: dns-node
         app.kubernetes.io/instance: dns-node
-        app.kubernetes.io/version: "0.1.0"
         app.kubernetes.io/component: worker
     spec:
       # The variables that Kubernetes makes for Services look like those of dns-node.
@@ -555,7 +543,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 spec:
   serviceName: dns-node-peers
   replicas: 3
@@ -571,7 +558,6 @@ spec:
       labels:
         app.kubernetes.io/name: dns-node
         app.kubernetes.io/instance: dns-node
-        app.kubernetes.io/version: "0.1.0"
         app.kubernetes.io/component: voter
       annotations:
         checksum/configuration: d67457bba2a74119
@@ -671,12 +657,11 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: dns-node-setup-4d8d22da
+  name: dns-node-setup-b12f21ac
   namespace: dns-node
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 spec:
   backoffLimit: 20
   ttlSecondsAfterFinished: 600

@@ -1,5 +1,6 @@
 # One server:  kubectl apply -f deploy/kubernetes/single.yaml
 # From the chart in deploy/helm, by scripts/render-manifests.
+# Build the image first, and put in its name: see docs/kubernetes.md.
 apiVersion: v1
 kind: Namespace
 metadata: {name: dns-node}
@@ -12,7 +13,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 spec:
   podSelector:
     matchLabels:
@@ -37,7 +37,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 spec:
   maxUnavailable: 1
   selector:
@@ -54,7 +53,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -64,7 +62,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 data:
   dns-config.json: |
     {
@@ -101,7 +98,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 data:
   cluster_secrets.py: |
     """Make the secrets of a new cluster in Kubernetes.
@@ -130,7 +126,7 @@ data:
     from cryptography.hazmat.primitives.asymmetric import ec
     
     ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
-    PATIENCE_S = 600
+    TIMEOUT_S = 600
     YEARS = 30
     LABEL = "dns-node/settings"
     REPLY_MAX = 16 << 20
@@ -248,7 +244,7 @@ data:
     
     def wait_and_log_in(node: Server, password: str) -> None:
         """Begin a session at *node* once it takes changes; exits when that takes too long."""
-        end = time.monotonic() + PATIENCE_S
+        end = time.monotonic() + TIMEOUT_S
         while True:
             try:
                 return log_in(node, password)
@@ -319,7 +315,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 rules:
   - {apiGroups: [""], resources: [secrets], verbs: [create]}
   - apiGroups: [""]
@@ -335,7 +330,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 subjects: [{kind: ServiceAccount, name: dns-node-setup, namespace: dns-node}]
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: dns-node-setup}
 ---
@@ -347,7 +341,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 spec:
   type: LoadBalancer
   externalTrafficPolicy: Local
@@ -368,7 +361,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
     app.kubernetes.io/component: http
 spec:
   selector:
@@ -387,7 +379,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -406,7 +397,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 spec:
   serviceName: dns-node-peers
   replicas: 1
@@ -422,7 +412,6 @@ spec:
       labels:
         app.kubernetes.io/name: dns-node
         app.kubernetes.io/instance: dns-node
-        app.kubernetes.io/version: "0.1.0"
         app.kubernetes.io/component: voter
       annotations:
         checksum/configuration: 34dabdf031b65138
@@ -522,12 +511,11 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: dns-node-setup-4d8d22da
+  name: dns-node-setup-b12f21ac
   namespace: dns-node
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: dns-node
-    app.kubernetes.io/version: "0.1.0"
 spec:
   backoffLimit: 20
   ttlSecondsAfterFinished: 600

@@ -1,4 +1,5 @@
 # make install && make deploy: the resources, then the operator.
+# Build the image first (make image), and make it available to your cluster.
 
 IMAGE ?= dns-node-operator:latest
 

@@ -1,4 +1,4 @@
-# The image, as built with deploy/docker/Dockerfile.  Without a tag: the chart's appVersion.
+# The image, which you build first (docs/kubernetes.md).  Without a tag: the chart's appVersion.
 image:
   repository: dns-node
   tag: ""

@@ -8,7 +8,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: cluster-name
-    app.kubernetes.io/version: "0.1.0"
 spec:
   podSelector:
     matchLabels:
@@ -33,7 +32,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: cluster-name
-    app.kubernetes.io/version: "0.1.0"
 spec:
   maxUnavailable: 1
   selector:
@@ -50,7 +48,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: cluster-name
-    app.kubernetes.io/version: "0.1.0"
 spec:
   maxUnavailable: 25%
   selector:
@@ -67,7 +64,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: cluster-name
-    app.kubernetes.io/version: "0.1.0"
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -77,7 +73,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: cluster-name
-    app.kubernetes.io/version: "0.1.0"
 data:
   dns-config.json: |
     {
@@ -146,7 +141,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: cluster-name
-    app.kubernetes.io/version: "0.1.0"
 data:
   cluster_secrets.py: |
     """Make the secrets of a new cluster in Kubernetes.
@@ -175,7 +169,7 @@ data:
     from cryptography.hazmat.primitives.asymmetric import ec
     
     ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
-    PATIENCE_S = 600
+    TIMEOUT_S = 600
     YEARS = 30
     LABEL = "dns-node/settings"
     REPLY_MAX = 16 << 20
@@ -293,7 +287,7 @@ data:
     
     def wait_and_log_in(node: Server, password: str) -> None:
         """Begin a session at *node* once it takes changes; exits when that takes too long."""
-        end = time.monotonic() + PATIENCE_S
+        end = time.monotonic() + TIMEOUT_S
         while True:
             try:
                 return log_in(node, password)
@@ -364,7 +358,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: cluster-name
-    app.kubernetes.io/version: "0.1.0"
 rules:
   - {apiGroups: [""], resources: [secrets], verbs: [create]}
   - apiGroups: [""]
@@ -380,7 +373,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: cluster-name
-    app.kubernetes.io/version: "0.1.0"
 subjects: [{kind: ServiceAccount, name: cluster-name-setup, namespace: cluster-namespace}]
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: cluster-name-setup}
 ---
@@ -392,7 +384,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: cluster-name
-    app.kubernetes.io/version: "0.1.0"
 spec:
   type: LoadBalancer
   externalTrafficPolicy: Local
@@ -413,7 +404,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: cluster-name
-    app.kubernetes.io/version: "0.1.0"
     app.kubernetes.io/component: http
 spec:
   selector:
@@ -432,7 +422,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: cluster-name
-    app.kubernetes.io/version: "0.1.0"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -451,7 +440,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: cluster-name
-    app.kubernetes.io/version: "0.1.0"
 spec:
   strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
   minReadySeconds: 10
@@ -465,7 +453,6 @@ spec:
       labels:
         app.kubernetes.io/name: dns-node
         app.kubernetes.io/instance: cluster-name
-        app.kubernetes.io/version: "0.1.0"
         app.kubernetes.io/component: worker
     spec:
       # The variables that Kubernetes makes for Services look like those of dns-node.
@@ -550,7 +537,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: cluster-name
-    app.kubernetes.io/version: "0.1.0"
 spec:
   scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: cluster-name-workers}
   minReplicas: 2
@@ -569,7 +555,6 @@ metadata:
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: cluster-name
-    app.kubernetes.io/version: "0.1.0"
 spec:
   serviceName: cluster-name-peers
   replicas: 3
@@ -585,7 +570,6 @@ spec:
       labels:
         app.kubernetes.io/name: dns-node
         app.kubernetes.io/instance: cluster-name
-        app.kubernetes.io/version: "0.1.0"
         app.kubernetes.io/component: voter
       annotations:
         checksum/configuration: a6c41faec2abad3c
@@ -685,12 +669,11 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: cluster-name-setup-4d8d22da
+  name: cluster-name-setup-b12f21ac
   namespace: cluster-namespace
   labels:
     app.kubernetes.io/name: dns-node
     app.kubernetes.io/instance: cluster-name
-    app.kubernetes.io/version: "0.1.0"
 spec:
   backoffLimit: 20
   ttlSecondsAfterFinished: 600

@@ -2,7 +2,7 @@ apiVersion: dns.dns-go.io/v1alpha1
 kind: DNSCluster
 metadata: {name: example}
 spec:
-  image: dns-node:0.1.0
+  image: registry.example.com/dns-node:build-1 # replace it with your image
   controlPlane: {replicas: 3}
   workers: {replicas: 2}
   zones:
