@@ -13,7 +13,7 @@ from dns_node.transfers.secondary_state import SecondaryState
 from dns_node.transfers.secondary_zone_state import CopyState
 
 if TYPE_CHECKING:
-    from dns_node.cluster.replication.status import ReplicaStatus
+    from dns_node.cluster.replication.status import MemberRelease, ReplicaStatus
 
 AWAY_S: Final = 60.0
 LAG_MAX: Final = 1000
@@ -37,7 +37,8 @@ class StoreStatus:
 @dataclass(frozen=True, slots=True)
 class MemberStatus:
     """The state of one member, as known to this node. *lag* counts the committed log entries that
-    it has not applied, and *silence_s* is the time since its last message."""
+    it has not applied, and *silence_s* is the time since its last message. *release* is the one
+    that it runs or, if it is not connected, ran when this node last saw it; None if unknown."""
 
     node: str
     role: str
@@ -45,6 +46,12 @@ class MemberStatus:
     lag: int
     silence_s: float
     is_connected: bool
+    release: "MemberRelease | None" = None
+
+    @property
+    def version(self) -> str | None:
+        """The version of the member's *release*; None if unknown."""
+        return None if self.release is None else self.release.version
 
 
 @dataclass(frozen=True, slots=True)
@@ -144,6 +151,7 @@ def find_members(replica: "ReplicaStatus") -> tuple[MemberStatus, ...]:
             max(0, replica.cluster_index - member.applied_index),
             max(0.0, member.silence_s),
             member.is_connected,
+            member.release,
         )
         for member in replica.members
     )

@@ -20,7 +20,7 @@ from dns_node.cluster.operations.members import DropMember, FormCluster, PutMemb
 from dns_node.cluster.operations.sealing import seal
 from dns_node.cluster.operations.secrets import PutSecret
 from dns_node.cluster.replication.leader_calls import OlderLeaderError
-from dns_node.cluster.replication.status import MemberProgress, ReplicaStatus
+from dns_node.cluster.replication.status import MemberProgress, MemberRelease, ReplicaStatus
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.config.launch import Arguments, Launch
 from dns_node.config.load import parse_settings
@@ -121,8 +121,9 @@ class FakeReplica:
     def status(self) -> ReplicaStatus:
         """Return the status of a leader of two."""
         members = (
-            MemberProgress("0", "voter", 9, 0.0, True), MemberProgress("1", "voter", 6, 0.0, True)
-        )  # fmt: skip
+            MemberProgress("0", "voter", 9, 0.0, True, MemberRelease("1.0.0", STORE_SCHEMA)),
+            MemberProgress("1", "voter", 6, 0.0, True),
+        )
         return ReplicaStatus("0", "leader", leader="0", commit_index=9, members=members)
 
 

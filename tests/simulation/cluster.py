@@ -40,6 +40,8 @@ class FakePeer:
     node: str
     fingerprint: str
     supports_calls: bool = True
+    version: str = "1.0.0"
+    reads: int = 1
 
 
 class Host:

@@ -56,6 +56,16 @@ class IdentifiedPeer(Protocol):
         and leadership probes (`read_index`)."""
         ...
 
+    @property
+    def version(self) -> str:
+        """Return the version of the peer's release."""
+        ...
+
+    @property
+    def reads(self) -> int:
+        """Return the newest schema that the peer's release can read."""
+        ...
+
 
 class PeerPermissions:
     """Checks the connected peers against the member table of the node *own*.
@@ -80,6 +90,8 @@ class PeerPermissions:
         """The member list from the welcome that this node received when it joined; used until the
         store has the member table."""
         self.peers: dict[str, IdentifiedPeer] = {}
+        self._departed: dict[str, IdentifiedPeer] = {}
+        """The members that have disconnected, as they last described themselves."""
         self.up: dict[str, bool] = {}
         """The peers that take part in replication, each mapped to True if it is not a voter."""
         self.raft_voters: frozenset[str] = frozenset()
@@ -102,6 +114,21 @@ class PeerPermissions:
         if not fingerprint:
             return not self.members and not self.welcomed  # a founder that has just connected
         return node in self.peers and self.peers[node].fingerprint == fingerprint
+
+    def disconnect(self, node: str) -> None:
+        """Remove the peer *node*. If it is a member, keep its description for `last_seen`."""
+        if node in self.peers and self.is_bound(node):
+            self._departed[node] = self.peers[node]
+        self.peers.pop(node, None)
+        self._departed = {n: peer for n, peer in self._departed.items() if n in self.table}
+
+    def last_seen(self, node: str) -> IdentifiedPeer | None:
+        """Return the member *node* as it describes itself, or did before it disconnected. Return
+        None if it has not been connected since this node started. An earlier member with the same
+        id does not count."""
+        peer = self.peers.get(node) or self._departed.get(node)
+        fingerprint, _ = self.table.get(node, ("", ""))
+        return peer if peer is not None and peer.fingerprint == fingerprint else None
 
     def is_voter(self, node: str) -> bool:
         """Return whether the peer that is connected as *node* is a voter according to this node."""

@@ -503,7 +503,7 @@ class Replica:
 
     def peer_disconnected(self, peer: IdentifiedPeer) -> None:
         """Note that *peer* has disconnected."""
-        self.permissions.peers.pop(peer.node, None)
+        self.permissions.disconnect(peer.node)
         self._peer_changed(peer.node)
         self.access.calls.on_disconnected(peer.node)
 

@@ -4,25 +4,37 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
+from dns_node import __version__
 from dns_node.cluster.replication.log_compaction import LIVE_S, REACH_S
 from dns_node.cluster.replication.member_progress import ProgressTracker
 from dns_node.cluster.replication.memory import LostRevisions
 from dns_node.cluster.replication.parts import Parts
 from dns_node.cluster.replication.peer_permissions import PeerPermissions
+from dns_node.store.layout import STORE_SCHEMA
 
 NEAR_ENTRIES: Final = 64
 """Maximum number of committed but unapplied entries for a node to count as caught up."""
 
 
 @dataclass(frozen=True, slots=True)
+class MemberRelease:
+    """The release that a member runs: its *version*, and the newest schema that it *reads*."""
+
+    version: str
+    reads: int
+
+
+@dataclass(frozen=True, slots=True)
 class MemberProgress:
-    """One member: its role, applied index, and the seconds since the leader last heard from it."""
+    """One member: its role, applied index, and the seconds since the leader last heard from it.
+    *release* is from its latest connection to this node; None if there was none."""
 
     node: str
     role: str
     applied_index: int
     silence_s: float
     is_connected: bool
+    release: MemberRelease | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -127,6 +139,7 @@ def describe(
                 member.applied_index,
                 now_s - member.heard_s,
                 member.node == node or member.node in permissions.peers,
+                _find_release(member.node, node, permissions),
             )
             for member in progress.all()
         ),
@@ -139,6 +152,13 @@ def describe(
         },
         leader_applied_index=0 if leader == node else progress.applied_by(leader),
     )
+
+
+def _find_release(member: str, own: str, permissions: PeerPermissions) -> MemberRelease | None:
+    if member == own:
+        return MemberRelease(__version__, STORE_SCHEMA)
+    peer = permissions.last_seen(member)
+    return None if peer is None else MemberRelease(peer.version, peer.reads)
 
 
 def find_reached(

@@ -23,13 +23,16 @@ from dns_node.service.shell_commands import find_free_id, join_command
 
 
 class Member(Struct):
-    """A node of the cluster.  *lag* counts the changes that it has not applied; null: unknown."""
+    """A node of the cluster.  *lag* counts the changes that it has not applied; null: unknown.
+    *version* is the release that it runs or, if it is not *connected*, ran when the answering node
+    last saw it; null if that node has not seen it since its own start."""
 
     id: str
     role: str
     address: str
     connected: bool | None = None
     lag: int | None = None
+    version: str | None = None
 
 
 class Members(Struct):
@@ -76,6 +79,7 @@ class MemberList(Result):
                 each.raft_loc,
                 None if each.status is None else each.status.is_connected,
                 None if each.status is None else each.status.lag,
+                None if each.status is None else each.status.version,
             )
             for each in self.members
         ])  # fmt: skip

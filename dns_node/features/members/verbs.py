@@ -20,6 +20,7 @@ from dns_node.service.actions.replies import VerbReply, refused, reply_to, table
 from dns_node.service.actions.verb import Invocation, Verb, verb
 from dns_node.service.actions.words import read_no_words, read_words
 from dns_node.service.changes.answer import Answer, Done
+from dns_node.service.reading import MemberSummary
 from dns_node.wire.names import ParseError
 
 USAGE = "JOIN-TOKEN [ttl] [many] [edge] [from network ...]"
@@ -37,12 +38,19 @@ def _render_members(found: actions.MemberList, call: Call) -> Iterator[str]:
         yield "no cluster has formed yet"
         return
     rows = [
-        (each.node, each.role, each.raft_loc, describe_member(each.status) or "-")
+        (each.node, each.role, each.raft_loc, describe_member(each.status) or "-", _version(each))
         for each in found.members
     ]
-    yield from table(("id", "role", "address", "state"), rows)
+    yield from table(("id", "role", "address", "state", "version"), rows)
     if advice := advise_voters([each.node for each in found.members if each.role == "voter"]):
         yield f"advice: {advice}"
+
+
+def _version(member: MemberSummary) -> str:
+    status = member.status
+    if status is None or not status.version:
+        return "unknown"
+    return status.version if status.is_connected else f"{status.version} (last seen)"
 
 
 @verb(Verb(

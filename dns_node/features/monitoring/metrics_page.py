@@ -160,6 +160,9 @@ def _member_families(members: Collection[MemberStatus]) -> Iterator[Metric]:
     yield by_label(
         "member_connected", "Whether this node is connected to a member", "member", connected
     )
+    versions = [((member.node, member.version or "unknown"), 1.0) for member in members]
+    about = "1 for each member and its version, as last seen if it is not connected"
+    yield family("member_version", about, versions, ["member", "version"])
 
 
 def _store_families(store: StoreStatus) -> Iterator[Metric]:

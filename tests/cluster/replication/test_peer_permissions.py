@@ -121,3 +121,15 @@ def test_a_leader_that_is_new_is_followed_once_enough_voters_name_it():
 def test_what_is_no_roster_is_an_error():
     with pytest.raises(CodecError):
         five().take_roster("1", b"\xff")
+
+
+def test_a_member_is_remembered_as_last_seen_until_another_key_has_its_id():
+    made = permissions(n0="voter", n1="voter")
+    made.disconnect("1")
+    assert made.last_seen("1") == FakePeer("1", "k1")
+    made.peers["1"] = upgraded = FakePeer("1", "k1", version="2.0.0")
+    assert made.last_seen("1") == upgraded
+    made.disconnect("1")
+    assert made.last_seen("1") == upgraded
+    made.members["1"] = ("another key", "voter")
+    assert made.last_seen("1") is None

@@ -72,8 +72,8 @@ def test_status_members_and_tokens(console: Session) -> None:
         > MOVE-LEADER 1
         < REFUSED MOVE-LEADER 1: nothing changed. The node is starting; try again.
         > MEMBERS
-        < id  role   address         state
-        < 0   voter  127.0.0.1:4321  applied 9, lag 0, heard 0.0 s ago, connected yes
+        < id  role   address         state … version
+        < 0   voter  127.0.0.1:4321  applied 9, lag 0, heard 0.0 s ago, connected yes  1.0.0
     """,
     )
     full = ask(console, "STATUS full").lines

@@ -63,6 +63,7 @@ export function Cluster() {
                 <th>{t.cluster.state}</th>
                 {READINGS.map((label) => <th class="number" key={label}>{label}</th>)}
                 <th>{t.cluster.address}</th>
+                <th>{t.cluster.version}</th>
                 {may("members") && <th><span class="only-read">{t.actions}</span></th>}
               </tr>
             </thead>
@@ -75,6 +76,7 @@ export function Cluster() {
                   <td class={member.connected === false ? "warning" : ""}>{stateOf(member)}</td>
                   <Readings of={figures.get(member.id)} />
                   <td class="across" data-label={t.cluster.address}>{member.address}</td>
+                  <td class="across" data-label={t.cluster.version}>{versionOf(member)}</td>
                   {may("members") && (
                     <td class="number actions">
                       {member.role === "voter" && member.id !== status.leader && (
@@ -120,6 +122,11 @@ function Readings({ of: figures }: { of: Figures | null | undefined }) {
       ))}
     </>
   );
+}
+
+function versionOf({ connected, version }: Member): string {
+  if (!version) return t.cluster.unknown;
+  return connected ? version : t.cluster.lastSeen(version);
 }
 
 function stateOf({ connected, lag }: Member): string {
