@@ -244,11 +244,6 @@ PLANS = {
             "# says what will be lost": "|| [ \\$? = 1 ]",
             "dns-node -c rehearsal.json": "echo exit | dns-node -c rehearsal.json",
         },
-        left_out={
-            "0 4 * * *": FOR_ANOTHER_PROGRAM,
-            "the disk of node 2": SHOWN,
-            "CHANGES LOST": SHOWN,
-        },
     ),
     "key-rotation.md": Plan(
         before={
@@ -275,8 +270,6 @@ PLANS = {
         },
         own_words={"the new token": "$NEW"},
         left_out={
-            "        changes: web page": SHOWN,
-            "Waiting for a majority": SHOWN,
             "ssh ns2": "there is no SSH server",
             "scp": "there is no SSH server",
         },
@@ -364,18 +357,12 @@ PLANS = {
                 zone_file example.org >/etc/zones/example.org.zone
             """,
             "git pull": "systemctl start dns-node; expect_notice dns-node",
-            "install -m644 deploy/dns-node@": """
-                systemctl stop dns-node
-                systemctl start dns-node@0
-                expect_notice dns-node@0
-            """,
         },
         after={
             "docker build": "answers 127.0.0.1 github.com; answers 127.0.0.1 www.example.com",
             "export PATH=$PWD": "dns-node check; DNS_NODE_CONFIG=/etc/dns-node/dns-config.json",
             "systemctl enable --now dns-node@0": "soon has_member '^2 *voter'; back_to_one_node",
-            "git pull": "soon is_ready_dns-node dns-node",
-            "install -m644 deploy/dns-node@": "soon is_ready_dns-node dns-node@0",
+            "systemctl kill": "soon is_ready_dns-node dns-node",
         },
         own_words={
             "./dns-node --query-loc": "echo exit | env -u DNS_NODE_CONFIG ./dns-node --query-loc"
@@ -411,8 +398,10 @@ PLANS = {
         },
     ),
     "releasing.md": Plan(
-        before={"apt install": "go_to_a_checkout"},
+        before={"./scripts/set-release": "go_to_a_checkout"},
         checked={
+            "./scripts/set-release": Check("tests/deploy runs it", "check_script"),
+            "git ": Check("it would publish a release"),
             "apt install": Check("the package index can't be reached"),
             "./scripts/": Check("they need the package index, and take minutes", "check_script"),
         },
