@@ -341,8 +341,6 @@ PLANS = {
         left_out={
             ".:5301": "tests/integrations/backends has it",
             """ctl SETTINGS backends.servers '[{"name": "ns3\"""": "there is no CoreDNS",
-            '{"name": "db1"': SHOWN,
-            "2026-12-21T13:45:10.218Z info": SHOWN,
             "$ docker compose": NO_ENGINE,
         },
     ),
