@@ -34,6 +34,7 @@ from dns_node.cluster.operations.metered_snapshot import TooMuchWorkError, meter
 from dns_node.cluster.operations.new_zones import evaluate_new_zones
 from dns_node.cluster.operations.older_schema import encode_for_schema_1
 from dns_node.cluster.operations.operation import UnknownSchemaError
+from dns_node.cluster.operations.reasons import TooNew
 from dns_node.cluster.operations.rights import find_missing_right, find_signed_change
 from dns_node.cluster.operations.staged_rows import parse_rows
 from dns_node.cluster.operations.staging import RunStaged, StageRows
@@ -149,10 +150,7 @@ def _as_of_schema_1(command: Command) -> Command:
 
 def too_new(needed: int, schema: int) -> str:
     """Return why a cluster at *schema* can't make a change that needs schema *needed*."""
-    return (
-        f"NOT YET: the change needs schema {needed}, and the cluster is at {schema} until every "
-        "member runs a release that reads it. The change was not made."
-    )
+    return str(TooNew(needed, schema))
 
 
 def _run_staged(

@@ -19,6 +19,9 @@ _SERIAL_CONFLICT: Final = re.compile(
 _NOTE_CONFLICT: Final = re.compile(
     rf"key {re.escape(NOTE_PREFIX)}(\S+)(?: (\S+ \S+))? is (?:absent|['\"].*) by now, not .*"
 )
+_TOO_NEW: Final = re.compile(
+    r"NOT YET: the change needs schema (\d+), and the cluster is at (\d+) .*"
+)
 
 
 class SerialConflict(msgspec.Struct, frozen=True):
@@ -52,12 +55,27 @@ class NoteConflict(msgspec.Struct, frozen=True):
     records: str
 
 
-def parse_reason(line: str) -> SerialConflict | NoteConflict | AboutChange | str:
+class TooNew(msgspec.Struct, frozen=True):
+    """The change needs the schema *needed*, and the cluster is still at *schema*."""
+
+    needed: int
+    schema: int
+
+    def __str__(self) -> str:
+        return (
+            f"NOT YET: the change needs schema {self.needed}, and the cluster is at {self.schema} "
+            "until every member runs a release that reads it. The change was not made."
+        )
+
+
+def parse_reason(line: str) -> SerialConflict | NoteConflict | TooNew | AboutChange | str:
     """Parse a stored rejection message into a typed reason; return *line* if it has no type."""
     if conflict := _SERIAL_CONFLICT.fullmatch(line):
         return SerialConflict(conflict[1], int(conflict[2]), int(conflict[3]))
     if conflict := _NOTE_CONFLICT.fullmatch(line):
         return NoteConflict(conflict[1], conflict[2] or "")
+    if schemas := _TOO_NEW.fullmatch(line):
+        return TooNew(int(schemas[1]), int(schemas[2]))
     place, separator, text = line.partition(": ")
     number = parse_place(place) if separator else None
     return line if number is None else AboutChange(number, text)

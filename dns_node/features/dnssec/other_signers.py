@@ -5,6 +5,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from dns_node.cluster.operations.evaluate import too_new
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.cluster.operations.zones import PutSigned
 from dns_node.diagnostics.errors import InputError, Problem
@@ -68,9 +69,9 @@ def plan_adding_key(
     """Return the edits that publish another signer's *dnskey*, or None if it is published already.
     Raises InputError if the key does not fit the zone."""
     zone_keys, name = require_zone_keys(snapshot, apex, keys), name_text(apex)
-    if snapshot.meta().schema < OTHER_KEYS_SINCE:
+    if (schema := snapshot.meta().schema) < OTHER_KEYS_SINCE:
         what = "can't have another signer while a member runs an old release."
-        raise InputError([Problem(name, what, "Upgrade all members first.")])
+        raise InputError([Problem(name, what), Problem("", too_new(OTHER_KEYS_SINCE, schema))])
     if dnskey in zone_keys.other_keys:
         return None
     if problem := _find_problem(name, zone_keys, dnskey):

@@ -8,6 +8,7 @@ import msgspec
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import SecretIs, ZoneIs
+from dns_node.cluster.operations.evaluate import too_new
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.note_keys import REPLACING, signing_key
@@ -138,9 +139,9 @@ def plan_signing(
 def _check_algorithms(snapshot: LmdbReader, apex: WireName, wish: KeyOptions) -> None:
     """Raise InputError if a member may be unable to sign with an algorithm in *wish*."""
     for algorithm in (wish.algorithm, *(key.algorithm for key in wish.given)):
-        if snapshot.meta().schema < _ALGORITHM_SCHEMAS.get(algorithm, 0):
+        if (schema := snapshot.meta().schema) < (needed := _ALGORITHM_SCHEMAS.get(algorithm, 0)):
             what = f"can't be signed with algorithm {algorithm} while a member runs an old release."
-            raise InputError([Problem(name_text(apex), what, "Upgrade all members first.")])
+            raise InputError([Problem(name_text(apex), what), Problem("", too_new(needed, schema))])
 
 
 def _reusable_keys(

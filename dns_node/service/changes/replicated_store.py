@@ -29,7 +29,7 @@ from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
-from dns_node.diagnostics.errors import StoreError
+from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.signing import BadSignatureError
 from dns_node.dns.zone.pool_choices import POOL_INTERFACE
@@ -65,6 +65,7 @@ from dns_node.service.changes.leader_service import LeaderService
 from dns_node.service.changes.lock_table import LockTable
 from dns_node.service.changes.locked_changes import LockedChanges, Plan
 from dns_node.service.changes.operation_ids import resolve_id
+from dns_node.service.changes.pending_upgrade import name_members, needed_schema_of
 from dns_node.service.changes.preparation import NO_CLUSTER, ChangeContext, is_small
 from dns_node.service.changes.request import (
     NO_OPTIONS,
@@ -360,6 +361,12 @@ class ReplicatedStore:
             answer = await deciding
         except (StoreError, BadSignatureError) as error:
             return _not_made(error)
+        except InputError as error:
+            if any(map(needed_schema_of, error.problems)):
+                raise InputError(self._name_members(error.problems)) from error
+            raise
+        if isinstance(answer, Refused) and any(map(needed_schema_of, answer.problems)):
+            return replace(answer, problems=self._name_members(answer.problems))
         if isinstance(answer, Edits):
             signed = await self.large_signing.change(actor, answer, options, note_progress)
             return _without_unreadable(signed, actor.zone_reader(self.now_ms()))
@@ -372,6 +379,13 @@ class ReplicatedStore:
         if options.is_measured and answer.has_changed:
             return await self._measure(actor, answer)
         return answer
+
+    def _name_members(self, problems: tuple[Problem, ...]) -> tuple[Problem, ...]:
+        """Return *problems* with the members that each ``NOT YET`` waits for."""
+        with suppress(StoreError):
+            schema = self.shared_snapshot().meta().schema
+            return name_members(problems, schema, self._replica.status())
+        return problems
 
     def _has_changed_answers(self, answer: Done) -> bool:
         if not answer.zones:

@@ -1,0 +1,73 @@
+"""Names the members that hold up a change that is refused with ``NOT YET``.
+
+The refusal itself comes from deterministic code, which can't know who is connected. The node that
+answers the client adds the members as a hint. The rule is that of `membership`: the leader raises
+the schema once every member is connected to it and reads that schema.
+"""
+
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from msgspec import structs
+
+from dns_node.cluster.operations.reasons import TooNew, parse_reason
+from dns_node.cluster.replication.log_compaction import LIVE_S
+from dns_node.cluster.replication.status import MemberProgress, ReplicaStatus
+from dns_node.diagnostics.errors import Problem
+
+NAMED_MAX: Final = 10
+"""Maximum number of members in one list; a cluster may have hundreds of edges."""
+
+
+def needed_schema_of(problem: Problem) -> int:
+    """Return the schema that *problem* waits for; 0 if it is not a ``NOT YET``."""
+    reason = parse_reason(problem.what)
+    return reason.needed if isinstance(reason, TooNew) else 0
+
+
+def name_members(
+    problems: Iterable[Problem], schema: int, replica: ReplicaStatus
+) -> tuple[Problem, ...]:
+    """Return *problems* with a hint for each ``NOT YET``. *schema* is the cluster's current one."""
+    return tuple(
+        structs.replace(each, hint=_describe_wait(needed, schema, replica))
+        if (needed := needed_schema_of(each))
+        else each
+        for each in problems
+    )
+
+
+def _describe_wait(needed: int, schema: int, replica: ReplicaStatus) -> str:
+    if needed <= schema:
+        return "The cluster has been upgraded since; try again."
+    old, absent, unseen = [], [], []
+    for member in replica.members:
+        if member.is_connected and member.release is not None:
+            if member.release.reads < needed:
+                old.append(member)
+        elif replica.leader != replica.node and member.silence_s <= LIVE_S:
+            # The leader hears from it. Edges, for example, don't connect to each other.
+            unseen.append(member)
+        else:
+            absent.append(member)
+    sentences = []
+    if old:
+        sentences.append(f"Upgrade {_list(old)}.")
+    if absent:
+        sentences.append(f"Not connected, so start or remove: {_list(absent)}.")
+    if unseen:
+        sentences.append(f"This node can't see {_list(unseen)}; run MEMBERS on the leader.")
+    ready = "All members are ready; try again in a moment, or run MEMBERS on the leader."
+    return " ".join(sentences) or ready
+
+
+def _list(members: Sequence[MemberProgress]) -> str:
+    named = ", ".join(map(_describe, members[:NAMED_MAX]))
+    return named if len(members) <= NAMED_MAX else f"{named} and {len(members) - NAMED_MAX} more"
+
+
+def _describe(member: MemberProgress) -> str:
+    if (release := member.release) is None:
+        return f"node {member.node} (version unknown)"
+    seen = "" if member.is_connected else "last seen with "
+    return f"node {member.node} ({seen}version {release.version}, reads schema {release.reads})"
