@@ -6,113 +6,128 @@ They stand between markers (see `generated_files`).
 import dataclasses
 import json
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any, get_args, get_origin
 
-from dns_node.config import (
-    acme_section,
-    alarms_section,
-    backends_section,
-    backups_section,
-    cluster_section,
-    directadmin_section,
-    http_section,
-    openid_section,
-    protection,
-    recursion,
-    recursion_policy,
-    schema,
-    secondary_section,
-    shared_cache_section,
-    transfers_section,
-)
 from dns_node.config.cluster_settings import QUIET, SETTINGS
-from dns_node.config.reverse_records import REVERSE_RECORDS
+from dns_node.config.nodes import NodeEntry
+from dns_node.config.reverse_records import REVERSE_RECORDS, FollowedZone
+from dns_node.config.schedules import PERIOD_KEYS, Period
+from dns_node.config.schema import General
+from dns_node.config.shared_settings import ALL
 from dns_node.config.typed_values import REQUIRED
 from dns_node.interfaces.console.verb_table import verb_table
 from dns_node.processes.node.features import FEATURES
 from dns_node.service.access.rules import VERBS as RIGHTS
 
-SECTIONS: tuple[tuple[str, str, type], ...] = (
-    ("Top level", "", schema.General),
-    ("`nodes`", "nodes.ID.", schema.NodeEntry),
-    ("`zone_files`: one file", "zone_files.N.", schema.ZoneFile),
-    ("`auto_zones`", "auto_zones.", schema.AutoZones),
-    ("`access`", "access.", schema.Access),
-    ("`limits`", "limits.", schema.ResourceLimits),
-    ("`rate_limit`", "rate_limit.", protection.RateLimit),
-    ("`cookies`", "cookies.", protection.Cookies),
-    ("`recursion`", "recursion.", recursion.RecursionSection),
-    ("`recursion.routes`: one route", "recursion.routes.N.", recursion.RouteSection),
-    ("`recursion.limits`", "recursion.limits.", recursion.QuestionLimitsSection),
-    ("`recursion.cache`", "recursion.cache.", recursion.Cache),
-    (
-        "`recursion.shared_cache`",
-        "recursion.shared_cache.",
-        shared_cache_section.SharedCacheSection,
-    ),
-    ("`recursion.policy`", "recursion.policy.", recursion_policy.PolicySection),
-    (
-        "`recursion.policy.zones`: one zone",
-        "recursion.policy.zones.N.",
-        recursion_policy.PolicyZoneSection,
-    ),
-    ("`logging`", "logging.", schema.Logging),
-    ("`cluster`", "cluster.", cluster_section.Cluster),
-    ("`http`", "http.", http_section.Http),
-    ("`acme`", "acme.", acme_section.AcmeSection),
-    ("`acme.external_account`", "acme.external_account.", acme_section.ExternalAccount),
-    ("`openid`", "openid.", openid_section.OpenIdSection),
-    ("`openid.provider`", "openid.provider.", openid_section.Provider),
-    ("`kv`", "kv.", schema.Kv),
-    ("`identity`", "identity.", schema.Identity),
-    ("`history`", "history.", schema.History),
-    ("`backups`", "backups.", backups_section.BackupsSection),
-    ("`backends`", "backends.", backends_section.BackendsSection),
-    (
-        "`backends.servers`: one backend",
-        "backends.servers.N.",
-        backends_section.BackendSection,
-    ),
-    ("`transfers`", "transfers.", transfers_section.TransfersSection),
-    (
-        "`transfers.secondaries`: one zone",
-        "transfers.secondaries.N.",
-        secondary_section.SecondarySection,
-    ),
-    ("`alarms`", "alarms.", alarms_section.AlarmsSection),
-    ("`directadmin`", "directadmin.", directadmin_section.DirectAdminSection),
-    (
-        "`directadmin.servers`: one server",
-        "directadmin.servers.N.",
-        directadmin_section.DirectAdminServer,
-    ),
-)
+Field = dataclasses.Field[Any]
+
+ITEM_NAMES = {
+    "nodes.ID.zone_files": "file",
+    "zone_files": "file",
+    "views": "view",
+    "views.N.schedule": "period",
+    "views.N.routes": "route",
+    "devices": "device",
+    "recursion.routes": "route",
+    "recursion.policy.zones": "zone",
+    "backends.servers": "backend",
+    "transfers.secondaries": "zone",
+    "directadmin.servers": "server",
+}
+"""What the heading of a list's table calls one item."""
+
+ABBREVIATIONS = {
+    r"a whole number (?:of [\w ]+ )?from (\d+) to (\d+)": r"\1..\2",
+    r"a list; each item is ": "list: ",
+    r'an address like "127\S+ or "\[::1\]:10053" or "node\S+"': "`HOST:PORT`",
+    r'an address like "127\S+ or "\[::1\]:10053"': "`IP:PORT`",
+    r'"any", an address or a network like "[^"]+"': "`NETWORK`",
+    r'a time such as "30m".*"2w"': "`DURATION`",
+    r"; \{id\} in it is the node's id": ", with `{id}`",
+    r'a server like "192.0.2.1", "tls.*/path"': "an IP address or a URL",
+    r"^true or false": "boolean",
+    r'a web address like "[^"]+"|a URL such as "https://www.example.com/path"': "a URL",
+}
+"""Shorter forms of what error messages say is expected. The text above the tables explains them."""
 
 
 def keys() -> Iterator[str]:
-    """Yield the lines of the keys of the configuration: one table for each section."""
-    for title, path, section in SECTIONS:
-        rows = (_key(path, field) for field in dataclasses.fields(section))
-        yield from (f"### {title}", "")
-        yield from table(("key", "meaning", "expected", "default", "reload"), rows)
-        yield ""
+    """Yield the lines of the keys of the configuration: one table for each kind of object."""
+    yield from _section("`nodes`", "", "nodes.ID.", NodeEntry)
+    yield from _section("Top level", "", "", General)
 
 
-def _key(path: str, field: "dataclasses.Field[object]") -> tuple[str, ...]:
+def _section(title: str, text: str, path: str, section: type) -> Iterator[str]:
+    """Yield the table of *section*, then the tables of the objects in it."""
+    fields = _fields(section)
+    rows = [_key(path + name, field) for name, field in fields.items() if not _is_section(field)]
+    yield from (f"### {title}", "", *((text, "") if text else ()))
+    yield from table(("key", "meaning", "value", "default", "change"), rows)
+    yield ""
+    for name, field in fields.items():
+        inner, is_list = _object_in(field.type)
+        here = path + name
+        if inner and is_list:
+            title = f"`{here}`: one {ITEM_NAMES.get(here, 'item')}"
+            yield from _section(title, "", f"{here}.N.", inner)
+        elif inner:
+            text = field.metadata["document"] if _is_section(field) else ""
+            yield from _section(f"`{here}`", text, f"{here}.", inner)
+
+
+def _fields(section: type) -> Mapping[str, Field]:
+    if section is Period:
+        return PERIOD_KEYS
+    return {field.name: field for field in dataclasses.fields(section)}
+
+
+def _is_section(field: Field) -> bool:
+    """Return whether *field* only groups other keys, so that it gets a heading and no row."""
+    return dataclasses.is_dataclass(field.type) and field.metadata["default"] == {}
+
+
+def _object_in(declared: Any) -> tuple[type | None, bool]:
+    """Return the dataclass with keys in the type *declared*, and whether it is a list's item."""
+    if isinstance(declared, type) and dataclasses.is_dataclass(declared):
+        return declared if any(
+            each.metadata for each in _fields(declared).values()
+        ) else None, False
+    for part in get_args(declared):
+        inner, is_list = _object_in(part)
+        if inner:
+            return inner, is_list or get_origin(declared) is tuple
+    return None, False
+
+
+def _key(name: str, field: Field) -> tuple[str, ...]:
     about = field.metadata
-    default = about["default"]
-    shown = "required" if default is REQUIRED else f"`{json.dumps(default)}`"
-    reload = "live" if about["is_live"] else "restart"
-    if default == {} and dataclasses.is_dataclass(field.type):
-        shown, reload = "see below", "see below"
-    return f"`{path}{field.name}`", about["document"], about["shape"].expected, shown, reload
+    default = "required" if about["default"] is REQUIRED else f"`{json.dumps(about['default'])}`"
+    is_shared = any(f"{name}.".startswith(f"{each}.") for each in ALL)
+    change = "live" if is_shared else "reload" if about["is_live"] else "restart"
+    return f"`{name}`", about["document"], _abbreviated(about["shape"].expected), default, change
+
+
+def _abbreviated(expected: str) -> str:
+    for pattern, short in ABBREVIATIONS.items():
+        expected = re.sub(pattern, short, expected)
+    return expected
 
 
 def settings() -> Iterator[str]:
-    """Yield the lines of the table of the settings of the cluster."""
-    rows = ((f"`{each.name}`", each.document, each.shape.expected, f"`{json.dumps(each.default)}`")
-            for each in (*SETTINGS.values(), QUIET, REVERSE_RECORDS))  # fmt: skip
-    yield from table(("setting", "meaning", "expected", "default"), rows)
+    """Yield the lines of the table of the settings that can't be in a file."""
+    rows = [
+        (
+            f"`{it.name}`",
+            it.document,
+            _abbreviated(it.shape.expected),
+            f"`{json.dumps(it.default)}`",
+        )
+        for it in (*SETTINGS.values(), QUIET, REVERSE_RECORDS)
+    ]
+    for name, field in _fields(FollowedZone).items():
+        rows.append(_key(f"{REVERSE_RECORDS.name}.N.{name}", field)[:-1])
+    yield from table(("setting", "meaning", "value", "default"), rows)
 
 
 def verbs() -> Iterator[str]:

@@ -46,8 +46,7 @@ class Http:
     certificate: str | None = setting(
         optional(pem_file()),
         "The certificate for HTTPS, followed by those of its issuers. It is read again when it "
-        "changes. null: the one from `acme`; without that, each node makes its own, which clients "
-        "can recognize by its fingerprint.",
+        "changes. null: the one from `acme`, or else a self-signed one.",
         None,
         is_live=True,
     )

@@ -11,9 +11,8 @@ class KerberosSection:
 
     keytab: str | None = setting(
         optional(file_path("a file", is_per_node=True)),
-        "The keytab with the keys of the service `DNS/NAME@REALM`, for updates with Kerberos; "
-        "null: they are refused. `{id}` stands for the node's id. It is read again when it "
-        "changes.",
+        "The keytab of the service `DNS/NAME@REALM`; null: updates with Kerberos are refused. It "
+        "is read again when it changes.",
         None,
         is_live=True,
     )

@@ -78,9 +78,9 @@ class NodeEntry:
     )
     query_loc: tuple[Address, ...] = setting(
         list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "The addresses at which the node answers DNS, over UDP and TCP. On a wildcard address, "
-        "replies come from the address that was queried. The node waits for an address that the "
-        "machine does not have yet. Only a witness needs none.",
+        "DNS over UDP and TCP. On a wildcard address, replies come from the address that was "
+        "queried. The node waits for an address that the machine does not have yet. Only a witness "
+        "needs none.",
     )
     raft_listen: Address | None = setting(
         optional(address(is_wildcard_allowed=True)),
@@ -90,50 +90,42 @@ class NodeEntry:
     )
     tls_loc: tuple[Address, ...] = setting(
         list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "The addresses at which the node answers DNS over TLS (RFC 7858), usually with port 853. "
-        "An empty list switches it off.",
+        "DNS over TLS (RFC 7858), usually on port 853.",
         [],
     )
     https_loc: tuple[Address, ...] = setting(
         list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "The addresses at which the node answers DNS over HTTPS (RFC 8484), usually with port 443, "
-        "under `/dns-query`. An empty list switches it off.",
+        "DNS over HTTPS (RFC 8484) at `/dns-query`, usually on port 443.",
         [],
     )
     quic_loc: tuple[Address, ...] = setting(
         list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "The addresses at which the node answers DNS over QUIC (RFC 9250), usually with UDP port "
-        "853. An empty list switches it off.",
+        "DNS over QUIC (RFC 9250), usually on UDP port 853.",
         [],
     )
     http3_loc: tuple[Address, ...] = setting(
         list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "The addresses at which the node answers DNS over HTTP/3, usually with UDP port 443, under "
-        "`/dns-query`. An empty list switches it off.",
+        "DNS over HTTP/3 at `/dns-query`, usually on UDP port 443.",
         [],
     )
     kv_loc: tuple[Address, ...] = setting(
         list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "The addresses of the key-value protocol (TCP). An empty list switches it off. Addresses "
-        "other than loopback also need `access.kv`.",
+        "The key-value protocol (TCP). Addresses other than loopback also need `access.kv`.",
         [],
     )
     http_loc: tuple[Address, ...] = setting(
         list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "The addresses of the HTTP interface. Clients on other machines need HTTPS, on the same "
-        "port. An empty list switches it off.",
+        "The HTTP interface and the web page. Other machines must use HTTPS, on the same port.",
         [],
     )
     metrics_loc: tuple[Address, ...] = setting(
         list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "The addresses at which the node serves its metrics (`/metrics`) and its health without "
-        "authentication.",
+        "Metrics and health checks, without authentication.",
         [],
     )
     directadmin_loc: tuple[Address, ...] = setting(
         list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "The addresses at which DirectAdmin servers send their zones, usually with port 2222 (HTTP "
-        "and HTTPS). An empty list switches this off.",
+        "The interface for DirectAdmin servers (HTTP and HTTPS), usually on port 2222.",
         [],
     )
     source_addresses: tuple[str, ...] = setting(

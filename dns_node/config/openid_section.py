@@ -150,8 +150,8 @@ class OpenIdSection:
     )
     groups: dict[str, tuple[str, ...]] = setting(
         _groups(),
-        "The roles or rules of each group of the provider, as `ACCOUNT` takes them. At each login, "
-        "a person gets those of all their groups. People in none of these groups are refused.",
+        "The roles or rules of each group of the provider. People in none of these groups are "
+        "refused.",
         {},
         is_live=True,
     )

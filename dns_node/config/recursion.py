@@ -285,8 +285,8 @@ class RecursionSection:
     )
     upstreams: tuple[Upstream, ...] = setting(
         list_of(upstream()),
-        "The resolvers for the modes `forwarding` and `parallel`: IP addresses, or URLs that begin "
-        "with `https://`, `tls://`, `quic://`, `tcp://` or `udp://`.",
+        "The resolvers for the modes `forwarding` and `parallel`: IP addresses, or URLs with "
+        "`https`, `tls`, `quic`, `tcp` or `udp`.",
         [],
         is_live=True,
     )

@@ -198,9 +198,7 @@ class PolicySection:
     )
     block_lists: tuple[str, ...] = setting(
         list_of(block_list()),
-        "Lists of names to block: the web addresses of hosts files, lists of names, filters like "
-        "`||ads.example^`, or policy zones; and the names of policy zones of the cluster. Blocked "
-        "names don't exist for clients.",
+        "Lists of names to block: web addresses, or policy zones of the cluster.",
         [],
         is_live=True,
     )
@@ -212,8 +210,7 @@ class PolicySection:
     )
     allowed_names: tuple[str, ...] = setting(
         list_of(allowed_name()),
-        "Names that are never blocked, with all names below them. An exception can end by "
-        "itself: `ads.example until 2027-01-31T18:00Z`.",
+        "Names that are never blocked, with all names below them.",
         [],
         is_live=True,
     )

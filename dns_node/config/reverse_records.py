@@ -76,8 +76,7 @@ def _zone_list() -> Shape:
 REVERSE_RECORDS: Final = ClusterSetting(
     "reverse_records",
     _zone_list(),
-    'The zones whose A and AAAA records get PTR records, each as `{"zone": "example.com"}`. With '
-    "`networks`, a list, only addresses in those networks get them.",
+    "The zones whose A and AAAA records get PTR records.",
     [],
     since=8,
 )

@@ -2,12 +2,12 @@
 
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import Field, dataclass
 from datetime import UTC, datetime, time, timedelta, tzinfo
 from typing import Any, Final
 
 from dns_node.config.block_lists import block_list
-from dns_node.config.section import refuse_unknown_key
+from dns_node.config.section import read_keys
 from dns_node.config.typed_values import (
     UNREADABLE,
     ParseContext,
@@ -15,6 +15,7 @@ from dns_node.config.typed_values import (
     boolean,
     choice,
     list_of,
+    setting,
     shown_json,
     text,
 )
@@ -71,28 +72,28 @@ def _time_of_day() -> Shape:
     return Shape(expected, read)
 
 
+PERIOD_KEYS: Final[dict[str, Field[Any]]] = {
+    "days": setting(
+        list_of(choice(*DAYS), least=1), "The days on which the period begins.", list(DAYS)
+    ),
+    "from": setting(_time_of_day(), "Its start, in `recursion.policy.time_zone`."),
+    "to": setting(_time_of_day(), "Its end, which may be on the next day."),
+    "block_lists": setting(list_of(block_list()), "Block lists that apply during the period.", []),
+    "block_all": setting(
+        boolean(), "Instead of `block_lists`: block all names that are not allowed.", False
+    ),
+}
+"""The keys of a period. They are not the fields of `Period`, because `from` is a keyword."""
+
+
 def period() -> Shape:
     """Return the parser for one entry of a schedule."""
     expected = 'an object like {"days": ["mon"], "from": "21:00", "to": "07:00", "block_all": true}'
-    # These keys are not those of a section, because `from` can't be the name of a field.
-    keys: dict[str, tuple[Shape, Any]] = {
-        "days": (list_of(choice(*DAYS), least=1), list(DAYS)),
-        "from": (_time_of_day(), None),
-        "to": (_time_of_day(), None),
-        "block_lists": (list_of(block_list()), []),
-        "block_all": (boolean(), False),
-    }
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         if not isinstance(value, Mapping):
             return reading.refuse(path, f"expected {expected}, found {shown_json(value)}.")
-        for key in value:
-            if key not in keys:
-                refuse_unknown_key(key, keys, path, reading)
-        parts = [
-            shape.read(value.get(key, default), f"{path}.{key}", reading)
-            for key, (shape, default) in keys.items()
-        ]
+        parts = read_keys(PERIOD_KEYS, value, path, reading).values()
         if any(part is UNREADABLE for part in parts):
             return UNREADABLE
         found = Period(*parts)

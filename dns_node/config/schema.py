@@ -64,16 +64,14 @@ class AutoZones:
 
     enabled: bool = setting(
         boolean(),
-        "Whether a zone is created when you add a record whose name is in no zone. Instead of the "
-        "whole section, you can write `false`.",
+        "Whether such zones are created. You can also write `false` for the whole section.",
         True,
         is_live=True,
     )
     name_servers: tuple[str, ...] = setting(
         list_of(name_server(), least=1),
-        "The NS records of the zone. `{zone}` stands for its name. The first one is also the SOA's"
-        " MNAME. Once a node answers beyond loopback, the default is no longer used: the node "
-        "takes the name servers of the other zones or its own name, or asks for this setting.",
+        "The NS records; the first is also the SOA's MNAME. `{zone}` stands for the zone's name. "
+        "The default applies only while the nodes answer on loopback alone.",
         ["localhost."],
         is_live=True,
     )
@@ -119,8 +117,8 @@ class Kv:
     )  # fmt: skip
     size_max_mib: int = setting(
         whole(1, 1_048_576, "MiB"),
-        "The maximum total size of all keys, values and comments. Accounts that may not set every "
-        "key can fill half of it. Small guaranteed shares remain when it is full.", 64,
+        "The maximum total size of all keys, values and comments. Accounts that may not set every"
+        " key can fill half of it.", 64,
         is_live=True,
     )  # fmt: skip
 
@@ -164,7 +162,7 @@ class General:
     )
     data_dir: str = setting(
         file_path("a directory", is_per_node=True),
-        "The directory for a node's records and log. `{id}` stands for the node's id.",
+        "The directory for a node's records and log.",
         "data/node-{id}",
     )
     zone_files: tuple[ZoneFile, ...] = setting(
@@ -187,9 +185,7 @@ class General:
     zone_templates: dict[str, tuple[str, ...]] = setting(
         by_name(list_of(text("a record", size_max=4096))),
         "Records for zones that are created over HTTP, by the name of the template. `{zone}` "
-        "stands for the name of the zone. The template `default` is used if the request has "
-        "neither a template nor a zone file. SOA and NS come from `auto_zones`, unless the "
-        "template has its own.",
+        "stands for the name of the zone.",
         {},
         is_live=True,
     )
@@ -241,7 +237,9 @@ class General:
         section_shape(EncryptedDns), "DNS over TLS, HTTPS and QUIC.", {}
     )
     acme: AcmeSection = setting(
-        section_shape(AcmeSection), "The certificate that the cluster gets by itself.", {}
+        section_shape(AcmeSection),
+        "The certificate that the cluster gets from an ACME authority.",
+        {},
     )
     kv: Kv = setting(section_shape(Kv), "Limits of the key-value protocol.", {})
     identity: Identity = setting(section_shape(Identity), "How a node identifies itself.", {})

@@ -17,6 +17,17 @@ def read_section(section: type, value: Any, path: str, reading: ParseContext) ->
     if not isinstance(value, Mapping):
         return reading.refuse(path, f"expected an object, found {shown_json(value)}.")
     fields = {field.name: field for field in dataclasses.fields(section)}
+    found = read_keys(fields, value, path, reading)
+    return UNREADABLE if any(part is UNREADABLE for part in found.values()) else section(**found)
+
+
+def read_keys(
+    fields: Mapping[str, dataclasses.Field[Any]],
+    value: Mapping[str, Any],
+    path: str,
+    reading: ParseContext,
+) -> dict[str, Any]:
+    """Return the parsed value, or UNREADABLE, of each key that *fields* declares with `setting`."""
     for name in value:
         if name not in fields:
             refuse_unknown_key(name, fields, path, reading)
@@ -31,7 +42,7 @@ def read_section(section: type, value: Any, path: str, reading: ParseContext) ->
             found[name] = reading.refuse(here, "is missing.", f"Expected {shape.expected}.")
         else:
             found[name] = shape.read(raw, here, reading)
-    return UNREADABLE if any(part is UNREADABLE for part in found.values()) else section(**found)
+    return found
 
 
 def refuse_unknown_key(

@@ -61,9 +61,8 @@ class TransfersSection:
     )
     notify: tuple[str, ...] = setting(
         secondary_servers(),
-        "Secondary servers that are notified of changed zones: an address, perhaps with a port, "
-        "`key NAME` for messages with a TSIG key, and `on PATTERN` for those zones alone. "
-        "For example `192.0.2.53 key ns2 on *.example.com`.",
+        "Secondary servers that are notified of changed zones. `key` signs the messages, and `on`"
+        " limits them to some zones.",
         [],
         is_live=True,
     )

@@ -151,9 +151,7 @@ class ViewSection:
     )
     schedule: tuple[Period, ...] = setting(
         schedule(),
-        "Periods of the week with more blocking: `from` and `to` in `recursion.policy.time_zone`, "
-        "the `days` on which the period begins (default: all), and `block_lists`, or `block_all` "
-        "for a bedtime.",
+        "Periods of the week with more blocking.",
         [],
         is_live=True,
         since=6,

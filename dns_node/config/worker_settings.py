@@ -133,8 +133,7 @@ class Logging:
     )
     query_log: str | None = setting(
         optional(file_path("a file", is_per_node=True)),
-        "The file for a log of all queries, one JSON object per line; null: no log. It never "
-        "delays answers: queries that can't be written in time are left out and counted.",
+        "The file for a log of all queries, one JSON object per line; null: no log.",
         None,
         is_live=True,
     )

@@ -29,7 +29,7 @@ def read(release: str, name: str) -> set[str]:
 def keys() -> set[str]:
     """Return the keys of the configuration."""
     tables = "\n".join((*reference.keys(), *reference.settings()))
-    rows = re.findall(r"^\| `([^`]+)`", tables, re.MULTILINE)
+    rows = re.findall(r"^(?:\||###) `([^`]+)`", tables, re.MULTILINE)
     return {row.replace(".N.", ".").replace(".ID.", ".") for row in rows}
 
 
