@@ -62,7 +62,6 @@ PLANS = {
             "upstream": "test_proxies.py has it",
             "dns.example.net {": "test_proxies.py has it",
             "defaults": "test_proxies.py has it",
-            "warning": SHOWN,
         },
     ),
     "failover.md": Plan(
@@ -88,7 +87,6 @@ PLANS = {
             '{"rrsets"': SHOWN,
             '"preconditions"': SHOWN,
             '{"title"': SHOWN,
-            "$ api -X POST 'http://127.0.0.1:8080/v1/history/37/undo": "there is no revision 37",
             '$ api -H "Prefer: respond-async"': "there is no large zone",
             "$ api http://127.0.0.1:8080/v1/jobs": "there is no large zone",
         },
@@ -108,7 +106,6 @@ PLANS = {
             "pip install": "the package index can't be reached",
             'provider "dns"': "test_terraform.py has it",
             "$ terraform init": "test_terraform.py has it",
-            'provider "powerdns"': FOR_ANOTHER_PROGRAM,
             "kubectl": "test_external_dns.py has it",
             "args:": "test_external_dns.py has it",
         },
