@@ -10,7 +10,7 @@ BENCHMARKS = {
     "block-lists": "loading a large block list, beside dnsmasq and Unbound",
     "changes": "changes per second, beside etcd",
     "cluster": "changes, import, restart and failover on three nodes",
-    "encrypted": "DNS over TLS and HTTPS, beside Unbound, BIND and dnsdist",
+    "encrypted": "DNS over TLS, HTTPS and QUIC, beside Unbound, BIND, dnsdist and Knot DNS",
     "filtering": "blocked and cached answers in a view with the query log, beside Unbound",
     "idle": "processor time of idle nodes, beside etcd",
     "join": "how a new or lagging node gets a large store under load",
