@@ -2,22 +2,33 @@
 """Measures a running cluster: queries per second, latency, and how fast a change is everywhere.
 
     metrics/metrics-collection.py [-c dns-config.json] [-n ID] [--json] [--seconds S] [--rounds K]
-                                  [--in-flight W]
+                                  [--in-flight W] [--chart FILE]
 
 Test 1 asks node ID for a record of its own zone, test 2 for one of another node's zone, test 3
 asks each node in turn; then temporary records are added through node ID, timed until every other
-node serves them, and removed again.  Runs from any folder.
+node serves them, and removed again.  With --chart, each node is also measured with fewer
+questions in flight, and the results are drawn.  Runs from any folder.
 """
+
+from __future__ import annotations
 
 import argparse
 import contextlib
+import importlib
 import json
 import os
 import secrets
 import signal
+import subprocess
 import sys
 from collections.abc import Iterator
-from typing import NoReturn
+from typing import TYPE_CHECKING, NoReturn
+
+if TYPE_CHECKING:
+    from propagation import Propagation
+    from query_load import LoadResult
+    from report import LoadTest, Progress
+    from running_cluster import Question, RunningCluster
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(HERE)
@@ -31,7 +42,7 @@ def main() -> int:
     """Run the command line; return 0 when all was measured, 1 when the cluster, or a part of it,
     was not there, 130 after Ctrl-C."""
     options = _options()
-    _need_environment()
+    _need_environment(options.chart is not None)
     from dns_node.diagnostics.errors import DnsNodeError
 
     def stop(*_: object) -> NoReturn:
@@ -77,7 +88,18 @@ def _options() -> argparse.Namespace:
         metavar="W",
         help="questions in flight at a time (default 64; 1: the latency without any queue)",
     )
+    parser.add_argument(
+        "--chart",
+        metavar="FILE",
+        help="draw rate against latency, and the time until a change is everywhere, into FILE "
+        "(.svg, .png or .pdf)",
+    )
     options = parser.parse_args()
+    if options.chart is not None:
+        if not options.chart.lower().endswith((".svg", ".png", ".pdf")):
+            parser.error("--chart: expected a file name that ends in .svg, .png or .pdf")
+        if not os.access(os.path.dirname(options.chart) or ".", os.W_OK):
+            parser.error(f"--chart: the folder of {options.chart} is missing or not writable")
     if not 0 < options.seconds <= 3600:
         parser.error("--seconds: expected a number above 0 and up to 3600")
     if not 0 <= options.rounds <= 100_000:
@@ -87,16 +109,27 @@ def _options() -> argparse.Namespace:
     return options
 
 
-def _need_environment() -> None:
-    """Go on under the checkout's own .venv when this Python lacks a package; end when both do."""
+def _need_environment(has_chart: bool) -> None:
+    """If this Python lacks a package, prepare the checkout's .venv and go on under its Python."""
     try:
-        import dns_node.config.load  # noqa: F401
+        importlib.import_module("dns_node.config.load")
+        if has_chart:
+            importlib.import_module("matplotlib")
     except ImportError as error:
+        if os.environ.get("DNS_NODE_METRICS_EXEC"):
+            sys.exit(f"metrics-collection: {error}; remove {ROOT}/.venv and run this again.")
         python = os.path.join(ROOT, ".venv", "bin", "python")
-        if os.path.exists(python) and not os.environ.get("DNS_NODE_METRICS_EXEC"):
-            os.environ["DNS_NODE_METRICS_EXEC"] = "1"
-            os.execv(python, [python, os.path.abspath(__file__), *sys.argv[1:]])
-        sys.exit(f"metrics-collection: {error}; run ./dns-node --version once: it prepares .venv.")
+        if not os.path.exists(python) or not _has_packages(python, has_chart):
+            extra = {"DNS_NODE_PREPARE": "charts" if has_chart else "run"}
+            if subprocess.call([os.path.join(ROOT, "dns-node")], env=os.environ | extra):
+                sys.exit(1)
+        os.environ["DNS_NODE_METRICS_EXEC"] = "1"
+        os.execv(python, [python, os.path.abspath(__file__), *sys.argv[1:]])
+
+
+def _has_packages(python: str, has_chart: bool) -> bool:
+    code = "import dns_node.config.load" + ", matplotlib" * has_chart
+    return subprocess.run([python, "-c", code], capture_output=True, check=False).returncode == 0
 
 
 def _measure(options: argparse.Namespace) -> int:
@@ -143,12 +176,17 @@ def _measure(options: argparse.Namespace) -> int:
         say(report.load_table(tests))
         if found:
             say("\n" + report.propagation_table(cluster.node, found))
+    if options.chart:
+        _draw(cluster, own, tests, found, options, progress)
+    if not options.json:
+        say(
+            f"\nThe chart is in {options.chart}." if options.chart else "\n--chart FILE draws this."
+        )
     return 1 if silent else 0
 
 
 def _load_tests(cluster, own, other, silent, options, progress) -> Iterator:  # type: ignore
     """Yield each load test once it is measured."""
-    from query_load import measure
     from report import LoadTest
 
     plan = [(1, "own zone", cluster.node, own)]
@@ -157,16 +195,62 @@ def _load_tests(cluster, own, other, silent, options, progress) -> Iterator:  # 
     plan += [(3, "each node", node, own) for node in cluster.addresses if node not in silent]
     for number, what, node, question in plan:
         label = f"test {number}: {question} at node {node}"
-        result = measure(
-            cluster.addresses[node],
-            question.encode(),
-            options.seconds,
-            lanes=min(8, options.in_flight),
-            window=options.in_flight,
-            on_progress=lambda share, label=label: progress.show(label, share),
+        result = _load(
+            cluster.addresses[node], question, options.seconds, options.in_flight, label, progress
         )
-        progress.clear()
         yield LoadTest(number, what, node, str(question), result)
+
+
+def _load(
+    address: tuple[str, int],
+    question: Question,
+    seconds: float,
+    in_flight: int,
+    label: str,
+    progress: Progress,
+) -> LoadResult:
+    from query_load import measure
+
+    result = measure(
+        address,
+        question.encode(),
+        seconds,
+        lanes=min(8, in_flight),
+        window=in_flight,
+        on_progress=lambda share: progress.show(label, share),
+    )
+    progress.clear()
+    return result
+
+
+def _draw(
+    cluster: RunningCluster,
+    question: Question,
+    tests: list[LoadTest],
+    found: Propagation | None,
+    options: argparse.Namespace,
+    progress: Progress,
+) -> None:
+    """Repeat test 3 with 1, 2, 4, ... questions in flight, and write the chart; raises InputError
+    when the file can't be written."""
+    from result_chart import draw_results
+
+    from dns_node.diagnostics.errors import InputError, Problem
+
+    lighter = [1 << power for power in range((options.in_flight - 1).bit_length())]
+    curves = {}
+    for test in tests:
+        if test.number == 3:
+            address, seconds = cluster.addresses[test.node], options.seconds / 4
+            label = f"chart: node {test.node}"
+            curves[test.node] = [
+                *(_load(address, question, seconds, count, label, progress) for count in lighter),
+                test.result,
+            ]
+    try:
+        draw_results(options.chart, curves, options.in_flight, cluster.node, found)
+    except OSError as error:
+        raise InputError([Problem(options.chart, f"cannot write: {error.strerror}.")]) from None
 
 
 def _propagation(control, others, zone, rounds, progress):  # type: ignore

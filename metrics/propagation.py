@@ -45,11 +45,14 @@ class NotAcknowledged(Exception):
 @dataclass
 class Propagation:
     """Per round: from ADD sent to acknowledged; and per other node from acknowledged to visible
-    (0 when it was visible before), in milliseconds; *missed* counts rounds without it."""
+    (0 when it was visible before), in milliseconds; *missed* counts rounds without it.
+    *everywhere_ms* is from ADD sent until it is acknowledged and all other nodes serve it, for the
+    rounds that no node missed."""
 
     acknowledged_ms: list[float] = field(default_factory=list)
     visible_ms: dict[str, list[float]] = field(default_factory=dict)
     missed: dict[str, int] = field(default_factory=dict)
+    everywhere_ms: list[float] = field(default_factory=list)
 
 
 class _Watcher:
@@ -158,3 +161,6 @@ def _one_round(
             found.missed[node] += 1
         else:
             found.visible_ms[node].append(max(0.0, watcher.seen_s - acknowledged_s) * 1000)
+    seen_s = [watcher.seen_s for watcher in watchers.values() if watcher.seen_s is not None]
+    if len(seen_s) == len(watchers):
+        found.everywhere_ms.append((max([acknowledged_s, *seen_s]) - start_s) * 1000)

@@ -62,7 +62,7 @@ def workers(bench: Bench, size: str, most: int, svg: Path) -> Outcome:
             "of these, kernel", "workers busy", "wrong/lost", "clean runs",
             "workers' MiB"]  # fmt: skip
     shared = {seats.count for seats in all_seats if seats.is_shared}
-    svg.write_text(curve.as_svg(curves, shared))
+    curve.draw(curves, shared, svg)
     parts = [report.table(head, rows), curve.as_text(curves, shared), f"The chart is in {svg}."]
     if shared:
         parts.append(

@@ -10,6 +10,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+import pytest
+from test_metrics_chart import texts
 from test_metrics_query_load import nameserver, positive
 
 SCRIPT = Path(__file__).resolve().parents[2] / "metrics" / "metrics-collection.py"
@@ -88,3 +90,20 @@ def test_without_a_configuration_it_says_which_file_it_looked_for(tmp_path: Path
     done = collect(tmp_path / "nowhere.json")
     assert done.returncode == 1
     assert "nowhere.json" in done.stderr and "Traceback" not in done.stderr
+
+
+@pytest.mark.long
+def test_the_chart_has_every_node_and_leaves_the_json_alone(tmp_path: Path) -> None:
+    chart = tmp_path / "chart.svg"
+    with two_nodes(tmp_path) as (config, _):
+        done = collect(config, "--json", "--seconds", "0.1", "--rounds", "2", "--chart", str(chart))
+    assert done.returncode == 0, done
+    assert [test["test"] for test in json.loads(done.stdout)["tests"]] == [1, 2, 3, 3]
+    assert all(part in texts(chart) for part in ("node 0", "node 1", "2 changes"))
+
+
+@pytest.mark.parametrize("name", ["chart.txt", "missing/chart.svg"])
+def test_a_wrong_chart_file_is_refused_before_measuring(tmp_path: Path, name: str) -> None:
+    with two_nodes(tmp_path) as (config, lines):
+        done = collect(config, "--chart", str(tmp_path / name))
+    assert (done.returncode, lines) == (2, [])

@@ -1,0 +1,26 @@
+"""The common style of the charts of the metrics script and the benchmarks."""
+
+import contextlib
+from collections.abc import Iterator
+from pathlib import Path
+
+import matplotlib
+from matplotlib.axes import Axes
+from matplotlib.figure import Figure
+
+_STYLE = {
+    "svg.fonttype": "none",  # text can be searched and copied
+    "text.parse_math": False,  # labels contain node ids, which are not formulas
+    "axes.grid": True,
+    "grid.color": "#ddd",
+}
+
+
+@contextlib.contextmanager
+def chart(path: str | Path, panels: int = 1) -> Iterator[list[Axes]]:
+    """Yield the axes of *panels* side by side, then write them to *path*, in the format that its
+    suffix names. Needs no display. Raises OSError."""
+    with matplotlib.rc_context(_STYLE):
+        figure = Figure(figsize=(6.4 * panels, 4.4), layout="constrained")
+        yield list(figure.subplots(1, panels, squeeze=False)[0])
+        figure.savefig(path)

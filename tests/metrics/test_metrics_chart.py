@@ -1,0 +1,48 @@
+"""The chart shows the figures that were measured."""
+
+from pathlib import Path
+from xml.etree import ElementTree
+
+from matplotlib.figure import Figure
+from propagation import Propagation
+from query_load import LoadResult
+from result_chart import draw_latency, draw_propagation, draw_results
+
+from scripts.benchmarks import curve
+
+
+def texts(svg: Path) -> str:
+    """Return the text elements of *svg*, one on each line."""
+    return "\n".join(each.text or "" for each in ElementTree.parse(svg).findall(".//{*}text"))
+
+
+def test_each_run_with_answers_is_a_point_of_rate_and_milliseconds() -> None:
+    axes = Figure().subplots()
+    runs = [LoadResult(1.0, [0.001] * 3 + [0.004]), LoadResult(1.0, lost=7),
+            LoadResult(0.5, [0.002] * 10)]  # fmt: skip
+    draw_latency(axes, {"a": runs}, 4)
+    median, tail = axes.get_lines()
+    assert median.get_xydata().tolist() == [[4, 1], [20, 2]]
+    assert tail.get_xydata().tolist() == [[4, 4], [20, 2]]
+    assert "7" in median.get_label()
+
+
+def test_a_change_that_a_node_missed_is_never_everywhere() -> None:
+    axes = Figure().subplots()
+    found = Propagation([1, 2, 3, 4], {"b": [8, 0, 2]}, {"b": 1}, everywhere_ms=[9, 2, 5])
+    draw_propagation(axes, "a", found)
+    acknowledged, everywhere = axes.get_lines()
+    assert acknowledged.get_xydata().tolist()[-1] == [4, 100]
+    assert everywhere.get_xydata().tolist() == [[0, 0], [2, 25], [5, 50], [9, 75]]
+
+
+def test_a_node_id_stays_text_even_if_nothing_was_answered(tmp_path: Path) -> None:
+    node = r"<a>&$\b$"
+    found = Propagation([1.0], {"b": []}, {"b": 1})
+    draw_results(str(tmp_path / "c.svg"), {node: [LoadResult(1.0, lost=1)]}, 1, node, found)
+    assert texts(tmp_path / "c.svg").count(node) == 3
+
+
+def test_the_chart_of_the_workers_names_each_server(tmp_path: Path) -> None:
+    curve.draw({"dns-node": {1: 2e5, 2: 3e5}, "knot": {1: 1e5, 2: 2e5}}, {2}, tmp_path / "w.svg")
+    assert {"dns-node", "knot", "linear"} <= set(texts(tmp_path / "w.svg").splitlines())
