@@ -55,7 +55,7 @@ END
 
 has_what_the_page_names() {
     kubectl -n dns-node get statefulset/dns-node deployment/dns-node-workers service/dns-node{,-http}
-    kubectl -n dns-node get statefulset/dns-node -o yaml | grep 'image: registry.example.com/dns-node:0.1.0'
+    kubectl -n dns-node get statefulset/dns-node -o yaml | grep 'image: registry.example.com/dns-node:build-1'
 }
 
 # The API server keeps fields that it doesn't know, so each is looked for in the operator too.
