@@ -65,18 +65,15 @@ def describe(name: str, seeds: int) -> str:
     """Return the row of the table."""
     mutation = by_name(name)
     is_scripted = mutation.name in SCRIPTED
-    seed, how = (0, "") if is_scripted else find_seed(name, seeds)
+    seed = 0 if is_scripted else find_seed(name, seeds)[0]
     script = ""
     if is_scripted:
         assert not run_script(mutation, is_on=True), f"{mutation.name}: the script fails by itself"
-        how = run_script(mutation, is_on=False)
-        assert how, f"{mutation.name}: its script does not fail"
-        script = f"`{SCRIPTED[mutation.name].__name__}`"
+        assert run_script(mutation, is_on=False), f"{mutation.name}: its script does not fail"
+        script = "script"
     if not seed and not script:
-        script = f"no run; {mutation.unit_test}" if mutation.unit_test else "NOTHING"
-    how = re.sub(r"/\S*/dns-node-simulation-[^/]+", "…", re.sub(r"\s+", " ", how))
-    how = how.replace("|", "/")[:110]
-    return f"| {mutation.name} | {mutation.rule} | {seed or '–'} | {script or '–'} | {how or '–'} |"
+        script = "unit test" if mutation.unit_test else "NOTHING"
+    return f"| {mutation.name} | {mutation.rule} | {seed or script} |"
 
 
 def write_table(document: Path, seeds: int) -> int:
@@ -87,12 +84,7 @@ def write_table(document: Path, seeds: int) -> int:
         for row in pool.map(describe, names, [seeds] * len(names)):
             print(row, flush=True)
             rows.append(row)
-    head = [
-        f"Searched: seeds 1 to {seeds}, unless there is a script.",
-        "",
-        "| rule | what it says | first seed that fails without it | script | how it fails |",
-        "|---|---|---|---|---|",
-    ]
+    head = ["| rule | what it says | found by |", "|---|---|---|"]
     text = document.read_text(encoding="utf-8")
     before, after = text.split(BEGIN)[0], text.split(END)[1]
     table = "\n".join([BEGIN, *head, *rows, END])

@@ -412,7 +412,7 @@ PLANS = {
         needs=chaos.NEEDS,
         before={"scripts/chaos --minutes": "go_to_a_checkout; hide_other_chaos_runs"},
         own_words={"--minutes 5": "--minutes 0.01 --seed 1"},
-        left_out={"seconds under faults": SHOWN, "not linearizable:": SHOWN},
+        left_out={"not linearizable:": SHOWN},
         checked={
             "scripts/chaos --minutes 20": Check("tests/chaos makes these runs", "check_options"),
             "scripts/chaos --minutes 2 ": Check("a short run may lose nothing", "check_options"),
