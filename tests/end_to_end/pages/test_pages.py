@@ -172,7 +172,7 @@ PLANS = {
     "blocking.md": Plan(
         needs=(*INTERNET, "tsig-keygen"),
         before={
-            "ctl BLOCK bad.example": "resolve_for_the_office",
+            "ctl BLOCKING add https": "resolve_for_the_office",
             "api -X PUT": f"{TOKEN}\necho ads.example >hosts.txt",
             "install -m640": "add_the_user",
         },
