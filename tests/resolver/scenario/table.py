@@ -3,6 +3,7 @@
 `python -m tests.resolver.scenario` writes it; a test compares it with what is measured.
 """
 
+import re
 from pathlib import Path
 
 from dns_node.resolver.settings import Limits
@@ -13,27 +14,24 @@ PLACE = Path(__file__).resolve().parents[3] / "docs" / "resolver-limits.md"
 
 HEAD = """# Limits of the resolver
 
-These tables show how much one question of a client can cost in each known attack.
-`python -m tests.resolver.scenario` writes them from the [scenarios](../tests/scenarios/README.md)
-that simulate the attacks.
+The first table shows the highest cost of one question in each known attack, and in parentheses
+the bound that the attack's [scenario](../tests/scenarios/README.md) enforces.
+`python -m tests.resolver.scenario` writes this page.
 
-*Measured* is the highest cost of a question in the scenario. *Set by* is a key of
-[`recursion.limits`](configuration.md#recursionlimits); limits without a key are fixed.
+| measure | counts | limit for any question |
+|---|---|---|
+| queries | queries to servers | {limits.queries_max} (`recursion.limits.queries`) |
+| octets | the size of their replies | {limits.octets_max:,} (`recursion.limits.received_kib`) |
+| seconds | the time until the answer | {limits.time_max_s:g} (`recursion.limits.time_ms`) |
+| checks | signatures that are checked | {limits.checks_max} |
+| hashes | rounds of NSEC3 hashing | {limits.nsec3_hashes_max} |
+| restarts | further names to resolve, such as the target of an alias | {limits.restarts_max} |
+| queries-to-ADDRESS | queries to a victim | |
+| per-second-at-ADDRESS | queries per second to a server | |
+| outstanding-at-ADDRESS | queries to a server that wait for a reply | |
 
-| measure | counts |
+| attack | cost (bound) |
 |---|---|
-| queries | queries to servers |
-| octets | the size of their replies together |
-| seconds | the time until the client has its answer |
-| checks | signatures that are checked |
-| hashes | rounds of NSEC3 hashing |
-| restarts | further names to resolve, such as the target of an alias |
-| queries-to-ADDRESS | queries to a victim |
-| per-second-at-ADDRESS | queries per second to this server |
-| outstanding-at-ADDRESS | queries to this server that wait for a reply |
-
-| attack | measure | limit | set by | measured | scenario |
-|---|---|---|---|---|---|
 """
 
 MORE = """
@@ -56,8 +54,8 @@ stronger digest, this one is ignored (RFC 4509) |
 | only other digests | treated as unsigned |
 """
 
-KEYS = {"queries_max": "queries", "octets_max": "received_kib", "time_max_s": "time_ms"}
-"""The keys of `recursion.limits` that set a limit of the resolver; the other limits are fixed."""
+_MEASURED = re.compile(r"([\d,.]+)(?= \([\d,.]+\))")
+"""A measured cost, which is followed by its bound in parentheses."""
 
 
 def measures_of(script: Script) -> list[Limit]:
@@ -75,33 +73,24 @@ def compose(results: list[tuple[Script, dict[str, float]]]) -> str:
     """Return the document from the scripts and what was measured."""
     lines = []
     for script, measured in sorted(results, key=lambda result: result[0].attack.lower()):
-        for number, limit in enumerate(measures_of(script)):
-            attack = script.attack if not number else ""
-            key = KEYS.get(limit.setting)
-            setting = f"`{key}`" if key else ""
-            scenario = f"[{script.name}](../tests/scenarios/{script.name}.scenario)"
-            lines.append(
-                f"| {attack} | {limit.measure} | {_number(limit.most)} | {setting} "
-                f"| {_number(measured[limit.measure])} | {scenario if not number else ''} |"
-            )
+        costs = ", ".join(
+            f"{limit.measure} {_number(measured[limit.measure])} ({_number(limit.most)})"
+            for limit in measures_of(script)
+        )
+        lines.append(f"| [{script.attack}](../tests/scenarios/{script.name}.scenario) | {costs} |")
     rows = [f"| {attack} | {limit} |" for attack, limit, _ in ELSEWHERE]
-    return HEAD + "\n".join(lines) + "\n" + MORE + "\n".join(rows) + "\n" + TAIL
+    head = HEAD.format(limits=Limits())
+    return head + "\n".join(lines) + "\n" + MORE + "\n".join(rows) + "\n" + TAIL
 
 
-def measured_in(line: str) -> float:
-    """Return what a line of the document says was measured, 0 where it is no line of the table."""
-    columns = line.split("|")
-    return float(columns[5].replace(",", "")) if _is_row(columns) else 0.0
+def measured_in(line: str) -> list[float]:
+    """Return the measured costs in a line of the document."""
+    return [float(number.replace(",", "")) for number in _MEASURED.findall(line)]
 
 
 def without_measured(line: str) -> str:
     """Return a line of the document without what was measured."""
-    columns = line.split("|")
-    return "|".join(columns[:5] + columns[6:]) if _is_row(columns) else line
-
-
-def _is_row(columns: list[str]) -> bool:
-    return len(columns) == 8 and columns[5].strip()[:1].isdigit()
+    return _MEASURED.sub("", line)
 
 
 def _number(value: float) -> str:

@@ -43,8 +43,8 @@ def test_the_table_of_attacks_is_what_the_scenarios_measure():
     advice = "run `python -m tests.resolver.scenario` and look at what changed"
     assert len(committed) == len(wanted), advice
     for line, wanted_line in zip(committed, wanted, strict=True):
-        measured, wanted_measured = table.measured_in(line), table.measured_in(wanted_line)
         assert table.without_measured(line) == table.without_measured(wanted_line), advice
         # A query more or less is no news; what grows by more than a few is.
-        leeway = max(3.0, wanted_measured / 10)
-        assert abs(measured - wanted_measured) <= leeway, f"{advice}: {line}"
+        costs = zip(table.measured_in(line), table.measured_in(wanted_line), strict=True)
+        for cost, wanted_cost in costs:
+            assert abs(cost - wanted_cost) <= max(3.0, wanted_cost / 10), f"{advice}: {line}"
