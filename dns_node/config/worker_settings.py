@@ -133,7 +133,8 @@ class Logging:
     )
     query_log: str | None = setting(
         optional(file_path("a file", is_per_node=True)),
-        "The file for a log of all queries, one JSON object per line; null: no log.",
+        "The file for a log of all queries, one JSON object per line; null: no log. It never "
+        "delays answers: queries that can't be written in time are left out and counted.",
         None,
         is_live=True,
     )
