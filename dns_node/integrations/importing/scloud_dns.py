@@ -84,7 +84,7 @@ class _Reader:
         self._read_resolver()
         zones = tuple(self._zones())
         for view in self._rows("view"):
-            what = f"view {view['name']}: all clients get the same answers here."
+            what = f"view {view['name']}: set it up yourself, see docs/views.md."
             self.left.append(Problem(self.where, what))
         keys = tuple(
             TsigKeyText(one["name"], one.get("algorithm", "hmac-sha256"), one["secret"])
