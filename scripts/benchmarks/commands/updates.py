@@ -1,8 +1,9 @@
 """Dynamic updates per second of dns-node, BIND and Knot DNS.
 
-dnsperf sends the updates, each of which adds a record with a name of its own.  One server runs at a
-time.  The processor time is that of all processes of a server, and of all three nodes.  Three
-nodes are measured twice: with the updates sent to the leader, and to a follower.
+dnsperf sends the updates, each of which adds a record with a name of its own.  The servers run in
+turn, new ones in each round, and the figures are the medians of the rounds.  The processor time is
+that of all processes of a server, and of all three nodes.  Three nodes are measured twice: with the
+updates sent to the leader, and to a follower.
 
 With ``--signed``, dns-node and Knot DNS sign the zone: one ECDSA P-256 key, and NSEC.
 """
@@ -10,9 +11,13 @@ With ``--signed``, dns-node and Knot DNS sign the zone: one ECDSA P-256 key, and
 import argparse
 import re
 import shutil
+import statistics
 import subprocess
 import sys
+from collections import defaultdict
+from collections.abc import Iterator
 from pathlib import Path
+from typing import NamedTuple
 
 import dns.message
 import dns.query
@@ -28,6 +33,16 @@ ZONE = "bench.example."
 CLIENTS = (1, 16, 64)
 RATE_MAX = 20_000
 """So many names there are for each second: none is added twice."""
+
+
+class Run(NamedTuple):
+    """The figures of one server with one number of clients, in one round."""
+
+    server: str
+    clients: int
+    rate: float
+    mean_ms: float
+    spent_ms: float
 
 
 class Peer(Server):
@@ -62,12 +77,12 @@ class Peer(Server):
     def is_up(self) -> bool:
         return _has_zone(self.port)
 
-    def measure(self, options: argparse.Namespace) -> None:
-        """Start it, and print its figures."""
+    def measure(self, options: argparse.Namespace) -> Iterator[Run]:
+        """Start the server, and yield its figures."""
         self.start()
         try:
             assert self._process is not None
-            _measure(self.program, self.port, [self._process.pid], self.folder, options)
+            yield from _measure(self.program, self.port, [self._process.pid], self.folder, options)
         finally:
             self.stop()
 
@@ -82,7 +97,7 @@ def _has_zone(port: int) -> bool:
 
 def _measure(
     name: str, port: int, processes: list[int], folder: Path, options: argparse.Namespace
-) -> None:
+) -> Iterator[Run]:
     for clients in options.clients:
         path = folder / f"updates-{clients}"
         with path.open("w") as file:
@@ -97,16 +112,14 @@ def _measure(
             float(match[1]) if (match := re.search(rf"{what}:\s+([\d.]+)", text)) else 0.0
             for what in ("Updates completed", "Updates per second", r"Average Latency \(s\)")
         )
-        codes = re.search(r"Response codes:\s+(.*)", text)
-        spent_ms = (machine.spent_s(processes) - before_s) * 1000 / max(done, 1)
-        say(
-            f"{name:17} {clients:3} clients {rate:7,.0f}/s  mean {mean_s * 1000:6.1f} ms  "
-            f"processor time {spent_ms:.2f} ms each  {codes[1] if codes else ''}"
-        )
+        if not re.search(rf"Response codes:\s+NOERROR {done:.0f} ", text):
+            sys.exit(f"bench updates: {name} did not accept every update:\n{text}")
+        spent_ms = (machine.spent_s(processes) - before_s) * 1000 / done
+        yield Run(name, clients, rate, mean_s * 1000, spent_ms)
 
 
-def measure_own(folder: Path, nodes: int, options: argparse.Namespace) -> None:
-    """Start *nodes* nodes, and print the figures of the leader and of a follower."""
+def measure_own(folder: Path, nodes: int, options: argparse.Namespace) -> Iterator[Run]:
+    """Start *nodes* nodes, and yield the figures of the leader and of a follower."""
     rules = [f"allow update on {ZONE} from 127.0.0.1"]
     cluster = Cluster(folder, nodes, settings={"transfers": {"rules": rules}})
     try:
@@ -124,7 +137,7 @@ def measure_own(folder: Path, nodes: int, options: argparse.Namespace) -> None:
                 f"{nodes} nodes, follower": (leader + 1) % nodes,
             }
         for name, node in targets.items():
-            _measure(name, cluster.ports[node], processes, folder, options)
+            yield from _measure(name, cluster.ports[node], processes, folder, options)
     finally:
         cluster.stop()
 
@@ -133,14 +146,26 @@ def main(parser: argparse.ArgumentParser, arguments: list[str]) -> None:
     """Run the command line."""
     parser.add_argument("--seconds", type=int, default=5, help="for each number of clients")
     parser.add_argument("--clients", type=int, nargs="+", default=CLIENTS, help="how many")
+    parser.add_argument("--rounds", type=int, default=3, help="how often to measure everything")
     parser.add_argument("--own", action="store_true", help="leave out BIND and Knot DNS")
     parser.add_argument("--signed", action="store_true", help="in a signed zone; without BIND")
     options = parser.parse_args(arguments)
     if not shutil.which("dnsperf"):
         sys.exit("bench updates: needs dnsperf (apt install dnsperf).")
     peers = ("knotd",) if options.signed else ("named", "knotd")
-    with machine.workplace() as folder:
-        measure_own(folder / "three", 3, options)
-        measure_own(folder / "one", 1, options)
-        for program in () if options.own else peers:
-            Peer(folder / program, program, is_signed=options.signed).measure(options)
+    runs: dict[tuple[str, int], list[Run]] = defaultdict(list)
+    for _ in range(options.rounds):
+        with machine.workplace() as folder:
+            found = [*measure_own(folder / "three", 3, options)]
+            found += measure_own(folder / "one", 1, options)
+            for program in () if options.own else peers:
+                found += Peer(folder / program, program, is_signed=options.signed).measure(options)
+        for run in found:
+            runs[run.server, run.clients].append(run)
+    for (server, clients), rounds in runs.items():
+        say(
+            f"{server:17} {clients:3} clients"
+            f" {statistics.median(run.rate for run in rounds):7,.0f}/s"
+            f"  mean {statistics.median(run.mean_ms for run in rounds):6.1f} ms"
+            f"  processor time {statistics.median(run.spent_ms for run in rounds):.2f} ms each"
+        )
