@@ -34,7 +34,7 @@ DETAILS = (
     "only the ZSK is replaced. The algorithm stays unless you name another, or it uses SHA-1.\n"
     "manual makes each step wait for DNSSEC zone step; automatic ends that. step force also says\n"
     "that the parent zone has the new DS record, if this node can't find out.\n"
-    "nsec3 prevents listing the names of the zone (zone walking); nsec allows it again, and\n"
+    "nsec3 hashes the names of the zone, against zone walking; nsec shows them again, and\n"
     "makes smaller answers. opt-out is nsec3 without records for delegations that have no DS.\n"
     "zonemd adds a digest of the whole zone (RFC 8976): other servers check their copies with it.\n"
     "zonemd off removes it.\n"
