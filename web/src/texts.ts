@@ -237,7 +237,7 @@ export const t = {
     token: (until: string) => `The token in it admits one node, until ${until}. The same command starts the node again later.`,
     copying: (node: string) => `Node ${node} is copying the records …`, joined: (node: string) => `Node ${node} has joined.`, expired: "The token has expired. Click “Add a node” again.",
     queries: "Queries/s", latency: "Latency (p99)", memory: "Memory", processor: "CPU", lead: "Make leader", leader: "leader",
-    version: "Version", unknown: "unknown", lastSeen: (version: string) => `${version} (last seen)`,
+    version: (version: string) => `version ${version}`, noVersion: "version unknown", lastSeen: (version: string) => `version ${version} (last seen)`,
   },
   backends: {
     title: "Backends", name: "Backend", node: "Fed by node",

@@ -63,7 +63,6 @@ export function Cluster() {
                 <th>{t.cluster.state}</th>
                 {READINGS.map((label) => <th class="number" key={label}>{label}</th>)}
                 <th>{t.cluster.address}</th>
-                <th>{t.cluster.version}</th>
                 {may("members") && <th><span class="only-read">{t.actions}</span></th>}
               </tr>
             </thead>
@@ -75,8 +74,10 @@ export function Cluster() {
                   </td>
                   <td class={member.connected === false ? "warning" : ""}>{stateOf(member)}</td>
                   <Readings of={figures.get(member.id)} />
-                  <td class="across" data-label={t.cluster.address}>{member.address}</td>
-                  <td class="across" data-label={t.cluster.version}>{versionOf(member)}</td>
+                  <td class="across" data-label={t.cluster.address}>
+                    {member.address}
+                    <div class="dim version">{versionOf(member)}</div>
+                  </td>
                   {may("members") && (
                     <td class="number actions">
                       {member.role === "voter" && member.id !== status.leader && (
@@ -125,8 +126,8 @@ function Readings({ of: figures }: { of: Figures | null | undefined }) {
 }
 
 function versionOf({ connected, version }: Member): string {
-  if (!version) return t.cluster.unknown;
-  return connected ? version : t.cluster.lastSeen(version);
+  if (!version) return t.cluster.noVersion;
+  return connected ? t.cluster.version(version) : t.cluster.lastSeen(version);
 }
 
 function stateOf({ connected, lag }: Member): string {
