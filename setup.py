@@ -67,7 +67,13 @@ class BuildPackage(build_py):
 
 
 class BuildArchive(sdist):
-    """Adds the commit to the archive of the sources."""
+    """Adds the built page and the commit to the archive of the sources."""
+
+    def run(self) -> None:
+        """Build the page, whose sources are not in the archive, and then the archive."""
+        if needs_page():
+            build_page()
+        super().run()
 
     def make_release_tree(self, base_dir: str, files: list[str]) -> None:
         """Fill the folder that becomes the archive."""

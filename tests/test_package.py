@@ -15,12 +15,18 @@ ROOT = Path(__file__).resolve().parents[1]
 pytestmark = [pytest.mark.long, pytest.mark.needs("git", "npm")]
 
 
-def test_it_has_the_web_page_and_the_version_of_the_commit(tmp_path: Path) -> None:
+@pytest.mark.parametrize("way", ["git URL", "source archive"])
+def test_it_has_the_web_page_and_the_version_of_the_commit(tmp_path: Path, way: str) -> None:
     # Without cargo: the native data path takes minutes, and is optional.
     folders = os.environ["PATH"].split(os.pathsep)
     path = os.pathsep.join(each for each in folders if not Path(each, "cargo").exists())
     venv.create(tmp_path / "venv", with_pip=True)
-    command = [tmp_path / "venv/bin/pip", "wheel", "--no-deps", f"git+file://{ROOT}"]
+    pip = tmp_path / "venv/bin/pip"
+    command = [pip, "wheel", "--no-deps", f"git+file://{ROOT}"]
+    if way == "source archive":  # build makes the archive, and the wheel from that.
+        subprocess.run([pip, "install", "-q", "build"], check=True)
+        subprocess.run(["git", "clone", "-q", ROOT, tmp_path / "clone"], check=True)
+        command = [tmp_path / "venv/bin/python", "-m", "build", "--outdir", ".", "clone"]
     done = subprocess.run(
         command, cwd=tmp_path, env={**os.environ, "PATH": path}, capture_output=True, text=True
     )
