@@ -17,10 +17,10 @@ _STYLE = {
 
 
 @contextlib.contextmanager
-def chart(path: str | Path, panels: int = 1) -> Iterator[list[Axes]]:
+def chart(path: str | Path, panels: int = 1, width_in: float = 6.4) -> Iterator[list[Axes]]:
     """Yield the axes of *panels* side by side, then write them to *path*, in the format that its
     suffix names. Needs no display. Raises OSError."""
     with matplotlib.rc_context(_STYLE):
-        figure = Figure(figsize=(6.4 * panels, 4.4), layout="constrained")
+        figure = Figure(figsize=(width_in * panels, 4.4), layout="constrained")
         yield list(figure.subplots(1, panels, squeeze=False)[0])
         figure.savefig(path)

@@ -1,13 +1,15 @@
 #!/usr/bin/env python3
 """Measures a running cluster: queries per second, latency, and how fast a change is everywhere.
 
-    metrics/metrics-collection.py [-c dns-config.json] [-n ID] [--json] [--seconds S] [--rounds K]
-                                  [--in-flight W] [--chart FILE]
+Test 1 asks the local node for a record of one zone, test 2 for one of a second zone, and test 3
+asks each node in turn. With --chart, each node is also measured with fewer queries in flight.
 
-Test 1 asks node ID for a record of its own zone, test 2 for one of another node's zone, test 3
-asks each node in turn; then temporary records are added through node ID, timed until every other
-node serves them, and removed again.  With --chart, each node is also measured with fewer
-questions in flight, and the results are drawn.  Runs from any folder.
+It also CHANGES ONE OF YOUR ZONES: to time changes, it adds temporary records and removes them
+again. Each round makes two revisions and raises the zone's serial. Choose the zone with --zone,
+or change nothing with --rounds 0.
+
+The local node is found as by "dns-node ctl", with the same DNS_NODE_* variables. Whatever is not
+measured is reported with the reason. The exit status is 1 if a node is missing.
 """
 
 from __future__ import annotations
@@ -25,6 +27,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, NoReturn
 
 if TYPE_CHECKING:
+    from node_control import NodeControl
     from propagation import Propagation
     from query_load import LoadResult
     from report import LoadTest, Progress
@@ -36,6 +39,7 @@ sys.path[:0] = [HERE, ROOT]
 
 _SECONDS = 2.0
 _ROUNDS = 20
+_TIMING = "the timing of changes"
 
 
 def main() -> int:
@@ -63,9 +67,37 @@ def main() -> int:
 
 
 def _options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
-    parser.add_argument("-c", "--config", metavar="FILE", help="default: dns-config.json")
-    parser.add_argument("-n", "--node", metavar="ID", help="default: the first node")
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument(
+        "-c",
+        "--config",
+        default=os.environ.get("DNS_NODE_CONFIG") or None,
+        metavar="FILE",
+        help="default: DNS_NODE_CONFIG, or else dns-config.json",
+    )
+    parser.add_argument(
+        "-n",
+        "--node",
+        default=os.environ.get("DNS_NODE_ID") or None,
+        metavar="ID",
+        help="the local node (default: DNS_NODE_ID, or else the first node)",
+    )
+    parser.add_argument("--data-dir", metavar="DIR", help="overrides data_dir")
+    parser.add_argument(
+        "--member",
+        action="append",
+        default=[],
+        metavar="ID=ADDRESS:PORT",
+        help="the DNS address of a member that the configuration does not list, or ID=skip to "
+        "leave a member out; may be repeated",
+    )
+    parser.add_argument(
+        "--zone",
+        help="the zone to query and to change (default: if possible, one that is neither a "
+        "reverse zone nor a policy zone)",
+    )
     parser.add_argument("--json", action="store_true", help="one JSON object, for machines")
     parser.add_argument(
         "--seconds",
@@ -79,7 +111,7 @@ def _options() -> argparse.Namespace:
         type=int,
         default=_ROUNDS,
         metavar="K",
-        help=f"how many changes are timed (default {_ROUNDS}, 0 for none)",
+        help=f"how many changes are timed (default {_ROUNDS}; 0 changes nothing)",
     )
     parser.add_argument(
         "--in-flight",
@@ -138,67 +170,93 @@ def _measure(options: argparse.Namespace) -> int:
 
     from dns_node.diagnostics.printable import say
 
-    cluster = RunningCluster(find_config(options.config), options.node)
-    silent = cluster.silent_nodes()
-    for node in silent:
-        host, port = cluster.addresses[node]
-        print(
-            f"metrics-collection: node {node} does not answer DNS on {host} port {port}.",
-            file=sys.stderr,
-        )
-    if cluster.node in silent:
-        print(
-            "metrics-collection: is the cluster running? ./scripts/cluster starts it.",
-            file=sys.stderr,
-        )
-        return 1
+    config = find_config(options.config)
+    cluster = RunningCluster(config, options.node, options.data_dir, options.member)
     progress = report.Progress()
     tests: list[report.LoadTest] = []
     found = None
     with contextlib.closing(cluster.control()) as control:
-        own, other = cluster.questions(control)
-        for test in _load_tests(cluster, own, other, silent, options, progress):
+        cluster.check_members(control.members())
+        zones = control.zones()
+        first, second = cluster.questions(zones, options.zone)
+        left_out = _left_out(cluster, second, zones[first.name], options.rounds)
+        is_changing = _TIMING not in left_out
+        if is_changing:
+            say(
+                f"This changes the zone {first.name.rstrip('.') or '.'}: {options.rounds} "
+                f"temporary records are added and removed, which makes {2 * options.rounds} "
+                "revisions and raises its serial.\n"
+                "--zone ZONE chooses another zone, and --rounds 0 changes nothing.\n",
+                stream=sys.stderr if options.json else sys.stdout,
+            )
+        for test in _load_tests(cluster, first, second, options, progress):
             tests.append(test)
             if not options.json:
-                say(f"Test {test.number}: {test.what}, {test.question} at node {test.node}")
+                say(f"Test {test.number}: {test.label}, {test.question} at node {test.node}")
                 say(report.rate_line(test.result))
-        others = {
-            node: address
-            for node, address in cluster.addresses.items()
-            if node != cluster.node and node not in silent
-        }
-        if options.rounds and others:
-            found = _propagation(control, others, own.name, options.rounds, progress)
+        if is_changing:
+            found = _propagation(control, cluster, first.name, options.rounds, progress)
     if options.json:
-        say(json.dumps(report.as_json(cluster.node, tests, found), indent=2))
+        say(json.dumps(report.as_json(cluster.node, tests, found, first.name, left_out), indent=2))
     else:
         say(f"\nLatency with {options.in_flight} questions in flight:")
         say(report.load_table(tests))
         if found:
-            say("\n" + report.propagation_table(cluster.node, found))
+            say(f"\nChanges of the zone {first.name}")
+            say(report.propagation_table(cluster.node, found))
+    if left_out:
+        lines = "".join(f"\n  {what} {why}" for what, why in left_out.items())
+        say(f"\nNot measured:{lines}", stream=sys.stderr)
     if options.chart:
-        _draw(cluster, own, tests, found, options, progress)
+        _draw(cluster, first, tests, found, left_out, options, progress)
     if not options.json:
         say(
             f"\nThe chart is in {options.chart}." if options.chart else "\n--chart FILE draws this."
         )
-    return 1 if silent else 0
+    return 0 if cluster.is_complete else 1
 
 
-def _load_tests(cluster, own, other, silent, options, progress) -> Iterator:  # type: ignore
+def _left_out(
+    cluster: RunningCluster, second: Question | None, source: str, rounds: int
+) -> dict[str, str]:
+    """Return the reason for each part that is not measured. *source* is that of the first zone."""
+    from running_cluster import is_managed
+
+    reasons = {f"node {node}": why for node, why in cluster.left_out.items()}
+    if second is None:
+        reasons["test 2"] = "needs a second zone."
+    if not rounds:
+        reasons[_TIMING] = "is turned off by --rounds 0."
+    elif len(cluster.addresses) == 1:
+        reasons[_TIMING] = "needs a second node."
+    elif is_managed(source):
+        reasons[_TIMING] = (
+            f"needs a zone that the cluster manages itself, but this one's source is {source}. "
+            "Choose one with --zone."
+        )
+    return reasons
+
+
+def _load_tests(
+    cluster: RunningCluster,
+    first: Question,
+    second: Question | None,
+    options: argparse.Namespace,
+    progress: Progress,
+) -> Iterator[LoadTest]:
     """Yield each load test once it is measured."""
     from report import LoadTest
 
-    plan = [(1, "own zone", cluster.node, own)]
-    if other is not None:
-        plan.append((2, "another node's zone", cluster.node, other))
-    plan += [(3, "each node", node, own) for node in cluster.addresses if node not in silent]
-    for number, what, node, question in plan:
+    plan = [(1, cluster.node, first)]
+    if second is not None:
+        plan.append((2, cluster.node, second))
+    plan += [(3, node, first) for node in cluster.addresses]
+    for number, node, question in plan:
         label = f"test {number}: {question} at node {node}"
         result = _load(
             cluster.addresses[node], question, options.seconds, options.in_flight, label, progress
         )
-        yield LoadTest(number, what, node, str(question), result)
+        yield LoadTest(number, node, str(question), result)
 
 
 def _load(
@@ -228,6 +286,7 @@ def _draw(
     question: Question,
     tests: list[LoadTest],
     found: Propagation | None,
+    left_out: dict[str, str],
     options: argparse.Namespace,
     progress: Progress,
 ) -> None:
@@ -243,22 +302,26 @@ def _draw(
         if test.number == 3:
             address, seconds = cluster.addresses[test.node], options.seconds / 4
             label = f"chart: node {test.node}"
-            curves[test.node] = [
-                *(_load(address, question, seconds, count, label, progress) for count in lighter),
-                test.result,
-            ]
+            curves[test.node] = {
+                count: _load(address, question, seconds, count, label, progress)
+                for count in lighter
+            } | {options.in_flight: test.result}
     try:
-        draw_results(options.chart, curves, options.in_flight, cluster.node, found)
+        missing = [what for what in left_out if what != "test 2"]  # which the chart never shows
+        draw_results(options.chart, curves, cluster.node, found, missing)
     except OSError as error:
         raise InputError([Problem(options.chart, f"cannot write: {error.strerror}.")]) from None
 
 
-def _propagation(control, others, zone, rounds, progress):  # type: ignore
+def _propagation(
+    control: NodeControl, cluster: RunningCluster, zone: str, rounds: int, progress: Progress
+) -> Propagation:
     """Return the times of *rounds* temporary records; raises InputError when one is refused."""
     from propagation import NotAcknowledged, measure_propagation
 
     from dns_node.diagnostics.errors import InputError, Problem
 
+    others = {node: place for node, place in cluster.addresses.items() if node != cluster.node}
     tag = f"metrics-{secrets.token_hex(6)}"
     try:
         return measure_propagation(

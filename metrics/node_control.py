@@ -74,11 +74,21 @@ class NodeControl:
             continue
         return reply
 
-    def zones(self) -> list[str]:
-        """Return the apexes of all zones, as absolute names."""
-        _, text = self.run("ZONES")
-        words = [line.split()[0] for line in text.splitlines() if line.strip()]
-        return [word for word in words if word.endswith(".")]
+    def zones(self) -> dict[str, str]:
+        """Return the source of each zone as ZONES prints it, by its apex as an absolute name."""
+        rows = [line.split() for line in self._listing("ZONES")]
+        return {row[0]: " ".join(row[3:]) for row in rows if row and row[0].endswith(".")}
+
+    def members(self) -> dict[str, str]:
+        """Return the Raft address of each member by its id; empty until a cluster has formed."""
+        rows = [line.split() for line in self._listing("MEMBERS")[1:]]
+        return {row[0]: row[2] for row in rows if len(row) > 2 and row[0] != "advice:"}
+
+    def _listing(self, verb: str) -> list[str]:
+        status, text = self.run(verb)
+        if status:
+            raise self._problem(f"{verb} failed: {text.strip()}")
+        return text.splitlines()
 
     def close(self) -> None:
         """End the conversation."""

@@ -9,16 +9,24 @@ from typing import Any, TextIO
 from propagation import Propagation
 from query_load import LoadResult
 
+_LABELS = {1: "first zone", 2: "second zone", 3: "each node"}
+_JSON_NAMES = {1: "own zone", 2: "another node's zone", 3: "each node"}
+"""The released values of the JSON field `what`."""
+
 
 @dataclass(frozen=True)
 class LoadTest:
-    """Load test *number* (1 own zone, 2 another node's, 3 each node): what it asks whom."""
+    """Load test *number*: what it asks whom."""
 
     number: int
-    what: str
     node: str
     question: str
     result: LoadResult
+
+    @property
+    def label(self) -> str:
+        """The printed name of the test."""
+        return _LABELS[self.number]
 
 
 def rate_line(result: LoadResult) -> str:
@@ -47,7 +55,7 @@ def load_table(tests: list[LoadTest]) -> str:
         result = test.result
         rows.append(
             [
-                f"{test.number} {test.what}",
+                f"{test.number} {test.label}",
                 test.question,
                 test.node,
                 f"{result.rate:.0f}",
@@ -74,14 +82,19 @@ def propagation_table(node: str, found: Propagation) -> str:
     return table(rows)
 
 
-def as_json(node: str, tests: list[LoadTest], found: Propagation | None) -> dict[str, Any]:
-    """Return everything as one JSON object."""
+def as_json(
+    node: str, tests: list[LoadTest], found: Propagation | None, zone: str, left_out: dict[str, str]
+) -> dict[str, Any]:
+    """Return everything as one JSON object. *found* has the changes of *zone*, and *left_out* the
+    reason for each part that was not measured."""
     return {
         "node": node,
+        "left_out": left_out,
         "tests": [
             {
                 "test": test.number,
-                "what": test.what,
+                "what": _JSON_NAMES[test.number],
+                "label": test.label,
                 "node": test.node,
                 "question": test.question,
                 "rate": round(test.result.rate, 1),
@@ -97,6 +110,7 @@ def as_json(node: str, tests: list[LoadTest], found: Propagation | None) -> dict
         "propagation": found
         and {
             "node": node,
+            "zone": zone,
             "rounds": len(found.acknowledged_ms),
             "acknowledged_ms": _spread_json(found.acknowledged_ms),
             "visible_ms": {

@@ -1,49 +1,82 @@
 """Draws the results: rate against latency for each node, and the time that a change takes."""
 
+from collections.abc import Sequence
+from itertools import cycle
+
 from drawing import chart
 from matplotlib.axes import Axes
+from matplotlib.lines import Line2D
+from matplotlib.patches import Patch
 from matplotlib.ticker import LogLocator, NullFormatter
 from propagation import Propagation
 from query_load import LoadResult
 
-Curves = dict[str, list[LoadResult]]
-"""By node: its results, in the order of rising load."""
+Curves = dict[str, dict[int, LoadResult]]
+"""The results by node and by the number of queries in flight."""
+
+_MARKERS = "ov^sDP*X<>phd8H"
+"""One for each of the 15 loads up to the highest --in-flight."""
 
 
 def draw_results(
-    path: str, curves: Curves, in_flight: int, node: str, found: Propagation | None
+    path: str, curves: Curves, node: str, found: Propagation | None, left_out: Sequence[str] = ()
 ) -> None:
-    """Write the chart to *path*; raises OSError. *in_flight* is the highest load of *curves*, and
-    *found* has the changes made through *node*, if there were any."""
-    with chart(path, 2 if found else 1) as panels:
-        draw_latency(panels[0], curves, in_flight)
+    """Write the chart to *path*; raises OSError. *found* has the changes made through *node*, if
+    there were any, and *left_out* names what was not measured."""
+    with chart(path, 3 if found else 2, width_in=4.6) as panels:
+        panels[1].sharey(panels[0])
+        draw_latency(panels[0], curves, 50, "Median latency")
+        draw_latency(panels[1], curves, 99, "99th percentile of latency")
         if found:
-            draw_propagation(panels[1], node, found)
+            draw_propagation(panels[2], node, found)
+        figure = panels[0].figure
+        figure.legend(handles=_legend(curves), loc="outside left upper", fontsize="small")
+        if left_out:
+            figure.supxlabel(f"Not measured: {', '.join(left_out)}", fontsize="small", wrap=True)
 
 
-def draw_latency(axes: Axes, curves: Curves, in_flight: int) -> None:
-    """Draw the median and the 99th percentile over the rate. A run with no answer has no point."""
+def _markers(curves: Curves) -> dict[int, str]:
+    counts = sorted({count for results in curves.values() for count in results})
+    return dict(zip(counts, cycle(_MARKERS)))
+
+
+def _legend(curves: Curves) -> list[Patch | Line2D]:
+    """Return a colour for each node, and a marker for each load in the order of the points."""
+    entries: list[Patch | Line2D] = []
     for number, (node, results) in enumerate(curves.items()):
-        answered = [result for result in results if result.latencies_s]
-        failed = sum(result.lost + result.negative for result in results)
-        note = f" ({failed:,} lost or wrong)" if failed else ""
-        for percent, style, label in ((50, "o-", f"median{note}"), (99, "x:", "p99")):
-            axes.plot(
-                [result.rate for result in answered],
-                [result.percentile_ms(percent) for result in answered],
-                style, color=f"C{number}", label=f"node {node}, {label}",
-            )  # fmt: skip
+        failed = sum(result.lost + result.negative for result in results.values())
+        note = f"\n({failed:,} lost or wrong)" if failed else ""
+        entries.append(Patch(color=f"C{number}", label=f"node {node}{note}"))
+    return entries + [
+        Line2D([], [], color="#444", linestyle="", marker=marker, label=f"{count:,} in flight")
+        for count, marker in reversed(_markers(curves).items())
+    ]
+
+
+def draw_latency(axes: Axes, curves: Curves, percent: int, title: str) -> None:
+    """Draw a percentile of the latency over the rate, with a colour for each node and a marker for
+    each load. A run with no answer has no point. No lines join the points, because the rate of a
+    saturated node goes back and forth."""
+    markers = _markers(curves)
+    for number, results in enumerate(curves.values()):
+        for count, result in results.items():
+            if result.latencies_s:
+                axes.plot(
+                    result.rate, result.percentile_ms(percent),
+                    marker=markers[count], markersize=8, color=f"C{number}", alpha=0.75,
+                )  # fmt: skip
+    fastest = max(result.rate for results in curves.values() for result in results.values())
     axes.set(
-        title=f"Rate against latency, with up to {in_flight} in flight",
-        xlabel="answers per second", ylabel="latency (ms)", xlim=0,
+        title=title, xlabel="answers per second", ylabel="latency (ms)",
+        xlim=(0, 1.08 * fastest or 1),
     )  # fmt: skip
+    axes.locator_params(axis="x", nbins=5)
     axes.xaxis.set_major_formatter("{x:,.0f}")
-    if any(result.latencies_s for results in curves.values() for result in results):
+    if fastest:
         axes.set_yscale("log")
         axes.yaxis.set_major_locator(LogLocator(subs=(1, 2, 5)))
         axes.yaxis.set_major_formatter("{x:g}")
         axes.yaxis.set_minor_formatter(NullFormatter())
-    axes.legend(fontsize="small")
 
 
 def draw_propagation(axes: Axes, node: str, found: Propagation) -> None:

@@ -16,15 +16,22 @@ def texts(svg: Path) -> str:
     return "\n".join(each.text or "" for each in ElementTree.parse(svg).findall(".//{*}text"))
 
 
-def test_each_run_with_answers_is_a_point_of_rate_and_milliseconds() -> None:
-    axes = Figure().subplots()
-    runs = [LoadResult(1.0, [0.001] * 3 + [0.004]), LoadResult(1.0, lost=7),
-            LoadResult(0.5, [0.002] * 10)]  # fmt: skip
-    draw_latency(axes, {"a": runs}, 4)
-    median, tail = axes.get_lines()
-    assert median.get_xydata().tolist() == [[4, 1], [20, 2]]
-    assert tail.get_xydata().tolist() == [[4, 4], [20, 2]]
-    assert "7" in median.get_label()
+def test_each_run_with_answers_is_a_point_whose_marker_shows_the_load() -> None:
+    runs = {1: LoadResult(1.0, [0.001] * 3 + [0.004]), 2: LoadResult(1.0, lost=7),
+            4: LoadResult(0.5, [0.002] * 10)}  # fmt: skip
+    for percent, points in ((50, [[[4, 1]], [[20, 2]]]), (99, [[[4, 4]], [[20, 2]]])):
+        axes = Figure().subplots()
+        draw_latency(axes, {"a": runs, "b": {4: runs[4]}}, percent, "")
+        light, heavy, other = axes.get_lines()
+        assert [line.get_xydata().tolist() for line in (light, heavy)] == points
+        assert light.get_marker() != heavy.get_marker() == other.get_marker()
+        assert light.get_color() == heavy.get_color() != other.get_color()
+
+
+def test_the_chart_names_the_loads_the_losses_and_what_is_left_out(tmp_path: Path) -> None:
+    runs = {1: LoadResult(1.0, [0.001]), 48: LoadResult(1.0, [0.002], lost=777)}
+    draw_results(str(tmp_path / "c.svg"), {"a": runs}, "a", None, ["node far"])
+    assert all(part in texts(tmp_path / "c.svg") for part in ("48 in flight", "777", "node far"))
 
 
 def test_a_change_that_a_node_missed_is_never_everywhere() -> None:
@@ -39,8 +46,8 @@ def test_a_change_that_a_node_missed_is_never_everywhere() -> None:
 def test_a_node_id_stays_text_even_if_nothing_was_answered(tmp_path: Path) -> None:
     node = r"<a>&$\b$"
     found = Propagation([1.0], {"b": []}, {"b": 1})
-    draw_results(str(tmp_path / "c.svg"), {node: [LoadResult(1.0, lost=1)]}, 1, node, found)
-    assert texts(tmp_path / "c.svg").count(node) == 3
+    draw_results(str(tmp_path / "c.svg"), {node: {1: LoadResult(1.0, lost=1)}}, node, found)
+    assert texts(tmp_path / "c.svg").count(node) == 2
 
 
 def test_the_chart_of_the_workers_names_each_server(tmp_path: Path) -> None:

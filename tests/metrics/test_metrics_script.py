@@ -1,6 +1,7 @@
 """The whole script against stand-ins: two nameservers, and a control socket that says OK."""
 
 import json
+import os
 import re
 import socketserver
 import subprocess
@@ -21,14 +22,19 @@ Lines = list[str]
 
 class _Interface(socketserver.StreamRequestHandler):
     lines: Lines
+    zones: dict[str, str]
 
     def handle(self) -> None:
         for raw in self.rfile:
             line = json.loads(raw)["line"]
             self.lines.append(line)
             if line == "ZONES":
-                self._say({"text": "zone          serial"}, {"text": "example.com.  1"},
-                          {"text": "cats.com.     1"})  # fmt: skip
+                rows = [f"{zone}  1  5  {source}" for zone, source in self.zones.items()]
+                self._say(*({"text": row} for row in ["zone  serial  records  source", *rows]))
+            if line == "MEMBERS":
+                rows = ["id  role  address  state  version", "0  voter  127.0.0.1:1  -  1",
+                        "1  voter  127.0.0.1:2  -  1", "advice: add a third voter"]  # fmt: skip
+                self._say(*({"text": row} for row in rows))
             self._say({"text": "OK"}, {"exit": 0})
 
     def _say(self, *parts: dict[str, object]) -> None:
@@ -36,11 +42,12 @@ class _Interface(socketserver.StreamRequestHandler):
 
 
 @contextmanager
-def two_nodes(folder: Path) -> Iterator[tuple[Path, Lines]]:
+def two_nodes(folder: Path, zones: dict[str, str] | None = None) -> Iterator[tuple[Path, Lines]]:
     """Yield a configuration of two stand-in nodes, and the lines that node 0 was told."""
     lines: Lines = []
     (folder / "data" / "node-0").mkdir(parents=True)
-    handler = type("Interface", (_Interface,), {"lines": lines})
+    zones = zones or {"example.com.": "-", "cats.com.": "-"}
+    handler = type("Interface", (_Interface,), {"lines": lines, "zones": zones})
     with (
         nameserver(positive) as zero,
         nameserver(positive) as one,
@@ -59,10 +66,17 @@ def two_nodes(folder: Path) -> Iterator[tuple[Path, Lines]]:
             interface.shutdown()
 
 
-def collect(config: Path, *words: str) -> subprocess.CompletedProcess[str]:
-    """Run the script from the root folder, with a relative path to nothing."""
-    return subprocess.run([sys.executable, str(SCRIPT), "-c", str(config), *words], cwd="/",
-                          capture_output=True, text=True, timeout=60)  # fmt: skip
+def collect(config: Path | None, *words: str, **variables: str) -> subprocess.CompletedProcess[str]:
+    """Run the script from the root folder, with only the given DNS_NODE_* *variables*."""
+    others = {name: text for name, text in os.environ.items() if not name.startswith("DNS_NODE_")}
+    command = [sys.executable, str(SCRIPT), *(["-c", str(config)] if config else []), *words]
+    return subprocess.run(command, cwd="/", env=others | variables, capture_output=True,
+                          text=True, timeout=60)  # fmt: skip
+
+
+def changed_zones(lines: Lines) -> set[str]:
+    """Return the zones in which *lines* add records."""
+    return {line.split()[1].partition(".")[2] for line in lines if line.startswith("ADD:")}
 
 
 def test_every_test_gets_its_line_and_every_temporary_record_is_removed(tmp_path: Path) -> None:
@@ -107,3 +121,69 @@ def test_a_wrong_chart_file_is_refused_before_measuring(tmp_path: Path, name: st
     with two_nodes(tmp_path) as (config, lines):
         done = collect(config, "--chart", str(tmp_path / name))
     assert (done.returncode, lines) == (2, [])
+
+
+QUICK = ("--json", "--seconds", "0.02", "--rounds", "1")
+
+
+def test_the_variables_of_ctl_select_the_node(tmp_path: Path) -> None:
+    with two_nodes(tmp_path) as (config, _):
+        moved = (tmp_path / "data" / "node-0").rename(tmp_path / "elsewhere")
+        done = collect(None, *QUICK, DNS_NODE_CONFIG=str(config), DNS_NODE_ID="1",
+                       DNS_NODE_DATA_DIR=str(moved))  # fmt: skip
+        overridden = collect(
+            config, *QUICK, "-n", "0", f"--data-dir={moved}", DNS_NODE_CONFIG="/no", DNS_NODE_ID="1"
+        )
+    assert json.loads(done.stdout)["node"] == "1"
+    assert json.loads(overridden.stdout)["node"] == "0"
+
+
+def test_a_member_that_the_file_lacks_is_reported_until_it_is_given(tmp_path: Path) -> None:
+    with two_nodes(tmp_path) as (config, lines):
+        nodes = json.loads(config.read_text())["nodes"]
+        config.write_text(json.dumps({"nodes": {"0": nodes["0"]}}))
+        missing = collect(config, *QUICK)
+        skipped = collect(config, *QUICK, "--member", "1=skip")
+        assert not changed_zones(lines)
+        given = collect(config, *QUICK, "--member", f"1={nodes['1']['query_loc']}")
+    assert (missing.returncode, skipped.returncode, given.returncode) == (1, 0, 0)
+    assert "--member 1=" in missing.stderr
+    assert set(json.loads(missing.stdout)["left_out"]) == {"node 1", "the timing of changes"}
+    found = json.loads(given.stdout)
+    assert (found["left_out"], list(found["propagation"]["visible_ms"])) == ({}, ["1"])
+
+
+@pytest.mark.parametrize(
+    "option", ["--member=1", "--member=7=skip", "--member=0=skip", "--zone=missing.test"]
+)
+def test_a_wrong_member_or_zone_changes_nothing(tmp_path: Path, option: str) -> None:
+    with two_nodes(tmp_path) as (config, lines):
+        done = collect(config, *QUICK, option)
+    assert (done.returncode, done.stdout, changed_zones(lines)) == (1, "", set())
+    assert "Traceback" not in done.stderr
+
+
+@pytest.mark.parametrize(
+    ("words", "changed"),
+    [((), {"z.test."}), (("--zone", "8.IP6.arpa"), {"8.ip6.arpa."}),
+     (("--zone", "a.test"), set()), (("--rounds", "0"), set())],
+)  # fmt: skip
+def test_it_names_the_zone_that_it_changes_and_prefers_an_ordinary_one(
+    tmp_path: Path, words: tuple[str, ...], changed: set[str]
+) -> None:
+    zones = {"8.ip6.arpa.": "-", "a.test.": "secondary, serial 1 there", "b.test.": "-",
+             "c.test.": "block-list", "z.test.": "console"}  # fmt: skip
+    with two_nodes(tmp_path, zones) as (config, lines):
+        policy = {"recursion": {"policy": {"zones": [{"name": "b.test"}]}}}
+        config.write_text(json.dumps(json.loads(config.read_text()) | policy))
+        done = collect(config, *QUICK, *words)
+    assert (done.returncode, changed_zones(lines)) == (0, changed), done
+    assert all(zone.rstrip(".") in done.stderr for zone in changed)
+    assert bool(json.loads(done.stdout)["left_out"]) == (not changed)
+
+
+def test_json_keeps_the_released_names_of_the_tests(tmp_path: Path) -> None:
+    with two_nodes(tmp_path) as (config, _):
+        tests = json.loads(collect(config, *QUICK).stdout)["tests"]
+    assert [test["what"] for test in tests[:3]] == ["own zone", "another node's zone", "each node"]
+    assert [test["label"] for test in tests[:2]] == ["first zone", "second zone"]
