@@ -196,6 +196,12 @@ def _measure(options: argparse.Namespace) -> int:
                 say(report.rate_line(test.result))
         if is_changing:
             found = _propagation(control, cluster, first.name, options.rounds, progress)
+    if limited := dict.fromkeys(test.node for test in tests if test.result.truncated):
+        left_out["the full rate"] = (
+            f"is unknown for node {', '.join(limited)}: replies were truncated, as by the response "
+            "rate limit, which can also skew the timing of changes. Add this machine's address to "
+            "the setting rate_limit.exempt."
+        )
     if options.json:
         say(json.dumps(report.as_json(cluster.node, tests, found, first.name, left_out), indent=2))
     else:

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 _ID = struct.Struct(">H")
 _HEADER = struct.Struct(">HHHHHH")
 _QR = 0x8000
+_TC = 0x0200
 _RCODE = 0x000F
 _SWEEP_S = 0.05
 """How often questions that are overdue are counted as lost."""
@@ -39,6 +40,8 @@ class LoadResult:
     latencies_s: list[float] = field(default_factory=list)
     lost: int = 0
     negative: int = 0
+    truncated: int = 0
+    """How many of the *negative* replies had TC set, as those of a rate limit do."""
 
     @property
     def rate(self) -> float:
@@ -100,6 +103,8 @@ class _Lane:
                 result.latencies_s.append(time.perf_counter() - sent_s)
             else:
                 result.negative += 1
+                if size >= _HEADER.size and _HEADER.unpack_from(buffer)[1] & _TC:
+                    result.truncated += 1
 
     def sweep(self, before_s: float) -> int:
         """Forget the questions sent earlier than *before_s*; return how many."""

@@ -96,4 +96,4 @@ def draw_propagation(axes: Axes, node: str, found: Propagation) -> None:
         xlabel="time since ADD was sent (ms)", ylabel=f"share of {rounds} changes (%)",
         xlim=0, ylim=(0, 102),
     )  # fmt: skip
-    axes.legend(fontsize="small", loc="lower right")
+    axes.legend(fontsize="small", loc="best")

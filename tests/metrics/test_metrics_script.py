@@ -187,3 +187,12 @@ def test_json_keeps_the_released_names_of_the_tests(tmp_path: Path) -> None:
         tests = json.loads(collect(config, *QUICK).stdout)["tests"]
     assert [test["what"] for test in tests[:3]] == ["own zone", "another node's zone", "each node"]
     assert [test["label"] for test in tests[:2]] == ["first zone", "second zone"]
+
+
+def test_a_rate_limit_is_reported(tmp_path: Path) -> None:
+    def truncated(query: bytes) -> bytes:
+        return query[:2] + b"\x82\x00" + query[4:]
+
+    with two_nodes(tmp_path) as (config, _), nameserver(truncated) as (host, port):
+        done = collect(config, "--seconds=0.2", "--rounds=0", f"--member=1={host}:{port}")
+    assert "rate_limit.exempt" in done.stderr
