@@ -38,6 +38,7 @@ from dns_node.config.node_options import add_node_options, home, node_arguments
 from dns_node.config.option_parser import SUBCOMMANDS, new_parser
 from dns_node.diagnostics.errors import DnsNodeError, InputError, UnavailableError
 from dns_node.diagnostics.printable import counted, flush_output, say, tolerate_encoding
+from dns_node.version import describe_version
 
 EXIT_CONFIGURATION = 78
 """The configuration, the data directory or an address can't be used (EX_CONFIG)."""
@@ -97,7 +98,10 @@ def _run(words: list[str]) -> int:
         "--query-loc", metavar="HOST:PORT", action="append", default=[],
         help=f"a DNS listen address; may be repeated (default with --join: {JOINER_QUERY_LOC})",
     )  # fmt: skip
-    parser.add_argument("--version", action=_Version, nargs=0, help="print the version and exit")
+    version = f"dns-node {describe_version()}"
+    parser.add_argument(
+        "--version", action="version", version=version, help="print the version and exit"
+    )
     environment = dict(os.environ)
     if "DNS_NODE_INHERITED" in environment and (unknown := drop_unknown(os.environ)):
         # The previous release accepted these variables; don't stop a serving node over them.
@@ -121,17 +125,6 @@ def _run(words: list[str]) -> int:
     token = given.token if given is not None and given.member == options.join else ""
     launch = with_token(check_alone(prepare(arguments)), options.token_file, token)
     return _supervise(launch, environment)
-
-
-class _Version(argparse.Action):
-    """Prints the version. It is computed on demand, because finding the commit is too slow to do at
-    every start."""
-
-    def __call__(self, parser: argparse.ArgumentParser, *_: object) -> None:
-        from dns_node.version import describe_version
-
-        say(f"dns-node {describe_version()}")
-        parser.exit()
 
 
 def _supervise(launch: Launch, environment: dict[str, str]) -> int:
