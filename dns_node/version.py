@@ -14,7 +14,7 @@ import time
 from pathlib import Path
 from typing import Final, NamedTuple
 
-RELEASE: Final = "0.1.0"
+RELEASE: Final = "1.0.0"
 """The latest release.  It changes only in the commit that makes a release (docs/releasing.md)."""
 
 COMMIT_FILE: Final = "commit"

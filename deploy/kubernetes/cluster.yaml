@@ -482,7 +482,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: dns-node
-          image: dns-node:0.1.0
+          image: dns-node:1.0.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -560,7 +560,7 @@ spec:
         app.kubernetes.io/instance: dns-node
         app.kubernetes.io/component: voter
       annotations:
-        checksum/configuration: d67457bba2a74119
+        checksum/configuration: 0a3322c596805b9a
     spec:
       # The variables that Kubernetes makes for Services look like those of dns-node.
       enableServiceLinks: false
@@ -583,7 +583,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: dns-node
-          image: dns-node:0.1.0
+          image: dns-node:1.0.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -657,7 +657,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: dns-node-setup-b12f21ac
+  name: dns-node-setup-a5e08d3b
   namespace: dns-node
   labels:
     app.kubernetes.io/name: dns-node
@@ -681,7 +681,7 @@ spec:
       serviceAccountName: dns-node-setup
       containers:
         - name: setup
-          image: dns-node:0.1.0
+          image: dns-node:1.0.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -414,7 +414,7 @@ spec:
         app.kubernetes.io/instance: dns-node
         app.kubernetes.io/component: voter
       annotations:
-        checksum/configuration: 34dabdf031b65138
+        checksum/configuration: 878e20ad946b994e
     spec:
       # The variables that Kubernetes makes for Services look like those of dns-node.
       enableServiceLinks: false
@@ -437,7 +437,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: dns-node
-          image: dns-node:0.1.0
+          image: dns-node:1.0.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -511,7 +511,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: dns-node-setup-b12f21ac
+  name: dns-node-setup-a5e08d3b
   namespace: dns-node
   labels:
     app.kubernetes.io/name: dns-node
@@ -535,7 +535,7 @@ spec:
       serviceAccountName: dns-node-setup
       containers:
         - name: setup
-          image: dns-node:0.1.0
+          image: dns-node:1.0.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -476,7 +476,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: dns-node
-          image: dns-node:0.1.0
+          image: dns-node:1.0.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -572,7 +572,7 @@ spec:
         app.kubernetes.io/instance: cluster-name
         app.kubernetes.io/component: voter
       annotations:
-        checksum/configuration: a6c41faec2abad3c
+        checksum/configuration: b946284cf766f63a
     spec:
       # The variables that Kubernetes makes for Services look like those of dns-node.
       enableServiceLinks: false
@@ -595,7 +595,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: dns-node
-          image: dns-node:0.1.0
+          image: dns-node:1.0.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -669,7 +669,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: cluster-name-setup-b12f21ac
+  name: cluster-name-setup-a5e08d3b
   namespace: cluster-namespace
   labels:
     app.kubernetes.io/name: dns-node
@@ -693,7 +693,7 @@ spec:
       serviceAccountName: cluster-name-setup
       containers:
         - name: setup
-          image: dns-node:0.1.0
+          image: dns-node:1.0.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
