@@ -27,7 +27,11 @@ WORLDLY = {"lmdb", "OpenSSL", "pysyncobj", "select", "socket", "subprocess", "th
 RANDOM = {"random", "secrets", "uuid"}
 
 SHELLS = {
-    "resolver/service": "*",
+    "resolver/cache": "shared_cache_link",
+    "resolver/upstreams": "datagrams doq_client faults named_servers outgoing_queries "
+    "own_addresses random_numbers streams",
+    "resolver/feeds": "*",
+    "resolver/pipeline": "*",
     "transfers": "certificate client",
     "store": "audit backup_file cut_file garbage generation geo_copy growing_map lmdb_snapshot "
     "outcomes private_files reader reseed rewind schema shared_store space tallies transaction "

@@ -38,11 +38,11 @@ from dns_node.diagnostics.printable import say
 from dns_node.dns.answer.access import ANYONE
 from dns_node.dns.answer.respond import AnswerSettings
 from dns_node.dns.zone.snapshot import SourceHeader, SourceKey, ZoneHeader
+from dns_node.resolver.from_config import wire_name
+from dns_node.resolver.pipeline.deferred_start import DRAIN_S
+from dns_node.resolver.pipeline.worker_resolver import Resolving
 from dns_node.resolver.policy.policy import Policy, PolicySettings
 from dns_node.resolver.question import Server
-from dns_node.resolver.service.deferred_start import DRAIN_S
-from dns_node.resolver.service.settings import wire_name
-from dns_node.resolver.service.worker_resolver import Resolving
 from dns_node.resolver.settings import CacheSettings, ResolverSettings, Route
 from dns_node.system.privileges import confine
 from dns_node.system.sockets import bind_worker, location

@@ -1,7 +1,7 @@
 """The actions, events and results exchanged between a resolution and the code that does its I/O.
 
 A resolution does no I/O.  It returns `Ask`, `Forget` and `Recall` actions, is fed an `Event` for
-each `Ask`, and ends with an `Outcome` (see `resolver.resolution`).
+each `Ask`, and ends with an `Outcome` (see `resolver.iterator.resolution`).
 """
 
 from enum import Enum, IntEnum, auto

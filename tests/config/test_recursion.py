@@ -10,8 +10,8 @@ from dns_node.config.launch import Arguments, prepare
 from dns_node.config.load import parse_settings
 from dns_node.config.worker_settings import WorkerSettings
 from dns_node.diagnostics.errors import InputError
+from dns_node.resolver.from_config import resolver_settings
 from dns_node.resolver.question import Server
-from dns_node.resolver.service.settings import resolver_settings
 from dns_node.resolver.settings import Limits, Mode
 from dns_node.wire.transport import TLS
 

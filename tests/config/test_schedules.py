@@ -7,10 +7,10 @@ import pytest
 
 from dns_node.config.load import parse_settings
 from dns_node.diagnostics.errors import InputError
+from dns_node.resolver.feeds.blocking_times import blocking_state
+from dns_node.resolver.feeds.policy_settings import feed_zones, make_policy
+from dns_node.resolver.pipeline.view_settings import own_rules, section_for
 from dns_node.resolver.policy.policy import no_name_servers
-from dns_node.resolver.service.blocking_times import blocking_state
-from dns_node.resolver.service.policy_settings import feed_zones, make_policy
-from dns_node.resolver.service.view_settings import own_rules, section_for
 from dns_node.wire.names import name_text, parse_name
 from tests.resolver.policy.outcomes import negative, positive
 from tests.resolver.policy.policy_zones import play, shown, zone_of

@@ -3,7 +3,7 @@
 import pytest
 
 from dns_node.config.trust_anchors import advise_anchors
-from dns_node.resolver.service.settings import read
+from dns_node.resolver.from_config import read
 
 DIGEST = "ab" * 32
 GOOD = f". DS 1 13 2 {DIGEST}"

@@ -10,7 +10,7 @@ from dns_node.config.load import parse_settings
 from dns_node.config.recursion import route_list
 from dns_node.config.typed_values import ParseContext
 from dns_node.config.upstream import Upstream, bootstrap_server, server_address, upstream
-from dns_node.resolver.service.settings import resolver_settings
+from dns_node.resolver.from_config import resolver_settings
 from dns_node.wire.transport import HTTPS, QUIC, TCP, TLS, UDP
 from tests.config.test_recursion import NODES, read, told
 from tests.interfaces.fake_node import FakeNode, ask, session_at

@@ -22,7 +22,7 @@ from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.dns_client import rcode_text
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
-from tests.resolver.service.upstream import Upstream
+from tests.resolver.pipeline.upstream import Upstream
 
 
 class _Quiet(SimpleHTTPRequestHandler):

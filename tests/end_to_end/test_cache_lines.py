@@ -22,7 +22,7 @@ from dns_node.dns.answer.block_layout import AREA_SIZE_OCTETS, AREAS_AT, CELLS_A
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.test_recursion import settings
 from tests.end_to_end.waiting import eventually
-from tests.resolver.service.upstream import Upstream
+from tests.resolver.pipeline.upstream import Upstream
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("root")]  # to read the workers' memory
 

@@ -18,7 +18,7 @@ import pytest
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.test_recursion import settings
 from tests.end_to_end.waiting import eventually
-from tests.resolver.service.upstream import Upstream
+from tests.resolver.pipeline.upstream import Upstream
 from tests.transports.test_logs import Collector, fields
 
 pytestmark = pytest.mark.long

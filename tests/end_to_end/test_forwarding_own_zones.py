@@ -6,7 +6,7 @@ import dns.query
 
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.dns_client import HOST
-from tests.resolver.service.upstream import Upstream
+from tests.resolver.pipeline.upstream import Upstream
 
 
 def test_aliases_and_delegations_lead_to_the_upstream(cluster_of: ClusterOf) -> None:

@@ -6,7 +6,7 @@ import dns.rcode
 
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.dns_client import HOST
-from tests.resolver.service.upstream import Upstream
+from tests.resolver.pipeline.upstream import Upstream
 
 
 def test_a_new_name_hides_its_domain_only_by_force(cluster_of: ClusterOf) -> None:

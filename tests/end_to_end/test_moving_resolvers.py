@@ -26,7 +26,7 @@ from tests.integrations.importing.resolver_files import (
     gravity,
     teleporter_6,
 )
-from tests.resolver.service.upstream import Upstream
+from tests.resolver.pipeline.upstream import Upstream
 
 pytestmark = pytest.mark.long
 

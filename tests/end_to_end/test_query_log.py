@@ -17,7 +17,7 @@ from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.test_recursion import settings
 from tests.end_to_end.waiting import eventually
-from tests.resolver.service.upstream import Upstream
+from tests.resolver.pipeline.upstream import Upstream
 
 pytestmark = pytest.mark.long
 

@@ -20,7 +20,7 @@ import pytest
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.dns_client import rcode_text
 from tests.end_to_end.waiting import eventually
-from tests.resolver.service.upstream import Upstream
+from tests.resolver.pipeline.upstream import Upstream
 
 
 def settings(*upstreams: Upstream, clients: tuple[str, ...] = ("127.0.0.0/8",)) -> dict:

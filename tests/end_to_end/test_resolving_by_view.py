@@ -22,7 +22,7 @@ from tests.end_to_end.ports import free_ports
 from tests.end_to_end.test_blocking import Blocking
 from tests.end_to_end.waiting import eventually
 from tests.model.native import native
-from tests.resolver.service.upstream import Upstream
+from tests.resolver.pipeline.upstream import Upstream
 
 pytestmark = pytest.mark.long
 

@@ -11,7 +11,7 @@ from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.waiting import always, eventually
 from tests.integrations.shared_cache.servers import RedisServer
 from tests.needs import need
-from tests.resolver.service.upstream import Upstream
+from tests.resolver.pipeline.upstream import Upstream
 
 pytestmark = pytest.mark.long
 

@@ -19,7 +19,7 @@ from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.primaries import SECRET
 from tests.end_to_end.waiting import eventually
-from tests.resolver.service.upstream import Upstream
+from tests.resolver.pipeline.upstream import Upstream
 from tests.transports.quic_client import QuicClient
 from tests.transports.worker_process import framed, receive_messages
 

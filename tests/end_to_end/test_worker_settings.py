@@ -13,7 +13,7 @@ import pytest
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.dns_client import NOT_YET
 from tests.end_to_end.waiting import eventually
-from tests.resolver.service.upstream import Upstream
+from tests.resolver.pipeline.upstream import Upstream
 
 pytestmark = pytest.mark.slow
 

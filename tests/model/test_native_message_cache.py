@@ -10,8 +10,8 @@ from hypothesis import strategies as st
 
 from dns_node.dns.answer.access import Networks
 from dns_node.dns.answer.query import parse
-from dns_node.resolver.message_cache import MessageCache, MessageKey, Prefetch
-from dns_node.resolver.native_message_cache import NativeMessageCache
+from dns_node.resolver.cache.message_cache import MessageCache, MessageKey, Prefetch
+from dns_node.resolver.cache.native_message_cache import NativeMessageCache
 from dns_node.store.generation import current_generation, generation_path
 from tests.model.native import native
 from tests.resolver.messages import ask, reply_to

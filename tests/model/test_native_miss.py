@@ -1,7 +1,7 @@
 """What the native core makes of a server's reply, against what the definition makes of it.
 
 The core may hand any reply up.  From a reply that it takes, the resolver and
-`resolver.client_reply` must make the same message, to be cached for the same time.
+`resolver.pipeline.client_reply` must make the same message, to be cached for the same time.
 """
 
 import struct
@@ -14,9 +14,9 @@ from hypothesis import strategies as st
 from dns_node.dns.answer.query import Query
 from dns_node.dns.answer.respond import AnswerSettings, Client, Recurse
 from dns_node.dns.answer.sections import Sections
-from dns_node.resolver.client_reply import compose_reply
+from dns_node.resolver.iterator.resolver import Resolver
+from dns_node.resolver.pipeline.client_reply import compose_reply
 from dns_node.resolver.question import Ask, Outcome, Question, Replied, Server
-from dns_node.resolver.resolver import Resolver
 from dns_node.resolver.settings import CacheSettings, Mode, ResolverSettings, Route
 from dns_node.wire.rrtypes import (
     AAAA,

@@ -21,7 +21,7 @@ from dns_node.dns.answer.query import Query
 from dns_node.dns.answer.respond import AnswerSettings, Client, Recurse
 from dns_node.dns.answer.sections import Sections
 from dns_node.resolver.budget import CHECKS_BEFORE
-from dns_node.resolver.client_reply import compose_reply
+from dns_node.resolver.pipeline.client_reply import compose_reply
 from dns_node.resolver.question import Ask, Outcome, Question, Replied
 from dns_node.wire.edns import Edns
 from dns_node.wire.rrtypes import AAAA, CNAME, MX, NS, RRSIG, TXT, A

@@ -4,7 +4,7 @@ import dns.flags
 import dns.message
 import dns.rrset
 
-from dns_node.resolver.message_cache import MessageKey
+from dns_node.resolver.cache.message_cache import MessageKey
 
 
 def reply_to(key: MessageKey, ttls_s: tuple[int, ...] = (60,), additional: int = 0) -> bytes:

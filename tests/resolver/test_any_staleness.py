@@ -3,7 +3,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.resolver.shared_answers import SharedAnswers
+from dns_node.resolver.cache.shared_answers import SharedAnswers
 from tests.resolver.test_resolution import small_world
 from tests.resolver.world import Zone, question
 

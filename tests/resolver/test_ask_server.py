@@ -7,9 +7,11 @@ import dns.rcode
 import pytest
 
 from dns_node.resolver.budget import Budget, BudgetExceeded
-from dns_node.resolver.ignored_queries import SILENT_MAX
-from dns_node.resolver.message import parse_response
-from dns_node.resolver.name_servers import (
+from dns_node.resolver.question import Ask, Failed, Fault, Outcome, Replied, Server
+from dns_node.resolver.settings import Limits
+from dns_node.resolver.upstreams.ignored_queries import SILENT_MAX
+from dns_node.resolver.upstreams.message import parse_response
+from dns_node.resolver.upstreams.name_servers import (
     LAME_ZONES_MAX,
     SERVERS_MAX,
     TIMEOUT_MAX_S,
@@ -18,8 +20,6 @@ from dns_node.resolver.name_servers import (
     NameServers,
     choose,
 )
-from dns_node.resolver.question import Ask, Failed, Fault, Outcome, Replied, Server
-from dns_node.resolver.settings import Limits
 from dns_node.wire.codes import AA
 from dns_node.wire.transport import TCP, UDP
 from tests.resolver.test_resolution import small_world

@@ -15,8 +15,8 @@ from dns_node.dns.answer.edns import compose_opt, reply_size_octets_max
 from dns_node.dns.answer.query import parse
 from dns_node.dns.answer.respond import AnswerSettings, Client, Recurse
 from dns_node.dns.answer.sections import ANSWER, Sections
-from dns_node.resolver.client_reply import ClientReply, compose_reply
-from dns_node.resolver.message_cache import MessageCache
+from dns_node.resolver.cache.message_cache import MessageCache
+from dns_node.resolver.pipeline.client_reply import ClientReply, compose_reply
 from dns_node.resolver.question import ExtendedError, Outcome, OwnedRRset, Security
 from dns_node.wire import transport
 from dns_node.wire.rrset import RRset

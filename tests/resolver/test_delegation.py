@@ -5,11 +5,15 @@ from unittest import mock
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.resolver import delegation as room
-from dns_node.resolver.delegation import CUT_FAILURE_MAX_S, Delegation, Delegations
-from dns_node.resolver.name_servers import NameServer
-from dns_node.resolver.qname_minimisation import MINIMISE_COUNT_MAX, label_offsets, next_name
+from dns_node.resolver.iterator.qname_minimisation import (
+    MINIMISE_COUNT_MAX,
+    label_offsets,
+    next_name,
+)
 from dns_node.resolver.question import Server
+from dns_node.resolver.upstreams import delegation as room
+from dns_node.resolver.upstreams.delegation import CUT_FAILURE_MAX_S, Delegation, Delegations
+from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.wire.names import is_subdomain, parse_name
 from tests.examples import examples
 from tests.resolver.world import NOW_S

@@ -13,10 +13,10 @@ from dns_node.features.resolver.alarms import (
     find_problems,
 )
 from dns_node.resolver.failure_causes import Cause, cause_of_failures, time_text
+from dns_node.resolver.iterator.root_probe import probe_lost_servers, probe_root_servers
 from dns_node.resolver.question import Failed
-from dns_node.resolver.root_probe import probe_lost_servers, probe_root_servers
-from dns_node.resolver.server_sets import AFTER_REPLY_S
-from dns_node.resolver.service.faults import classify
+from dns_node.resolver.upstreams.faults import classify
+from dns_node.resolver.upstreams.server_sets import AFTER_REPLY_S
 from dns_node.wire import edns_codes
 from tests.resolver.scenario.exchange import Exchange
 from tests.resolver.scenario.player import BEGIN_S, Player

@@ -7,8 +7,8 @@ import dns.rcode
 import dns.rrset
 import pytest
 
+from dns_node.resolver.from_config import read, resolver_settings
 from dns_node.resolver.question import Server
-from dns_node.resolver.service.settings import read, resolver_settings
 from dns_node.resolver.settings import Mode, Route
 from dns_node.wire.names import parse_name
 from dns_node.wire.transport import TLS, UDP

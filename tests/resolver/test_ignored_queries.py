@@ -4,15 +4,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.resolver.ignored_queries import (
+from dns_node.resolver.question import Server
+from dns_node.resolver.upstreams.ignored_queries import (
     ADDRESS_QUERIES,
     MINIMISED_NAMES,
     PAUSE_MAX_S,
     SILENT_MAX,
     query_kind,
 )
-from dns_node.resolver.name_servers import NameServer
-from dns_node.resolver.question import Server
+from dns_node.resolver.upstreams.name_servers import NameServer
 
 HTTPS, MX = query_kind(65), query_kind(15)
 

@@ -3,16 +3,16 @@
 import msgspec
 import pytest
 
-from dns_node.resolver.cache_file import compose_blocks, parse_blocks
-from dns_node.resolver.credibility import Credibility
-from dns_node.resolver.lookup_result import from_cache
+from dns_node.resolver.cache.cache_file import compose_blocks, parse_blocks
+from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.cache.rrset_cache import RRsetCache
+from dns_node.resolver.iterator.lookup_result import from_cache
 from dns_node.resolver.policy.policy import Policy
 from dns_node.resolver.policy.rpz_match import PolicyZone
 from dns_node.resolver.policy.rpz_rules import SkippedRules, read_rules
 from dns_node.resolver.policy.rpz_table import Table
 from dns_node.resolver.policy.table_writer import make_table
-from dns_node.resolver.response_classifier import classify_response
-from dns_node.resolver.rrset_cache import RRsetCache
+from dns_node.resolver.upstreams.response_classifier import classify_response
 from dns_node.wire.rrtypes import CNAME, PTR, SRV
 from dns_node.wire.spelling import spelled_rrset
 from tests.resolver.policy.policy_zones import APEX, play

@@ -10,8 +10,8 @@ import dns.rrset
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.resolver.message import compose_query, is_reply, parse_response
 from dns_node.resolver.question import Question
+from dns_node.resolver.upstreams.message import compose_query, is_reply, parse_response
 from tests.resolver.wire import TYPES, names, question
 
 WWW = b"\3www\7example\3com\0"

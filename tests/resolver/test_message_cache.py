@@ -5,7 +5,7 @@ import dns.message
 import pytest
 
 from dns_node.dns.answer.query import parse
-from dns_node.resolver.message_cache import (
+from dns_node.resolver.cache.message_cache import (
     ENTRY_SIZE_OCTETS,
     SECOND_CHANCES_MAX,
     MessageCache,

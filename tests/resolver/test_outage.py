@@ -2,9 +2,9 @@
 
 import pytest
 
-from dns_node.resolver.outage import EVERY_S, HOLD_S
-from dns_node.resolver.root_probe import probe_root_servers
+from dns_node.resolver.iterator.root_probe import probe_root_servers
 from dns_node.resolver.settings import Mode
+from dns_node.resolver.upstreams.outage import EVERY_S, HOLD_S
 from dns_node.wire.edns_codes import NO_REACHABLE_AUTHORITY
 from tests.resolver.test_resolution import small_world
 from tests.resolver.world import question

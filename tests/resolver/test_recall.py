@@ -2,8 +2,8 @@
 
 import pytest
 
-from dns_node.resolver.recall import group_of, take_learnt
-from dns_node.resolver.service.settings import read, resolver_settings
+from dns_node.resolver.from_config import read, resolver_settings
+from dns_node.resolver.iterator.recall import group_of, take_learnt
 from dns_node.wire.names import parse_name
 from tests.resolver.test_resolution import small_world
 from tests.resolver.world import question

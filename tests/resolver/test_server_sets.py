@@ -2,10 +2,10 @@
 
 import pytest
 
+from dns_node.resolver.iterator.root_probe import probe_lost_servers, probe_root_servers
 from dns_node.resolver.question import Server
-from dns_node.resolver.root_probe import probe_lost_servers, probe_root_servers
-from dns_node.resolver.server_sets import EVERY_S, FORGOTTEN_S, IDLE_EVERY_S
 from dns_node.resolver.settings import Route
+from dns_node.resolver.upstreams.server_sets import EVERY_S, FORGOTTEN_S, IDLE_EVERY_S
 from dns_node.wire.names import parse_name
 from tests.resolver.test_forwarding import UPSTREAMS, a_resolver_host, forwarded_world, forwarder
 from tests.resolver.test_outage import Looking

@@ -2,7 +2,7 @@
 
 import pytest
 
-from dns_node.resolver.shared_answers import SharedAnswers
+from dns_node.resolver.cache.shared_answers import SharedAnswers
 from tests.resolver.test_resolution import small_world
 from tests.resolver.world import Zone, question
 

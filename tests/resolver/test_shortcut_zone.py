@@ -1,8 +1,8 @@
 """Which cuts the shortcut may ask."""
 
-from dns_node.resolver.ignored_queries import SILENT_MAX, query_kind
 from dns_node.resolver.question import Server
 from dns_node.resolver.settings import Route
+from dns_node.resolver.upstreams.ignored_queries import SILENT_MAX, query_kind
 from dns_node.wire.names import parse_name
 from dns_node.wire.transport import TLS, UDP
 from tests.resolver.test_resolution import small_world

@@ -3,10 +3,10 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.resolver.ignored_queries import ADDRESS_QUERIES
-from dns_node.resolver.name_servers import NameServer
 from dns_node.resolver.question import Server
-from dns_node.resolver.zone_load import (
+from dns_node.resolver.upstreams.ignored_queries import ADDRESS_QUERIES
+from dns_node.resolver.upstreams.name_servers import NameServer
+from dns_node.resolver.upstreams.zone_load import (
     CLIENTS_FAILED_MAX,
     FAILING_S,
     FAILURES_MAX,

@@ -9,8 +9,8 @@ import dns.rdatatype
 import dns.rrset
 from hypothesis import strategies as st
 
-from dns_node.resolver.message import parse_response
 from dns_node.resolver.question import OwnedRRset, Question, Security
+from dns_node.resolver.upstreams.message import parse_response
 from dns_node.wire.messages import Message
 from dns_node.wire.names import from_labels, parse_name
 from dns_node.wire.rdata import canonical_rdata

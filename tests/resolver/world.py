@@ -19,12 +19,12 @@ import dns.rcode
 import dns.rdatatype
 import dns.rrset
 
-from dns_node.resolver.message import is_reply
+from dns_node.resolver.cache.rrset_entry import RRsetEntry
+from dns_node.resolver.iterator.resolution import Resolution
+from dns_node.resolver.iterator.resolver import Resolver
 from dns_node.resolver.question import Ask, Failed, Forget, Outcome, Question, Recall, Replied
-from dns_node.resolver.resolution import Resolution
-from dns_node.resolver.resolver import Resolver
-from dns_node.resolver.rrset_entry import RRsetEntry
 from dns_node.resolver.settings import ResolverSettings
+from dns_node.resolver.upstreams.message import is_reply
 from dns_node.wire.names import parse_name
 from dns_node.wire.transport import UDP, Transport
 

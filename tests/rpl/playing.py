@@ -12,7 +12,7 @@ from typing import Final
 import dns.exception
 import dns.message
 
-from dns_node.resolver import root_hints
+from dns_node.resolver.upstreams import root_hints
 from dns_node.wire.names import name_text
 from tests.rpl import matching, resolvers, settings
 from tests.rpl.network import Network

@@ -7,8 +7,8 @@ import pytest
 from dns_node.cluster.members.snapshot import _begin_partial
 from dns_node.cluster.members.snapshot_messages import SnapshotManifest
 from dns_node.cluster.replication.journal_disk import JournalDisk
-from dns_node.resolver.rrset_cache import RRsetCache
-from dns_node.resolver.service.cache_persistence import ResolverFiles
+from dns_node.resolver.cache.rrset_cache import RRsetCache
+from dns_node.resolver.pipeline.cache_persistence import ResolverFiles
 from dns_node.resolver.settings import CacheSettings, ResolverSettings
 from dns_node.store.private_files import new_file, write_file
 from tests.features.backups.places import backup_of, make_node, place, restore, store_in

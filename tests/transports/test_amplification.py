@@ -12,7 +12,7 @@ import pytest
 
 from dns_node.dns.answer.shared_block import SharedBlock, TimedSecret
 from dns_node.processes.supervisor.slots import make_block
-from tests.resolver.service.clients import until
+from tests.resolver.pipeline.clients import until
 from tests.transports.test_limits import drain
 from tests.transports.worker_process import WorkerProcess
 

@@ -20,7 +20,7 @@ from dns_node.system import pipe
 from dns_node.transports.kept_queries import delete_log
 from dns_node.transports.worker_control import RunRequest
 from tests.end_to_end.hierarchy.namespace import Namespace
-from tests.resolver.service.upstream import Upstream, forward
+from tests.resolver.pipeline.upstream import Upstream, forward
 from tests.transports.quic_client import QuicClient, question
 from tests.transports.secure_client import connect
 from tests.transports.test_kept_queries import read_lines

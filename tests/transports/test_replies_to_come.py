@@ -10,7 +10,7 @@ import dns.message
 import pytest
 
 from dns_node.transports.native_core import PYTHON
-from tests.resolver.service.clients import until
+from tests.resolver.pipeline.clients import until
 from tests.transports.scripted_worker import MESSAGE_SIZE_OCTETS, MESSAGES, WAITING_MAX
 from tests.transports.worker_process import DEADLINE_S, framed, receive_messages
 

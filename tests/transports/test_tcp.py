@@ -10,7 +10,7 @@ import pytest
 from dns_node.wire.transport import TCP
 from tests.dns.answer.dict_view import zone_from_text
 from tests.end_to_end.hierarchy.namespace import Namespace
-from tests.resolver.service.clients import until
+from tests.resolver.pipeline.clients import until
 from tests.transports.proxy_header import compose_header
 from tests.transports.worker_process import (
     DEADLINE_S,

@@ -12,7 +12,7 @@ import pytest
 from dns_node.dns.answer.padding import BLOCK_OCTETS
 from dns_node.transports.server_certificate import FILE_NAME
 from dns_node.wire.transport import TCP
-from tests.resolver.service.clients import until
+from tests.resolver.pipeline.clients import until
 from tests.transports.proxy_header import compose_header
 from tests.transports.secure_client import connect, make_certificate, secure, trusting
 from tests.transports.test_tcp import numbers, query

@@ -13,7 +13,7 @@ import dns.resolver
 from dns_node.cli.query.exchange import NoReply, ServerExchange, ask_once, query_octets, with_new_id
 from dns_node.cli.query.options import DNS_PORT, QueryOptions
 from dns_node.cli.query.presentation import Unreadable, parse_reply, records
-from dns_node.resolver.root_hints import ROOT_HINTS
+from dns_node.resolver.upstreams.root_hints import ROOT_HINTS
 
 STEPS_MAX: Final = 30
 SERVERS_MAX: Final = 13

@@ -11,7 +11,7 @@ store a whole number at once.
 - 64: the cookie secrets, written by the node process: version u64 (odd during a write), count u64,
   then up to four entries of: used from u64, accepted until u64 (Unix time, s), secret of 16 octets.
 - 1024: the time until which the root servers count as unreachable, u64 (Unix time, ms; see
-  `resolver.outage`).
+  `resolver.upstreams.outage`).
 
 **Cells**, 2^18 u64 values: the accounts of `rate_limit`.
 
@@ -27,7 +27,7 @@ store a whole number at once.
   and question together (see `question_slots`).
 
 **Shared answer table**, after the areas and only with several workers: 32,768 slots of 256 octets
-for the latest answers of the workers' resolvers (see `resolver.shared_answers`).
+for the latest answers of the workers' resolvers (see `resolver.cache.shared_answers`).
 
 **Notice**, 288 octets: sequence number u64 (from 1), kind u8, log-only flag u8, address size u8 (4
 or 16), name size u8, address of 16 octets, name of up to 255 octets.

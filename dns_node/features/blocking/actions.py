@@ -22,10 +22,10 @@ from dns_node.dns.zone.owner import BlockList, belonging, is_upload, owner_of
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.zone_files.actions import ZoneUploads
 from dns_node.features.zone_files.load_run import ZonePush
+from dns_node.resolver.feeds.list_sources import ListTooLargeError, temporary_file, unpacked
 from dns_node.resolver.policy.list_text import BlockListError, read_pieces
 from dns_node.resolver.policy.name_lists import compose_list
 from dns_node.resolver.policy.rpz_rules import SkippedRules
-from dns_node.resolver.service.list_sources import ListTooLargeError, temporary_file, unpacked
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.creation import only_new

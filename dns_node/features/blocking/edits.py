@@ -23,8 +23,8 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking import requests
 from dns_node.features.blocking.catalog import list_entry
 from dns_node.features.blocking.draft import POLICY, Draft
-from dns_node.resolver.service.blocking_times import pause_end_s
-from dns_node.resolver.service.generated_zones import parse_entries, without_wildcard
+from dns_node.resolver.feeds.blocking_times import pause_end_s
+from dns_node.resolver.feeds.generated_zones import parse_entries, without_wildcard
 from dns_node.service.actions.errors import ActionError
 from dns_node.wire.names import ancestors, name_text
 from dns_node.wire.rrset import WireName

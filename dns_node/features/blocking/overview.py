@@ -9,8 +9,8 @@ from dns_node.config.schedules import compose_instant
 from dns_node.config.schema import Settings
 from dns_node.config.views_section import ViewSection
 from dns_node.features.blocking.requests import SchedulePeriod
-from dns_node.resolver.service.blocking_times import blocking_state, pause_end_s
-from dns_node.resolver.service.generated_zones import parse_entries
+from dns_node.resolver.feeds.blocking_times import blocking_state, pause_end_s
+from dns_node.resolver.feeds.generated_zones import parse_entries
 
 
 class NameEntry(Struct):

@@ -6,8 +6,8 @@ from typing import Any
 from dns_node.cluster.operations.settings import UPDATE_LISTS
 from dns_node.config.list_passwords import HIDDEN, has_password, take_list_passwords
 from dns_node.diagnostics.errors import StoreError
-from dns_node.resolver.service.policy_process import PolicyProcess
-from dns_node.resolver.service.policy_settings import feed_zones
+from dns_node.resolver.feeds.policy_process import PolicyProcess
+from dns_node.resolver.feeds.policy_settings import feed_zones
 from dns_node.service.alarms import alarm_check
 from dns_node.service.changes.sealed_settings import find_list_password
 from dns_node.service.lifecycle import NodeEvent, on

@@ -16,8 +16,8 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.resolver.order_rows import Order
 from dns_node.features.resolver.orders import ResolverOrders
 from dns_node.features.statistics.query_log import failure_text
-from dns_node.resolver.service.policy_settings import allow_lists, list_name
-from dns_node.resolver.service.policy_tables import policy_directory, read_state
+from dns_node.resolver.feeds.policy_settings import allow_lists, list_name
+from dns_node.resolver.feeds.policy_tables import policy_directory, read_state
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Right, action
 from dns_node.service.actions.endpoint import Call

@@ -1,8 +1,8 @@
 """Alarms for this node's resolver: most queries fail, or DNSSEC validation is not working.
 
 Each worker reports on the health of each set of servers that it sends queries to
-(`resolver.server_sets`). The reports are merged here, because on a quiet network each worker sees
-only a few queries.
+(`resolver.upstreams.server_sets`). The reports are merged here, because on a quiet network each
+worker sees only a few queries.
 """
 
 from collections import Counter, defaultdict
@@ -14,8 +14,13 @@ from twisted.internet.defer import ensureDeferred
 
 from dns_node.config.trust_anchors import find_unusable_anchors
 from dns_node.diagnostics.alarm_text import AlarmText, summary_of
-from dns_node.resolver.failure_causes import OF_EXTENDED_ERROR, UNREACHABLE, Cause, cause_of_bogus
-from dns_node.resolver.server_sets import DOMAINS_MAX, Result, SetReport
+from dns_node.resolver.failure_causes import (
+    OF_EXTENDED_ERROR,
+    UNREACHABLE,
+    Cause,
+    cause_of_bogus,
+)
+from dns_node.resolver.upstreams.server_sets import DOMAINS_MAX, Result, SetReport
 from dns_node.service.alarms import alarm_check
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task

@@ -10,10 +10,10 @@ from dns_node.config.section import read_section
 from dns_node.config.typed_values import ParseContext
 from dns_node.config.upstream import Upstream
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.resolver.from_config import bootstrap_settings, resolver_settings
+from dns_node.resolver.pipeline.server_trial import Candidate, Verdict, try_servers
 from dns_node.resolver.question import Server, UrlServer
-from dns_node.resolver.service.own_addresses import OwnAddresses
-from dns_node.resolver.service.server_trial import Candidate, Verdict, try_servers
-from dns_node.resolver.service.settings import bootstrap_settings, resolver_settings
+from dns_node.resolver.upstreams.own_addresses import OwnAddresses
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call

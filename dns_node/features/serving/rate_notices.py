@@ -6,7 +6,7 @@ from typing import Protocol
 
 from dns_node.dns.answer.rate_limit import Kind
 from dns_node.dns.answer.shared_block import Notice
-from dns_node.resolver.service.admission import IPV4_PREFIX, IPV6_PREFIX
+from dns_node.resolver.pipeline.admission import IPV4_PREFIX, IPV6_PREFIX
 from dns_node.wire.names import name_text
 
 WINDOW_S = 60.0

@@ -21,8 +21,8 @@ from dns_node.features.statistics.cluster_log import NO_LOG, ClusterLog
 from dns_node.features.statistics.log_pages import Cursor, Page, SearchedNode, parse_cursor
 from dns_node.features.statistics.spreadsheet import compose_csv
 from dns_node.features.statistics.traffic import TrafficStatistics
-from dns_node.resolver.service.generated_zones import describe_zone
-from dns_node.resolver.service.policy_settings import list_name
+from dns_node.resolver.feeds.generated_zones import describe_zone
+from dns_node.resolver.feeds.policy_settings import list_name
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call, Stream, Text, WithHeaders

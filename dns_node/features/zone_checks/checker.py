@@ -23,7 +23,7 @@ from dns_node.features.zone_checks.internet import Internet
 from dns_node.features.zone_checks.lookups import Lookups, is_internal_zone, zones_around
 from dns_node.features.zone_checks.reachability import check_reachability
 from dns_node.features.zone_checks.records import check_records
-from dns_node.resolver.service.own_addresses import OwnAddresses
+from dns_node.resolver.upstreams.own_addresses import OwnAddresses
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError

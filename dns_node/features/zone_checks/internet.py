@@ -19,18 +19,18 @@ from dns_node.diagnostics.metrics import Counters
 from dns_node.dns.answer.access import Networks
 from dns_node.dns.dnssec.records import MalformedRdataError, parse_signature
 from dns_node.features.zone_checks.findings import UncheckedError, host_text
-from dns_node.resolver.message import compose_query, parse_response
+from dns_node.resolver.from_config import resolver_settings
+from dns_node.resolver.iterator.resolver import Resolver
+from dns_node.resolver.pipeline.server_trial import PAYLOAD_OCTETS
+from dns_node.resolver.pipeline.shared_questions import Questions
 from dns_node.resolver.question import Ask, Event, Failed, Fault, Outcome, Question, Server
-from dns_node.resolver.resolver import Resolver
-from dns_node.resolver.service.datagrams import Datagrams
-from dns_node.resolver.service.outgoing_queries import OutgoingQueries
-from dns_node.resolver.service.own_addresses import OwnAddresses
-from dns_node.resolver.service.random_numbers import RandomBits
-from dns_node.resolver.service.server_trial import PAYLOAD_OCTETS
-from dns_node.resolver.service.settings import resolver_settings
-from dns_node.resolver.service.shared_questions import Questions
-from dns_node.resolver.service.streams import Streams
 from dns_node.resolver.settings import Limits, Mode
+from dns_node.resolver.upstreams.datagrams import Datagrams
+from dns_node.resolver.upstreams.message import compose_query, parse_response
+from dns_node.resolver.upstreams.outgoing_queries import OutgoingQueries
+from dns_node.resolver.upstreams.own_addresses import OwnAddresses
+from dns_node.resolver.upstreams.random_numbers import RandomBits
+from dns_node.resolver.upstreams.streams import Streams
 from dns_node.transports.timers import UnixClock
 from dns_node.wire.codes import AA, FORMERR, NOERROR, NXDOMAIN, RA, SERVFAIL, TC
 from dns_node.wire.messages import Message

@@ -29,8 +29,8 @@ from dns_node.integrations.shared_cache.breaker import Breaker
 from dns_node.integrations.shared_cache.control import CacheReport, ClusterState
 from dns_node.integrations.shared_cache.redis_store import FAILURES, RedisStore
 from dns_node.integrations.shared_cache.seal import PREFIX, Seal
-from dns_node.resolver.rrset_entry import RRsetEntry
-from dns_node.resolver.service.shared_cache_messages import (
+from dns_node.resolver.cache.rrset_entry import RRsetEntry
+from dns_node.resolver.cache.shared_cache_messages import (
     PACKET_OCTETS_MAX,
     SOCKET,
     Availability,

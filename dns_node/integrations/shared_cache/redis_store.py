@@ -17,7 +17,7 @@ from redis.exceptions import RedisError
 
 from dns_node.config.secret_input import first_line
 from dns_node.config.shared_cache_section import SharedCacheSection
-from dns_node.resolver.service.shared_cache_messages import ENTRY_OCTETS_MAX
+from dns_node.resolver.cache.shared_cache_messages import ENTRY_OCTETS_MAX
 
 TIMEOUT_S: Final = 2.0
 """Timeout for connecting and for each reply. Workers stop waiting much earlier; see `process`."""

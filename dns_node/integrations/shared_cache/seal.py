@@ -19,7 +19,7 @@ from typing import Final
 
 import msgspec
 
-from dns_node.resolver.rrset_entry import DUE, USED, RRsetEntry, RRsetKey, check, ttl_s_of
+from dns_node.resolver.cache.rrset_entry import DUE, USED, RRsetEntry, RRsetKey, check, ttl_s_of
 
 PREFIX: Final = b"dns-node:"
 HASH_OCTETS: Final = 16

@@ -44,7 +44,7 @@ from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones
 from dns_node.features.transfers.processes.link import ExchangeLink
 from dns_node.native_module import why_not_built
-from dns_node.resolver.service.deferred_start import DRAIN_S, LazyResolver
+from dns_node.resolver.pipeline.deferred_start import DRAIN_S, LazyResolver
 from dns_node.store.geo_copy import GeoCopy
 from dns_node.store.reader import LmdbReader
 from dns_node.system.process import allow_descriptors
@@ -183,7 +183,7 @@ class Worker:
     def _complete(self) -> None:
         """Finish startup: import the resolver in a thread, while the reactor keeps answering."""
         loading = deferToThread(
-            importlib.import_module, "dns_node.resolver.service.worker_resolver"
+            importlib.import_module, "dns_node.resolver.pipeline.worker_resolver"
         )
         loading.addBoth(lambda _: self._end_start())
 
@@ -404,7 +404,7 @@ class Worker:
                     request,
                 )
             case _:
-                from dns_node.resolver.service.control_requests import answer_request
+                from dns_node.resolver.pipeline.control_requests import answer_request
 
                 answer_request(self._resolving.load(), request, answer)
 

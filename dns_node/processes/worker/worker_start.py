@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from dns_node.transports.first_answers import Datagrams
     from dns_node.transports.first_streams import Stream
 
-REST: Final = ("dns_node.processes.worker.worker", "dns_node.resolver.service.worker_resolver")
+REST: Final = ("dns_node.processes.worker.worker", "dns_node.resolver.pipeline.worker_resolver")
 
 ROUND_MS: Final = 10
 """Interval between checks whether the imports have finished."""

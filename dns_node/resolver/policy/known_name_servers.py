@@ -1,9 +1,9 @@
 """Finds the known name servers of a name, for policy rules about name servers."""
 
-from dns_node.resolver.credibility import Credibility
+from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.iterator.resolver import Resolver
 from dns_node.resolver.policy.decision import ZoneServers
 from dns_node.resolver.question import OwnedRRset
-from dns_node.resolver.resolver import Resolver
 from dns_node.wire.names import ancestors
 from dns_node.wire.netblock import address_octets
 from dns_node.wire.rrset import WireName

@@ -1,5 +1,5 @@
 //! One reply of the message cache: how it is kept, and how it becomes the reply to a query; defined
-//! by `dns_node.resolver.message_cache`.
+//! by `dns_node.resolver.cache.message_cache`.
 
 use crate::rrtypes::OPT;
 

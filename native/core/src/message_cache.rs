@@ -1,4 +1,4 @@
-//! The message cache (L1): whole replies as octets; defined by `dns_node.resolver.message_cache`,
+//! The message cache (L1): whole replies as octets; defined by `dns_node.resolver.cache.message_cache`,
 //! whose rules this follows operation for operation.
 //!
 //! One hash of the name finds the first of its entries; the entries of one name (its types, DO, CD)

@@ -21,8 +21,8 @@ from scripts.benchmarks import machine
 from tests.dns.answer.dict_view import zone_from_text
 from tests.integrations.shared_cache.servers import RedisServer, SlowWay
 from tests.integrations.shared_cache.workers import await_use, worker_at
-from tests.resolver.service.clients import ask
-from tests.resolver.service.upstream import Upstream, stub
+from tests.resolver.pipeline.clients import ask
+from tests.resolver.pipeline.upstream import Upstream, stub
 from tests.transports.worker_process import WorkerProcess, fill
 
 SERVER_S = 0.02

@@ -14,7 +14,7 @@ from tests.end_to_end.hierarchy import plan
 from tests.end_to_end.hierarchy.hierarchy import Hierarchy
 from tests.end_to_end.hierarchy.nodes import ResolvingNode
 from tests.end_to_end.waiting import eventually
-from tests.resolver.service.policy_primary import PolicyPrimary
+from tests.resolver.pipeline.policy_primary import PolicyPrimary
 
 [CHAINS] = [zone.apex for zone in plan.ZONES if zone.text == plan.CHAIN_TEXT]
 

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from dns_node.features.resolver.upstream_trials import SERVERS_MAX
-from dns_node.resolver.service.policy_tables import policy_directory, problem_path
+from dns_node.resolver.feeds.policy_tables import policy_directory, problem_path
 from dns_node.wire.names import parse_name
 from tests.interfaces.http.conftest import Client
 

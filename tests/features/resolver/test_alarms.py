@@ -12,8 +12,8 @@ from dns_node.features.resolver.alarms import (
     find_problems,
 )
 from dns_node.resolver.failure_causes import Cause
-from dns_node.resolver.server_sets import SetReport
-from dns_node.resolver.service.settings import read
+from dns_node.resolver.from_config import read
+from dns_node.resolver.upstreams.server_sets import SetReport
 from dns_node.service.alarms import Alarms
 
 ROOT = SetReport("", False, ("192.0.2.1", "192.0.2.2"), 1_800_000_000.0, UNANSWERED_MIN)

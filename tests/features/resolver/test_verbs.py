@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from dns_node.interfaces.console.session import Session
-from dns_node.resolver.service.list_feed import ListFeed
-from dns_node.resolver.service.list_sources import NO_ADDRESS
-from dns_node.resolver.service.policy_tables import policy_directory
+from dns_node.resolver.feeds.list_feed import ListFeed
+from dns_node.resolver.feeds.list_sources import NO_ADDRESS
+from dns_node.resolver.feeds.policy_tables import policy_directory
 from dns_node.service.actions.replies import REFUSED, UNKNOWN
 from tests.interfaces.fake_node import FakeNode
 

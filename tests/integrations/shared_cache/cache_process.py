@@ -12,7 +12,7 @@ import msgspec
 from dns_node.config.section import read_section
 from dns_node.config.shared_cache_section import SharedCacheSection
 from dns_node.config.typed_values import ParseContext
-from dns_node.resolver.service.shared_cache_messages import SOCKET
+from dns_node.resolver.cache.shared_cache_messages import SOCKET
 from dns_node.system import pipe
 from dns_node.system.process import start_helper
 from tests.end_to_end.waiting import eventually

@@ -6,7 +6,7 @@ import pytest
 
 from tests.integrations.shared_cache.servers import RedisServer
 from tests.needs import need
-from tests.resolver.service.conftest import data_path, own_zones
+from tests.resolver.pipeline.conftest import data_path, own_zones
 
 __all__ = ["data_path", "own_zones"]
 

@@ -15,7 +15,7 @@ from tests.end_to_end.ports import free_ports
 from tests.integrations.shared_cache.cache_process import CacheProcess, section_of
 from tests.integrations.shared_cache.servers import RedisClusterServers, RedisServer
 from tests.needs import need
-from tests.resolver.service.certificates import write_certificate
+from tests.resolver.pipeline.certificates import write_certificate
 
 
 @pytest.fixture(scope="module")

@@ -14,8 +14,8 @@ from tests.integrations.shared_cache.workers import (
     worker_at,
 )
 from tests.needs import need
-from tests.resolver.service.clients import addresses, ask
-from tests.resolver.service.upstream import Upstream
+from tests.resolver.pipeline.clients import addresses, ask
+from tests.resolver.pipeline.upstream import Upstream
 
 pytestmark = pytest.mark.slow
 

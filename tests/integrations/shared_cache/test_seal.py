@@ -5,9 +5,15 @@ from hypothesis.strategies import binary, builds, integers, sampled_from
 
 from dns_node.integrations.shared_cache.breaker import FAILURES_MAX, PROBES, Breaker
 from dns_node.integrations.shared_cache.seal import Seal
-from dns_node.resolver.credibility import Credibility
+from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.cache.rrset_entry import (
+    SECURITY_SHIFT,
+    RRsetEntry,
+    key_of,
+    pack_rrset,
+    ttl_s_of,
+)
 from dns_node.resolver.question import Security
-from dns_node.resolver.rrset_entry import SECURITY_SHIFT, RRsetEntry, key_of, pack_rrset, ttl_s_of
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import TXT, A
 

@@ -18,8 +18,8 @@ from tests.integrations.shared_cache.workers import (
     slowest,
     worker_at,
 )
-from tests.resolver.service.clients import addresses, ask
-from tests.resolver.service.upstream import Upstream
+from tests.resolver.pipeline.clients import addresses, ask
+from tests.resolver.pipeline.upstream import Upstream
 
 
 def test_what_one_worker_resolved_the_other_need_not(redis, places):

@@ -8,15 +8,15 @@ import msgspec
 
 from dns_node.config.recursion import RecursionSection
 from dns_node.integrations.shared_cache.seal import Seal
-from dns_node.resolver.negative_answers import WHOLE_NAME
-from dns_node.resolver.recall import group_of
-from dns_node.resolver.rrset_entry import key_of
-from dns_node.resolver.service.settings import resolver_settings
+from dns_node.resolver.cache.negative_answers import WHOLE_NAME
+from dns_node.resolver.cache.rrset_entry import key_of
+from dns_node.resolver.from_config import resolver_settings
+from dns_node.resolver.iterator.recall import group_of
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A
 from tests.integrations.shared_cache.cache_process import KEY, CacheProcess, section_of
-from tests.resolver.service.clients import addresses, ask, until
-from tests.resolver.service.upstream import stub
+from tests.resolver.pipeline.clients import addresses, ask, until
+from tests.resolver.pipeline.upstream import stub
 from tests.transports.worker_process import WorkerProcess
 
 WAIT_MS = 100

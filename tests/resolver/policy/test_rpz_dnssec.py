@@ -5,10 +5,10 @@ from itertools import product
 import pytest
 
 from dns_node.config.recursion import RecursionSection
+from dns_node.resolver.feeds.policy_settings import policy_settings
 from dns_node.resolver.policy.decision import Answered
 from dns_node.resolver.policy.policy import Policy, PolicySettings
 from dns_node.resolver.question import Outcome, Security
-from dns_node.resolver.service.policy_settings import policy_settings
 from tests.resolver.policy.outcomes import owned
 from tests.resolver.policy.policy_zones import BAD, REAL, play, policy_of, shown, zone_of
 

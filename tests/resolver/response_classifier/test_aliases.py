@@ -3,10 +3,10 @@
 import msgspec
 import pytest
 
-from dns_node.resolver.credibility import Credibility
+from dns_node.resolver.cache.credibility import Credibility
 from dns_node.resolver.question import Security
-from dns_node.resolver.response_classifier import ALIASES_MAX
-from dns_node.resolver.response_kinds import (
+from dns_node.resolver.upstreams.response_classifier import ALIASES_MAX
+from dns_node.resolver.upstreams.response_kinds import (
     AliasResponse,
     ErrorResponse,
     NameTooLong,

@@ -2,9 +2,13 @@
 
 import msgspec
 
-from dns_node.resolver.credibility import Credibility
-from dns_node.resolver.response_classifier import classify_response
-from dns_node.resolver.response_kinds import NoDataResponse, PositiveAnswer, UnusableResponse
+from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.upstreams.response_classifier import classify_response
+from dns_node.resolver.upstreams.response_kinds import (
+    NoDataResponse,
+    PositiveAnswer,
+    UnusableResponse,
+)
 from tests.resolver.response_classifier.told import EXAMPLE, SIGNATURE, WWW, told
 from tests.resolver.wire import name, owned, question, response
 

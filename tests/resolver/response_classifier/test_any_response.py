@@ -5,8 +5,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dns_node.resolver.question import OwnedRRset, Question
-from dns_node.resolver.response_classifier import NAME_SERVERS_MAX, classify_response
-from dns_node.resolver.response_kinds import (
+from dns_node.resolver.upstreams.response_classifier import NAME_SERVERS_MAX, classify_response
+from dns_node.resolver.upstreams.response_kinds import (
     AliasResponse,
     NoDataResponse,
     NxDomainResponse,

@@ -2,8 +2,12 @@
 
 import pytest
 
-from dns_node.resolver.response_classifier import classify_response
-from dns_node.resolver.response_kinds import ErrorResponse, NoDataResponse, UnusableResponse
+from dns_node.resolver.upstreams.response_classifier import classify_response
+from dns_node.resolver.upstreams.response_kinds import (
+    ErrorResponse,
+    NoDataResponse,
+    UnusableResponse,
+)
 from tests.resolver.response_classifier.told import EXAMPLE, SOA, WWW, told
 from tests.resolver.wire import question, response
 

@@ -2,8 +2,12 @@
 
 import pytest
 
-from dns_node.resolver.credibility import Credibility
-from dns_node.resolver.response_kinds import NoDataResponse, NxDomainResponse, UnusableResponse
+from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.upstreams.response_kinds import (
+    NoDataResponse,
+    NxDomainResponse,
+    UnusableResponse,
+)
 from tests.resolver.response_classifier.told import EXAMPLE, SIGNATURE, SOA, told
 from tests.resolver.wire import name
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from dns_node.resolver.response_classifier import NAME_SERVERS_MAX
-from dns_node.resolver.response_kinds import ReferralResponse, UnusableResponse
+from dns_node.resolver.upstreams.response_classifier import NAME_SERVERS_MAX
+from dns_node.resolver.upstreams.response_kinds import ReferralResponse, UnusableResponse
 from tests.resolver.response_classifier.told import EXAMPLE, SIGNATURE, told
 from tests.resolver.wire import name, owned
 

@@ -1,6 +1,6 @@
 """What is believed of a response that is written as lines."""
 
-from dns_node.resolver.response_classifier import classify_response
+from dns_node.resolver.upstreams.response_classifier import classify_response
 from tests.resolver.wire import name, question, response
 
 WWW = "answer www.example.com 300 A 192.0.2.1"

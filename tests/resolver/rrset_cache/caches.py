@@ -2,10 +2,10 @@
 
 import msgspec
 
-from dns_node.resolver.credibility import Credibility
-from dns_node.resolver.negative_answers import WHOLE_NAME, NegativeAnswer
+from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.cache.negative_answers import WHOLE_NAME, NegativeAnswer
+from dns_node.resolver.cache.rrset_cache import RRsetCache
 from dns_node.resolver.question import OwnedRRset, Question, Security
-from dns_node.resolver.rrset_cache import RRsetCache
 from dns_node.resolver.settings import CacheSettings
 from tests.resolver.wire import name, owned
 

@@ -1,6 +1,6 @@
 """The alias of a name in the cache: its CNAME, or a DNAME above it."""
 
-from dns_node.resolver.credibility import Credibility
+from dns_node.resolver.cache.credibility import Credibility
 from tests.resolver.rrset_cache.caches import COM, EXAMPLE, WWW, cache_of
 from tests.resolver.wire import name, owned
 

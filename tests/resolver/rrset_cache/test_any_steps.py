@@ -3,10 +3,10 @@
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule
 
-from dns_node.resolver.credibility import Credibility
-from dns_node.resolver.negative_answers import WHOLE_NAME, NegativeAnswer
+from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.cache.negative_answers import WHOLE_NAME, NegativeAnswer
+from dns_node.resolver.cache.rrset_entry import key_of
 from dns_node.resolver.question import OwnedRRset, Security
-from dns_node.resolver.rrset_entry import key_of
 from dns_node.wire.names import ancestors, is_subdomain
 from dns_node.wire.rrset import RRset
 from tests.resolver.rrset_cache.caches import SECURE, SOA, cache_of

@@ -6,8 +6,8 @@ import msgspec
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from dns_node.resolver.cache_file import MAGIC, compose_blocks, parse_blocks
-from dns_node.resolver.credibility import Credibility
+from dns_node.resolver.cache.cache_file import MAGIC, compose_blocks, parse_blocks
+from dns_node.resolver.cache.credibility import Credibility
 from dns_node.resolver.question import Security
 from tests.resolver.rrset_cache.caches import ADDRESS, WWW, cache_of, filled, negative, secure
 from tests.resolver.wire import name, owned, question

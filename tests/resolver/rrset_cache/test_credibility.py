@@ -2,7 +2,7 @@
 
 import msgspec
 
-from dns_node.resolver.credibility import Credibility
+from dns_node.resolver.cache.credibility import Credibility
 from tests.resolver.rrset_cache.caches import (
     ADDRESS,
     BOGUS,

@@ -3,8 +3,8 @@
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from dns_node.resolver.credibility import Credibility
-from dns_node.resolver.negative_answers import NegativeAnswer
+from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.cache.negative_answers import NegativeAnswer
 from dns_node.resolver.question import ExtendedError, OwnedRRset, Question
 from dns_node.wire.rrset import RRset
 from tests.resolver.rrset_cache.caches import (

@@ -1,9 +1,9 @@
 """Negative caching: absences (RFC 2308, RFC 8020) and failures (RFC 9520)."""
 
-from dns_node.resolver.credibility import Credibility
-from dns_node.resolver.negative_answers import NegativeAnswer, ResolutionFailure
+from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.cache.negative_answers import NegativeAnswer, ResolutionFailure
+from dns_node.resolver.cache.rrset_cache import RRsetCache
 from dns_node.resolver.question import ExtendedError, OwnedRRset, Question
-from dns_node.resolver.rrset_cache import RRsetCache
 from dns_node.wire.rrset import RRset
 from tests.resolver.rrset_cache.caches import (
     ADDRESS,

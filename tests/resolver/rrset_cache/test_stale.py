@@ -1,6 +1,6 @@
 """Stale data (RFC 8767), and what is due to be refreshed before it is stale."""
 
-from dns_node.resolver.credibility import Credibility
+from dns_node.resolver.cache.credibility import Credibility
 from tests.resolver.rrset_cache.caches import ADDRESS, WWW, cache_of, negative
 
 

@@ -3,7 +3,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.resolver.credibility import Credibility
+from dns_node.resolver.cache.credibility import Credibility
 from tests.resolver.rrset_cache.caches import ADDRESS, EXAMPLE, WWW, cache_of, secure
 from tests.resolver.wire import owned
 

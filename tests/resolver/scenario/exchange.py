@@ -3,9 +3,9 @@
 from collections import deque
 from dataclasses import dataclass, field
 
+from dns_node.resolver.iterator.resolution import Resolution
+from dns_node.resolver.pipeline.admission import Admitted
 from dns_node.resolver.question import Ask, Outcome
-from dns_node.resolver.resolution import Resolution
-from dns_node.resolver.service.admission import Admitted
 
 
 @dataclass

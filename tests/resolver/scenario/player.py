@@ -16,7 +16,9 @@ import msgspec
 from dns_node.dns.answer.lookup import look_up
 from dns_node.dns.answer.sections import Sections
 from dns_node.dns.answer.shared_block import SharedBlock
-from dns_node.resolver.message import is_reply
+from dns_node.resolver.iterator.resolver import Resolver
+from dns_node.resolver.pipeline.admission import Admission, Excess, client_of
+from dns_node.resolver.pipeline.pending_question import is_fruitless, refusal
 from dns_node.resolver.question import (
     Ask,
     Failed,
@@ -27,10 +29,8 @@ from dns_node.resolver.question import (
     Question,
     Replied,
 )
-from dns_node.resolver.resolver import Resolver
-from dns_node.resolver.service.admission import Admission, Excess, client_of
-from dns_node.resolver.service.pending_question import is_fruitless, refusal
 from dns_node.resolver.settings import CacheSettings, Limits, ResolverSettings
+from dns_node.resolver.upstreams.message import is_reply
 from dns_node.wire.names import parse_name
 from dns_node.wire.transport import UDP
 from tests.dns.answer.dict_view import DictView, zone_from_text

@@ -13,7 +13,7 @@ from twisted.python.failure import Failure
 
 from dns_node.transports.http import client
 from dns_node.transports.http.client import FetchError
-from tests.resolver.service.certificates import write_certificate
+from tests.resolver.pipeline.certificates import write_certificate
 
 LARGE_OCTETS = 1 << 20
 

@@ -1,4 +1,4 @@
-//! Whose questions are asked when there are many (`dns_node.resolver.service.admission`): Python and
+//! Whose questions are asked when there are many (`dns_node.resolver.pipeline.admission`): Python and
 //! the core count in the same places, one after the other.
 
 use std::hash::Hasher;

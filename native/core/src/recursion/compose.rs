@@ -1,4 +1,4 @@
-//! The message that the cache takes of a server's reply (`dns_node.resolver.client_reply`).
+//! The message that the cache takes of a server's reply (`dns_node.resolver.pipeline.client_reply`).
 
 use crate::cached_reply::Key;
 use crate::config::Cache;

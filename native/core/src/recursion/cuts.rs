@@ -1,5 +1,5 @@
 //! Whom a question may be asked without more ado: zone cuts and their servers, as Python tells them
-//! (`dns_node.resolver.service.native_miss`), and what was seen of the servers since.
+//! (`dns_node.resolver.pipeline.native_miss`), and what was seen of the servers since.
 
 use std::collections::{HashMap, HashSet};
 use std::net::SocketAddr;
@@ -51,7 +51,7 @@ pub struct CutFacts {
     pub keys: Option<Vec<ZoneKey>>,
 }
 
-/// The load of a cut at the moment (`dns_node.resolver.zone_load`).
+/// The load of a cut at the moment (`dns_node.resolver.upstreams.zone_load`).
 #[derive(Clone, Copy, Debug, Default)]
 struct Load {
     outstanding: u32,

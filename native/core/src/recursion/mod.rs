@@ -50,7 +50,7 @@ const DATAGRAM_OCTETS_MAX: usize = 4096;
 /// needs the rest of what a client waits.
 const WAIT_MS_MIN: u64 = 400;
 /// The same for a server that is the only one (`ALONE_TIMEOUT_S` of
-/// `dns_node.resolver.name_servers`).
+/// `dns_node.resolver.upstreams.name_servers`).
 const WAIT_ALONE_MS_MIN: u64 = 1250;
 /// If nobody can stand in for a forwarder, it gets the query again on the same socket, so that its
 /// late reply still counts.  The wait ends when a stale answer is due.

@@ -1,4 +1,4 @@
-//! Names in a message of a server (`dns_node.resolver.message`).
+//! Names in a message of a server (`dns_node.resolver.upstreams.message`).
 
 use crate::name::NAME_OCTETS_MAX;
 use crate::query::HEADER_SIZE_OCTETS;

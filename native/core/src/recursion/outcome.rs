@@ -143,7 +143,7 @@ impl Misses {
 }
 
 /// Whether an alias leads to a name that is others' to speak for, though it is in the zone: that is
-/// Python's to follow (`dns_node.resolver.local_data.is_elsewhere`).
+/// Python's to follow (`dns_node.resolver.iterator.local_data.is_elsewhere`).
 fn leads_away(
     reading: &Reading,
     cuts: &Cuts,

@@ -1,8 +1,8 @@
 //! A server's reply to a plain question, read strictly: what is not plain is handed up.
 //!
 //! Plain is one RRset that answers the question, or none and the SOA that says so, perhaps behind
-//! aliases within the zone.  All octets are read, as `dns_node.resolver.message` reads them.  Only
-//! records that `dns_node.resolver.response_classifier` accepts too are used.  In a signed zone each
+//! aliases within the zone.  All octets are read, as `dns_node.resolver.upstreams.message` reads them.  Only
+//! records that `dns_node.resolver.upstreams.response_classifier` accepts too are used.  In a signed zone each
 //! RRset comes with its signature, which `validation` checks.
 
 mod spelling;

@@ -98,7 +98,7 @@ impl Watch {
 
 /// Return a non-blocking UDP socket on *port* of the wildcard address.
 ///
-/// Like those of `dns_node.resolver.service.datagrams`, it ignores the path MTU in ICMP messages,
+/// Like those of `dns_node.resolver.upstreams.datagrams`, it ignores the path MTU in ICMP messages,
 /// which anyone can forge.
 pub fn bind_udp(is_ipv6: bool, port: u16) -> io::Result<UdpSocket> {
     let (family, level, option, omit) = if is_ipv6 {

@@ -1,5 +1,5 @@
-//! The capitals in the data of a reply, which reach the client (`dns_node.resolver.message`,
-//! `dns_node.resolver.section_rrsets`).
+//! The capitals in the data of a reply, which reach the client (`dns_node.resolver.upstreams.message`,
+//! `dns_node.resolver.upstreams.section_rrsets`).
 
 use crate::recursion::reply::{slice, Part, Reading};
 use crate::rrtypes::CNAME;

@@ -1,0 +1,168 @@
+"""What all sources of policy zones share: the refresh loop, writing tables, reporting problems.
+
+When a zone can't be read or refreshed, its last table remains: an old policy is better than none.
+"""
+
+import logging
+import os
+import tempfile
+import threading
+import time
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import BinaryIO, Final, cast
+
+from dns_node.resolver.feeds.list_sources import temporary_file
+from dns_node.resolver.feeds.policy_tables import open_table, problem_path, table_path
+from dns_node.resolver.policy.ad_filters import without_wide
+from dns_node.resolver.policy.list_text import BlockListError, read_pieces
+from dns_node.resolver.policy.name_lists import ListRules, make_soa
+from dns_node.resolver.policy.rpz_rules import Action, RuleKey, SkippedRules
+from dns_node.resolver.policy.rpz_table import Table
+from dns_node.resolver.policy.table_writer import TableWriter
+from dns_node.wire.names import name_text, parse_name
+from dns_node.wire.rrset import RRset, WireName
+from dns_node.wire.soa import soa_serial
+
+FILE_CHECK_S: Final = 1.0
+"""How often to check a file for changes."""
+
+FAULT_RETRY_S: Final = 60.0
+
+READING: Final = threading.Lock()
+"""Held while a list is read, so that the memory for several lists does not add up."""
+
+_log = logging.getLogger("dns_node.policy")
+
+ReadRules = Callable[[SkippedRules], Iterable[tuple[RuleKey, Action]]]
+"""A function that yields the rules of a policy zone, and records the invalid ones in the
+`SkippedRules` that it is given."""
+
+
+def publish(
+    directory: Path, apex: WireName, soa: RRset, read: ReadRules, *, may_be_wide: bool = True
+) -> int:
+    """Write the table of a policy zone for the workers; return the number of its rules.
+
+    Unless *may_be_wide* is set, wide rules (those that match every name or a whole public suffix)
+    are skipped. Raises OSError.
+    """
+    left_out = SkippedRules()
+    rules = read(left_out)
+    if not may_be_wide:
+        rules = without_wide(apex, rules, left_out)
+    with new_table(directory, apex) as target, temporary_file(directory) as scratch:
+        writer = TableWriter(apex, left_out, scratch)
+        writer.add(rules)
+        count = writer.finish(soa, target)
+    _warn(left_out, f"the policy zone {name_text(apex)}")
+    return count
+
+
+def _warn(left_out: SkippedRules, subject: str) -> None:
+    for reason in left_out.reasons:
+        _log.warning("%s: skipped a rule: %s", subject, reason)
+    if left_out.count > len(left_out.reasons):
+        more = left_out.count - len(left_out.reasons)
+        _log.warning("%s: %d more rules were skipped", subject, more)
+
+
+@contextmanager
+def new_table(directory: Path, apex: WireName) -> Iterator[BinaryIO]:
+    """Give a file that atomically replaces the table of the policy zone *apex* if the block ends
+    without an exception. Raises OSError."""
+    directory.mkdir(mode=0o700, exist_ok=True)
+    with tempfile.NamedTemporaryFile(dir=directory, suffix=".new", delete=False) as file:
+        try:
+            yield cast(BinaryIO, file)
+            file.flush()
+            os.fsync(file.fileno())
+            os.replace(file.name, table_path(directory, apex))
+        except BaseException:
+            os.unlink(file.name)
+            raise
+
+
+class Feed(ABC):
+    """The source of one policy zone."""
+
+    def __init__(self, directory: Path, name: str):
+        self.directory, self.name = directory, name
+        self.apex = parse_name(name)
+        self._reported = ""
+
+    @abstractmethod
+    def turn(self) -> float:
+        """Load the zone if it has changed; return the seconds until the next call."""
+
+    def first_wait_s(self) -> float:
+        """Return the seconds until the first call of `turn`."""
+        return 0.0
+
+    def run(self) -> None:
+        """Keep the policy zone up to date for ever."""
+        time.sleep(self.first_wait_s())
+        while True:
+            try:
+                wait_s = self.turn()
+            except Exception as error:
+                _log.exception("internal error while updating the policy zone %s", self.name)
+                self._report_problem(f"internal error ({error!r}); see the log")
+                wait_s = FAULT_RETRY_S
+            time.sleep(wait_s)
+
+    def _publish(self, soa: RRset, read: ReadRules, *, may_be_wide: bool = True) -> None:
+        started_s = time.monotonic()
+        count = publish(self.directory, self.apex, soa, read, may_be_wide=may_be_wide)
+        serial = soa_serial(soa.rdatas[0])
+        _log.info(
+            "the policy zone %s has %d rules, serial %d (%.1f s)",
+            self.name, count, serial, time.monotonic() - started_s,
+        )  # fmt: skip
+
+    def _write_list(
+        self, source: BinaryIO, target: BinaryIO, subject: str, left_out: SkippedRules, *,
+        is_allow_list: bool = False,
+    ) -> int:  # fmt: skip
+        """Write the table for the list in *source* to *target*; return the number of rules. Skipped
+        lines are logged, with *subject* as the list's name. Raises BlockListError and OSError."""
+        rules = ListRules(read_pieces(source), left_out, is_allow_list=is_allow_list)
+        with temporary_file(self.directory) as scratch:
+            writer = TableWriter(self.apex, left_out, scratch, may_repeat=True)
+            writer.add(rules.others.items())
+            for keys in rules.take_keys():
+                writer.add_names(keys, rules.action)
+            count = writer.finish(make_soa(int(time.time())), target)
+        if not count:
+            why = f"; the first line that is left out: {left_out.example}" if left_out.count else ""
+            raise BlockListError(f"the list has no names that can be blocked{why}")
+        _warn(left_out, subject)
+        return count
+
+    def _report_problem(self, text: str) -> None:
+        """Report why the zone is not being updated, by writing *text* to a file. The node raises an
+        alarm for as long as that file exists."""
+        if text != self._reported:
+            problem = f"the policy zone {self.name} is not updated: {text}"
+            try:
+                self.directory.mkdir(mode=0o700, exist_ok=True)
+                problem_path(self.directory, self.apex).write_text(problem)
+                self._reported = text
+            except OSError as error:  # Retried on the next refresh.
+                _log.warning("%s (%s)", problem, error)
+
+    def _clear_problem(self) -> None:
+        """End the alarm about this zone, if there is one, by removing the file that reports it."""
+        if self._reported:
+            self._reported = ""
+            problem_path(self.directory, self.apex).unlink(missing_ok=True)
+
+
+def last_table(path: Path) -> Table | None:
+    """Return the rule table stored at *path*, or None if it is missing or invalid."""
+    try:
+        return open_table(path)
+    except (OSError, ValueError):
+        return None

@@ -1,0 +1,280 @@
+"""Keeps the tables of policy zones up to date: from a file, the store or primaries."""
+
+import logging
+import os
+import re
+import time
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, ExitStack
+from functools import partial
+from pathlib import Path
+from typing import Any, BinaryIO, Final
+
+import msgspec
+
+from dns_node.diagnostics.errors import DnsNodeError, InputError
+from dns_node.dns.zone.contents import read_text
+from dns_node.dns.zone.master_file import read_master_file
+from dns_node.dns.zone.node_row import parse_node
+from dns_node.dns.zone.nodes import PlainNodes, StoredRow
+from dns_node.dns.zone.owner import is_secondary
+from dns_node.resolver.feeds.feeds import FILE_CHECK_S, READING, Feed, last_table, new_table
+from dns_node.resolver.feeds.list_sources import is_packed, temporary_file, unpacked
+from dns_node.resolver.feeds.policy_tables import table_path
+from dns_node.resolver.policy.list_text import read_pieces
+from dns_node.resolver.policy.rpz_rules import SkippedRules, read_rules
+from dns_node.resolver.policy.stored_rules import read_stored_rules
+from dns_node.resolver.validator.whole_zone import verify_zone
+from dns_node.store.reader import LmdbReader
+from dns_node.store.shared_store import SharedStore
+from dns_node.system import gc_pauses
+from dns_node.transfers.client import Primary, TransferError, fetch_soa, transfer
+from dns_node.transfers.parts import BadTransfer
+from dns_node.transfers.tsig_key import BadKey, read_key
+from dns_node.transfers.zone_copy import Nodes, build_zone
+from dns_node.transports.source_addresses import Sources
+from dns_node.wire.codes import IN
+from dns_node.wire.messages import Record
+from dns_node.wire.rrset import RRset
+from dns_node.wire.rrtypes import SOA
+from dns_node.wire.soa import SoaTimers, is_later, soa_serial, soa_timers
+from dns_node.wire.tsig import TsigKey
+
+_POLICY: Final = "recursion.policy"
+STORE_CHECK_S: Final = 0.5
+"""How often to check our own zones for changes."""
+
+ROWS_AT_ONCE: Final = 1000
+
+REFRESH_MIN_S: Final = 1.0
+
+_HAS_SOA: Final = re.compile(r"^[^;#\n]*\sSOA\s", re.IGNORECASE | re.MULTILINE)
+
+_log = logging.getLogger("dns_node.policy")
+
+OpenSnapshot = Callable[[], AbstractContextManager[LmdbReader]]
+"""Returns a store snapshot as a context manager; raises StoreError while there is no store."""
+
+
+class FileFeed(Feed):
+    """A policy zone in a file. The file is read as a zone file if it has an SOA record, and
+    otherwise as a list of names to block."""
+
+    def __init__(self, directory: Path, name: str, path: str):
+        super().__init__(directory, name)
+        self.path = path
+        self._seen: tuple[int, int, int] | None = None
+
+    def turn(self) -> float:
+        """Load the file if it has changed; return the seconds until the next call."""
+        try:
+            status = os.stat(self.path)
+            seen = (status.st_mtime_ns, status.st_size, status.st_ino)
+            if seen == self._seen:
+                return FILE_CHECK_S
+            self._seen = seen
+            with open(self.path, "rb") as file:
+                is_zone = not is_packed(file) and _has_soa(file)
+            if is_zone:
+                self._load_zone(read_text(self.path))
+            else:
+                with (
+                    READING,
+                    open(self.path, "rb") as packed,
+                    unpacked(packed, self.directory) as file,
+                    new_table(self.directory, self.apex) as target,
+                ):
+                    self._write_list(file, target, f"the list {self.path}", SkippedRules())
+            self._clear_problem()
+        except OSError as error:
+            self._seen = None
+            self._report_problem(f"{self.path}: {error.strerror}")
+        except DnsNodeError as error:
+            self._report_problem(str(error).partition("\n")[0])
+        except ValueError as error:
+            self._report_problem(f"{self.path}: {error}")
+        return FILE_CHECK_S
+
+    def _load_zone(self, text: str) -> None:
+        contents = read_master_file(
+            self.path,
+            text,
+            zone_dir=os.path.dirname(self.path),
+            origin=self.apex,
+            is_evaluated=False,
+        )
+        verify_zone(self.apex, contents.nodes, self.path)
+        read = partial(read_rules, self.apex, contents.nodes.items())
+        self._publish(contents.nodes[self.apex][SOA], read)
+
+
+def _has_soa(file: BinaryIO) -> bool:
+    """Return whether *file* has an SOA record. Raises BlockListError."""
+    return any("soa" in text.lower() and _HAS_SOA.search(text) for text in read_pieces(file))
+
+
+class StoreFeed(Feed):
+    """A policy zone that is one of our own zones, and so can be edited on any node, with history
+    and UNDO.
+
+    *open_snapshot()* returns a store snapshot. In a secondary zone, rules that cover a whole public
+    suffix are skipped unless *has_wide* is set. *listed_in* names the settings that refer to the
+    zone, for error messages.
+    """
+
+    def __init__(
+        self,
+        directory: Path,
+        name: str,
+        open_snapshot: OpenSnapshot,
+        *,
+        has_wide: bool = False,
+        listed_in: str = _POLICY,
+    ):
+        super().__init__(directory, name)
+        self._listed_in = listed_in
+        self._open_snapshot, self._has_wide = open_snapshot, has_wide
+        self._seen: tuple[int, int, bytes] | None = None
+        self._soa: RRset | None = None
+
+    def turn(self) -> float:
+        """Load the zone from the store if it has changed; return the seconds until the next
+        call."""
+        try:
+            with gc_pauses.without_collection():
+                exists = self._read()
+        except (DnsNodeError, OSError) as error:
+            self._report_problem(str(error))
+            return STORE_CHECK_S
+        if exists:
+            self._clear_problem()
+        else:
+            self._report_problem(
+                "the cluster has no such zone, and it has neither file nor primaries. Create it, "
+                f"or take it out of {self._listed_in}"
+            )
+        return STORE_CHECK_S
+
+    def _read(self) -> bool:
+        """Publish the zone if it has changed; return whether the zone exists."""
+        with ExitStack() as stack:
+            with self._open_snapshot() as snapshot:
+                header = snapshot.zone(self.apex)
+                seen = None if header is None else (header.zone_id, header.serial, header.digest)
+                if seen == self._seen:
+                    return header is not None
+                # Copy the rows first: the snapshot must not stay open while the table is built.
+                copy = stack.enter_context(temporary_file(self.directory))
+                found = () if header is None else snapshot.stored_rows(header.zone_id, ROWS_AT_ONCE)
+                sizes = [copy.write(msgspec.msgpack.encode(rows)) for rows in found if rows]
+            # The apex comes first.  A deleted zone has no rules, and keeps its last SOA.
+            soa = parse_node(next(_read_rows(copy, sizes))[0][1])[SOA] if sizes else self._soa
+            if soa is not None:
+                is_ours = header is None or not is_secondary(header)
+                read = partial(read_stored_rules, self.apex, _read_rows(copy, sizes))
+                self._publish(soa, read, may_be_wide=is_ours or self._has_wide)
+        self._seen, self._soa = seen, soa
+        return header is not None
+
+
+def _read_rows(file: BinaryIO, sizes: list[int]) -> Iterator[list[StoredRow]]:
+    """Yield the encoded batches of rows in *file*, which have these *sizes*."""
+    file.seek(0)
+    for size in sizes:
+        yield msgspec.msgpack.decode(file.read(size), type=list[tuple[bytes, bytes]])
+
+
+class TransferFeed(Feed):
+    """A policy zone transferred from its primaries, refreshed by its SOA timers (RFC 1034 section
+    4.3.5). Rules that cover a whole public suffix are skipped unless *has_wide* is set."""
+
+    def __init__(
+        self,
+        directory: Path,
+        name: str,
+        primaries: tuple[Primary, ...],
+        key_path: str | None,
+        refresh_max_s: float,
+        *,
+        has_wide: bool = False,
+    ):
+        super().__init__(directory, name)
+        self._has_wide = has_wide
+        self.primaries, self.key_path, self.refresh_max_s = primaries, key_path, refresh_max_s
+        self._nodes: Nodes = {}
+        self._refreshed_s = time.monotonic()
+        self._timers: SoaTimers | None = None
+        last = last_table(table_path(directory, self.apex))
+        self._serial = None if last is None else last.header.serial
+
+    def turn(self) -> float:
+        """Ask the primaries for the SOA serial, in order until one answers, and transfer the zone
+        if it is newer. Return the seconds until the next call."""
+        why = []
+        for primary in self.primaries:
+            try:
+                key = read_key(self.key_path) if self.key_path else None
+                serial = soa_serial(fetch_soa(self.apex, primary, key).rdata)
+                if self._serial is None or is_later(serial, self._serial):
+                    self._install(self._transfer(primary, key))
+            except (BadKey, TransferError, InputError, OSError) as error:
+                why.append(f"{primary}: {error}")
+                continue
+            self._refreshed_s = time.monotonic()
+            self._clear_problem()
+            return self._wait_s(3600 if self._timers is None else self._timers.refresh_s)
+        age_s = time.monotonic() - self._refreshed_s
+        if self._timers is not None and age_s > self._timers.expire_s:
+            why.append("it has not been refreshed for longer than its SOA allows")
+        self._report_problem("; ".join(why))
+        return self._wait_s(60 if self._timers is None else self._timers.retry_s)
+
+    def _transfer(self, primary: Primary, key: TsigKey | None) -> Nodes:
+        if self._nodes:
+            try:
+                soa = self._nodes[self.apex][SOA]
+                known = Record(self.apex, SOA, IN, soa.ttl_s, soa.rdatas[0])
+                parts = transfer(self.apex, primary, key, known)
+                nodes = build_zone(self._nodes, parts)
+                verify_zone(self.apex, PlainNodes(nodes))
+                return nodes
+            except (BadTransfer, TransferError, InputError) as error:
+                _log.info("IXFR of %s from %s failed, trying AXFR: %s", self.name, primary, error)
+        nodes = build_zone({}, transfer(self.apex, primary, key))
+        verify_zone(self.apex, PlainNodes(nodes))
+        return nodes
+
+    def _wait_s(self, wait_s: int) -> float:
+        return max(REFRESH_MIN_S, min(float(wait_s), self.refresh_max_s))
+
+    def _install(self, nodes: Nodes) -> None:
+        soa = nodes[self.apex][SOA]
+        read = partial(read_rules, self.apex, nodes.items())
+        self._publish(soa, read, may_be_wide=self._has_wide)
+        self._nodes, self._timers = nodes, soa_timers(soa.rdatas[0])
+        self._serial = soa_serial(soa.rdatas[0])
+
+
+def make_zone_feeds(start: dict[str, Any], entries: list[dict[str, Any]]) -> list[Feed]:
+    """Return the feeds for *entries* of ``zones`` in *start*, the start description of
+    `policy_feed`."""
+    directory, store = Path(start["directory"]), SharedStore(Path(start["store"]))
+    sources = Sources(*start.get("sources", ()))
+    return [_make_feed(directory, entry, store.snapshot, sources) for entry in entries]
+
+
+def _make_feed(
+    directory: Path, entry: dict[str, Any], open_snapshot: OpenSnapshot, sources: Sources
+) -> Feed:
+    if entry.get("file"):
+        return FileFeed(directory, entry["name"], entry["file"])
+    if not entry["primaries"]:
+        has_wide, listed_in = entry.get("wide_rules", False), entry.get("listed_in", _POLICY)
+        return StoreFeed(
+            directory, entry["name"], open_snapshot, has_wide=has_wide, listed_in=listed_in
+        )
+    primaries = tuple(Primary(host, port, None, sources) for host, port in entry["primaries"])
+    return TransferFeed(
+        directory, entry["name"], primaries, entry.get("tsig_key"), entry["refresh_max_s"],
+        has_wide=entry.get("wide_rules", False),
+    )  # fmt: skip

@@ -1,0 +1,121 @@
+"""Converts the configuration section `recursion` into resolver settings."""
+
+from dataclasses import fields, replace
+from typing import Any, Final
+
+import dns.name
+
+from dns_node.config.recursion import Cache, RecursionSection
+from dns_node.config.section import read_section
+from dns_node.config.typed_values import ParseContext
+from dns_node.config.upstream import DNS_PORT as DNS_PORT
+from dns_node.config.upstream import SCHEMES, Upstream
+from dns_node.resolver.question import Server, UrlServer
+from dns_node.resolver.settings import CacheSettings, Limits, Mode, ResolverSettings, Route
+from dns_node.resolver.upstreams.root_hints import ROOT_HINTS
+from dns_node.wire.rrset import WireName
+from dns_node.wire.transport import Transport
+
+_CACHE_KEYS: Final = {field.name for field in fields(Cache)} - {
+    "prefetch_uses", "prefetch_percent", "persistent",
+}  # fmt: skip
+"""The settings that affect cache contents; changing one of them empties the caches."""
+
+
+def read(value: dict[str, Any]) -> RecursionSection:
+    """Parse the `recursion` section *value*, which must already have been validated."""
+    section: RecursionSection = read_section(
+        RecursionSection, value, "recursion", ParseContext("/")
+    )
+    assert isinstance(section, RecursionSection)
+    return section
+
+
+def resolver_settings(section: RecursionSection) -> ResolverSettings:
+    """Return the settings of a worker's resolver."""
+    limits, cache = section.limits, section.cache
+    hints = section.root_hints
+    return ResolverSettings(
+        mode=Mode(section.mode),
+        upstreams=_servers(section.upstreams, section.upstream_transport),
+        upstream_transport=section.upstream_transport,
+        in_parallel=section.parallel_upstreams,
+        falls_back=section.fallback,
+        success_rcodes=section.success_rcodes,
+        hints=ROOT_HINTS
+        if hints is None
+        else tuple((wire_name(hint.name), hint.address) for hint in hints),
+        routes=tuple(
+            Route(
+                wire_name(route.suffix),
+                _servers(route.servers, route.transport),
+                route.kind == "stub",
+                route.transport,
+            )
+            for route in section.routes
+        ),
+        local_name_servers=section.local_name_servers,
+        does_ipv4=section.ipv4,
+        does_ipv6=section.ipv6,
+        minimises_qname=section.qname_minimisation,
+        mixes_case=section.mixed_case,
+        has_cookies=section.cookies,
+        validates=section.validation,
+        trust_anchors=tuple(
+            (wire_name(anchor.owner), anchor.rrtype, bytes.fromhex(anchor.rdata))
+            for anchor in section.trust_anchors or ()
+        ),
+        negative_anchors=tuple(map(wire_name, section.negative_trust_anchors)),
+        limits=Limits(
+            queries_max=limits.queries,
+            octets_max=limits.received_kib << 10,
+            time_max_s=limits.time_ms / 1000,
+        ),
+        cache=CacheSettings(
+            **{name: getattr(cache, name) for name in _CACHE_KEYS},
+        ),
+    )
+
+
+def bootstrap_settings(section: RecursionSection) -> ResolverSettings:
+    """Return the settings for resolving the host names of servers, which use no server that has a
+    host name itself. Without `recursion.bootstrap`, they have no upstreams, and fall back to the
+    root servers.
+
+    Answers are not validated: a certificate proves more, and validation would fail wherever the
+    bootstrap servers strip signatures.
+    """
+    routes = [
+        replace(route, servers=servers)
+        for route in (() if section.bootstrap else section.routes)
+        if (servers := tuple(one for one in route.servers if not one.is_named))
+    ]
+    return resolver_settings(
+        replace(
+            section,
+            mode="forwarding",
+            upstreams=section.bootstrap,
+            upstream_tls=False,
+            fallback=not section.bootstrap,
+            routes=tuple(routes),
+            validation=False,
+        )
+    )
+
+
+def wire_name(text: str) -> WireName:
+    """Return the wire form of a name of the configuration."""
+    octets: WireName = dns.name.from_text(text).canonicalize().to_wire() or b""
+    return octets
+
+
+def _servers(upstreams: tuple[Upstream, ...], transport: Transport) -> tuple[Server, ...]:
+    return tuple(_server(one, one.port_for(transport)) for one in upstreams)
+
+
+def _server(upstream: Upstream, port: int) -> Server:
+    host, scheme = upstream.host, upstream.scheme
+    if not scheme:
+        return Server(host, port, upstream.tls_name)
+    tls_name = (upstream.tls_name or host.partition("%")[0]) if SCHEMES[scheme].alpn else ""
+    return UrlServer(host, port, tls_name, url=str(upstream), scheme=scheme, path=upstream.path)

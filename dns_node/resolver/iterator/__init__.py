@@ -1,0 +1,1 @@
+"""Resolves a question without I/O: aliases, referrals, retries and stale answers."""

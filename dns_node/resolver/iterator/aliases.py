@@ -1,0 +1,362 @@
+"""Resolves a question, following aliases from name to name (RFC 1034 section 5.3.3)."""
+
+from typing import Final
+
+from dns_node.resolver.budget import BudgetExceeded
+from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.cache.rrset_entry import key_of
+from dns_node.resolver.iterator import local_data, referrals, stale_answers, upstream_filter
+from dns_node.resolver.iterator.ask_server import question_text
+from dns_node.resolver.iterator.lookup_result import (
+    TTL_S_MAX,
+    LookupResult,
+    cache_result,
+    from_servers,
+)
+from dns_node.resolver.iterator.recall import note_learnt, recall
+from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
+from dns_node.resolver.iterator.validation import as_insecure, validate
+from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security
+from dns_node.resolver.upstreams.delegation import Delegation
+from dns_node.resolver.upstreams.name_servers import NameServer
+from dns_node.resolver.upstreams.response_kinds import Refusal
+from dns_node.resolver.validator import root_key_sentinel
+from dns_node.wire.codes import SERVFAIL
+from dns_node.wire.edns_codes import (
+    BLOCKING_CODES,
+    BOGUS_CODES,
+    CACHED_ERROR,
+    DNSSEC_INDETERMINATE,
+    NEGATIVE_TRUST_ANCHOR,
+    NO_REACHABLE_AUTHORITY,
+    OTHER_ERROR,
+    SIGNATURE_EXPIRED_BEFORE_VALID,
+    SYNTHESIZED,
+    UNSUPPORTED_DNSKEY_ALGORITHM,
+    UNSUPPORTED_DS_DIGEST_TYPE,
+    UNSUPPORTED_NSEC3_ITERATIONS_VALUE,
+)
+from dns_node.wire.names import ROOT, is_subdomain, name_text
+from dns_node.wire.rrset import WireName
+
+BOGUS_RETRIES_MAX: Final = 2
+"""How many more servers are asked after a bogus response."""
+
+_CODES_ON_SUCCESS: Final = frozenset((
+    UNSUPPORTED_DNSKEY_ALGORITHM, UNSUPPORTED_DS_DIGEST_TYPE, DNSSEC_INDETERMINATE,
+    SIGNATURE_EXPIRED_BEFORE_VALID, UNSUPPORTED_NSEC3_ITERATIONS_VALUE, SYNTHESIZED,
+    NEGATIVE_TRUST_ANCHOR, *BLOCKING_CODES,
+))  # fmt: skip
+"""The extended error codes that may accompany a successful answer. Codes left over from failed
+attempts are dropped."""
+
+_NO_ANSWER: Final = LookupResult(SERVFAIL)
+
+
+def resolve(state: ResolutionState) -> Subtask[Outcome]:
+    """Resolve the question of *state* and return the outcome. No server response can make this
+    raise."""
+    try:
+        outcome = yield from _follow(state)
+    except BudgetExceeded as error:
+        _explain_budget_error(state, error)
+        outcome = None
+    except Exception:
+        _note_failure(state)  # A bug also counts as a failure for the client.
+        raise
+    if outcome is not None:
+        if _fails_sentinel(state, outcome):
+            state.step("the root key sentinel does not match (RFC 8509)")
+            return Outcome(SERVFAIL, steps=tuple(state.steps or ()))
+        return outcome
+    _note_failure(state)
+    errors, cache = tuple(state.errors.values()), state.resolver.cache
+    ttl_s = cache.settings.failure_ttl_s
+    if not state.is_known_failure and state.may_ask:
+        cache.put_failure(state.question, ttl_s, state.now_s, errors, is_cd=state.is_cd)
+    return Outcome(
+        SERVFAIL,
+        ttl_s=ttl_s,
+        errors=errors,
+        security=Security.BOGUS if state.is_bogus else Security.INDETERMINATE,
+        steps=tuple(state.steps or ()),
+    )
+
+
+def resolve_from_cache(state: ResolutionState) -> Outcome | None:
+    """Return the outcome from cached and local data alone, including expired entries, without
+    querying servers. Return None if part of the alias chain is missing."""
+    other = state.fork(None)
+    other.may_ask, other.errors = False, dict(state.errors)
+    other.steps = None if state.steps is None else list(state.steps)
+    try:
+        next(resolve(other))
+    except StopIteration as end:
+        outcome: Outcome = end.value
+        return None if outcome.rcode == SERVFAIL else outcome
+    raise AssertionError("a resolution that may not send queries is waiting for a reply")
+
+
+def look_ahead(state: ResolutionState) -> Subtask[Outcome]:
+    """Resolve an alias target (`state.sought`) early, while the expired alias that points to it is
+    still being refreshed. If a stale answer is needed, the target is then already cached. Raises
+    BudgetExceeded."""
+    state.step(f"the alias has no answer yet: looking up {question_text(state.sought)} meanwhile")
+    outcome = yield from _follow(state)
+    return outcome or Outcome(SERVFAIL)
+
+
+def _explain_budget_error(state: ResolutionState, error: BudgetExceeded) -> None:
+    is_time = error.limit == "time_max_s"
+    state.explain(NO_REACHABLE_AUTHORITY if is_time else OTHER_ERROR, str(error))
+    state.step(str(error))
+
+
+def _note_failure(state: ResolutionState) -> None:
+    """Count the current question as failed in the health statistics of its upstream servers."""
+    if state.is_refresh or not state.may_ask:
+        return
+    resolver, error = state.resolver, next(iter(state.errors), OTHER_ERROR)
+    sets = [resolver.server_sets.of_route(resolver.delegations.route(state.sought))]
+    if state.delegations is resolver.fallback:
+        sets.append(resolver.server_sets.root)
+    for found in filter(None, sets):
+        found.note_failure(state.sought, error, state.now_s)
+
+
+def _note_answer(state: ResolutionState, question: Question) -> None:
+    """Record in the health statistics that *question* was answered. If the answer came from falling
+    back to iteration, also record a failure for the forwarders."""
+    if state.is_refresh:
+        return
+    resolver = state.resolver
+    found = resolver.server_sets.of_route(resolver.delegations.route(question))
+    if (
+        found is not None
+        and state.delegations is resolver.fallback
+        and found.delegation.apex == ROOT
+    ):
+        found.note_failure(question, NO_REACHABLE_AUTHORITY, state.now_s)
+        found = resolver.server_sets.root
+    if found is not None:
+        found.note_answer(question, state.now_s)
+
+
+def _fails_sentinel(state: ResolutionState, outcome: Outcome) -> bool:
+    validator = state.resolver.validator
+    if validator is None or not state.validates or outcome.security is not Security.SECURE:
+        return False
+    return root_key_sentinel.contradicts(validator.anchors, state.question)
+
+
+def _follow(state: ResolutionState) -> Subtask[Outcome | None]:
+    """Follow the alias chain from `state.sought` to its end and return the outcome, or None on
+    failure."""
+    first = question = state.sought
+    is_stale = False
+    answer: tuple[OwnedRRset, ...] = ()
+    proofs: tuple[OwnedRRset, ...] = ()
+    security, ttl_s = Security.SECURE, TTL_S_MAX
+    names: set[WireName] = {first.qname}
+    while True:
+        result = yield from _find(state, question)
+        if result is _NO_ANSWER:
+            return None
+        if result.is_stale:
+            is_stale = True
+            _note_failure(state)
+        answer += result.answer
+        security = min(security, result.security)
+        ttl_s = min(ttl_s, result.ttl_s)
+        target = result.target
+        if target is None:
+            break
+        # An alias expanded from a wildcard needs its proofs wherever the chain ends.
+        proofs += result.authority
+        if target in names or len(names) > state.resolver.settings.limits.aliases_max:
+            state.explain(OTHER_ERROR, "alias loop, or too many aliases")
+            state.step("alias loop, or too many aliases")
+            return None
+        names.add(target)
+        state.budget.charge_restart()
+        if state.steps is not None:
+            state.step(f"an alias of {name_text(target)}")
+        question = state.sought = Question(target, first.qtype, first.qclass)
+    validator = state.resolver.validator
+    if state.steps is not None and state.validates and validator is not None:
+        for line in validator.explain(question.qname, state.now_s):
+            state.step(line)
+    outcome = Outcome(
+        result.rcode,
+        answer,
+        result.authority + tuple(one for one in proofs if one not in result.authority),
+        security,
+        ttl_s,
+        tuple(each for each in state.errors.values() if each.code in _CODES_ON_SUCCESS),
+        steps=tuple(state.steps or ()),
+    )
+    return stale_answers.as_stale(state, outcome) if is_stale else outcome
+
+
+def _find(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
+    """Look up one name of the alias chain in our own zones, in the cache, or at its servers. Return
+    _NO_ANSWER on failure."""
+    local = None
+    if state.local is not None:
+        found = local_data.look_up(state, question)
+        if isinstance(found, LookupResult):
+            return found
+        local = found
+    if question is state.question and state.is_refresh:
+        return _synthesize(state, question, None) or (yield from _ask(state, question, local))
+    cached = stale_answers.find_cached(state, question)
+    if cached is not None and not cached.is_stale:
+        if state.steps is not None:
+            state.step(f"{question_text(question)} is in the cache for {cached.ttl_s} s more")
+        return cached
+    known = state.heard.get(question) or _synthesize(state, question, cached)
+    if known is not None:
+        return known
+    if state.may_ask and (yield from recall(state, question)):
+        cached = stale_answers.find_cached(state, question)
+        if cached is not None and not cached.is_stale:
+            state.step(f"{question_text(question)} is in the shared cache")
+            return cached
+    if _has_cached_failure(state, question):
+        # Stale data does not stand in for a bogus answer.
+        return _NO_ANSWER if cached is None or state.is_bogus else cached
+    if cached is None:
+        return (yield from _ask(state, question, local)) if state.may_ask else _NO_ANSWER
+    at_once = stale_answers.serve_without_waiting(state, question, cached)
+    return at_once or (yield from _renew(state, question, local, cached))
+
+
+def _synthesize(
+    state: ResolutionState, question: Question, stale: LookupResult | None
+) -> LookupResult | None:
+    """Return the result synthesized from cached NSEC or NSEC3 records (RFC 8198), or None if they
+    don't cover *question*. A synthesized result invalidates the expired cache entry *stale*."""
+    resolver = state.resolver
+    if not state.validates or resolver.validator is None:
+        return None
+    made = resolver.validator.synthesize(question, state.now_s, state.delegations.route(question))
+    if made is None:
+        return None
+    state.step(f"{question_text(question)} follows from cached proofs (RFC 8198)")
+    if stale is not None:
+        key = key_of(question.qname, question.qtype)
+        resolver.cache.put_tombstone(key, Credibility.ANSWER, Security.SECURE, state.now_s)
+        note_learnt(resolver, [key])
+    return LookupResult(
+        made.rcode, made.answer, made.authority, made.target, made.ttl_s, Security.SECURE
+    )
+
+
+def _has_cached_failure(state: ResolutionState, question: Question) -> bool:
+    """Return whether a failure of *question* is cached (RFC 9520). If so, add its extended errors
+    to *state*."""
+    failure = state.resolver.cache.find_failure(question, state.now_s, is_cd=state.is_cd)
+    if failure is None:
+        return False
+    state.is_known_failure |= question is state.question
+    for error in failure.errors:
+        state.explain(error.code, error.text)
+        state.is_bogus |= error.code in BOGUS_CODES
+    state.explain(CACHED_ERROR)
+    state.step(f"{question_text(question)} failed recently, and the failure is cached")
+    return True
+
+
+def _renew(
+    state: ResolutionState, question: Question, local: Delegation | None, stale: LookupResult
+) -> Subtask[LookupResult]:
+    """Query servers for *question*, whose cached result *stale* has expired. If they fail, return
+    whatever the cache holds at that point."""
+    asked_s, is_server_failure = state.now_s, True
+    state.has_stale = state.is_renewing = True
+    state.stale_target = stale.target
+    try:
+        result = yield from _ask(state, question, local)
+    except BudgetExceeded as error:
+        _explain_budget_error(state, error)
+        result = _NO_ANSWER
+        is_server_failure = question is state.question or error.limit == "time_max_s"
+    finally:
+        state.is_renewing, state.stale_target = False, None
+        state.resolver.overdue.discard((question, state.is_cd))
+    if result is not _NO_ANSWER or state.is_bogus:
+        return result
+    cached = stale_answers.find_cached(state, question)
+    if cached is not None and cached.is_stale:
+        state.step(f"no server answers for {question_text(question)}: using the expired answer")
+        if is_server_failure and not state.is_known_failure:
+            stale_answers.note_failure(state, question, asked_s)
+    return cached or _NO_ANSWER
+
+
+def _ask(
+    state: ResolutionState, question: Question, local: Delegation | None, depth: int = 0
+) -> Subtask[LookupResult]:
+    """Ask servers about *question*, validate their answer and cache it."""
+    resolver = state.resolver
+    avoided: frozenset[NameServer] = frozenset()
+    validated = None
+    while True:
+        found = yield from referrals.follow(state, question, depth, avoided, local)
+        if found is None:
+            if state.falls_back():
+                continue
+            return _NO_ANSWER
+        classified, delegation, asked = found
+        if isinstance(classified, Refusal):
+            return upstream_filter.refused(state, question)
+        if not state.validates:
+            break
+        if local is not None and not _is_anchored(state, question, local):
+            validated = as_insecure(asked, classified)
+            break
+        answered_by = state.answered_by
+        validated = yield from validate(state, asked, classified, delegation, depth)
+        if validated.security is not Security.BOGUS:
+            break
+        state.is_bogus = True
+        state.errors.clear()
+        for error in validated.errors:
+            state.explain(error.code, error.text)
+        assert answered_by is not None, "somebody answered"
+        if (
+            yield from upstream_filter.is_bogus_by_filter(
+                state, classified, delegation, answered_by
+            )
+        ):
+            return _NO_ANSWER
+        avoided |= {answered_by}
+        has_others = delegation.pending or not avoided.issuperset(delegation.servers)
+        if len(avoided) > BOGUS_RETRIES_MAX or not has_others:
+            return _NO_ANSWER
+        state.step("the response is bogus: trying other servers")
+    if avoided:
+        state.is_bogus = False
+        state.errors.clear()
+    result = from_servers(classified, validated, resolver.settings.cache, delegation, state.now_s)
+    if validated is not None:
+        for error in validated.errors:
+            state.explain(error.code, error.text)
+    if not state.delegations.is_parent_side(asked):
+        cache, now_s = resolver.cache, state.now_s
+        keys = cache_result(cache, asked, classified, validated, result, delegation, now_s)
+        note_learnt(resolver, keys)
+    state.heard[question] = result
+    if local is None:
+        _note_answer(state, question)
+    return result
+
+
+def _is_anchored(state: ResolutionState, question: Question, delegation: Delegation) -> bool:
+    """Return whether the name is covered by a trust anchor at or below *delegation*, a delegation
+    from one of our own zones. Without such an anchor, the delegated zone is accepted as
+    insecure."""
+    validator = state.resolver.validator
+    assert validator is not None, "validation is on"
+    anchor = validator.anchors.closest(question.qname)
+    return anchor is not None and is_subdomain(anchor, delegation.apex)

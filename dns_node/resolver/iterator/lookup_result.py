@@ -1,0 +1,253 @@
+"""The result of looking up one name and type, whether from the cache, our own zones or servers."""
+
+import math
+from typing import Final
+
+import msgspec
+
+from dns_node.dns.answer.sections import ANSWER, AUTHORITY, Entry, Sections
+from dns_node.resolver.cache.negative_answers import WHOLE_NAME, NegativeAnswer
+from dns_node.resolver.cache.rrset_cache import RRsetCache
+from dns_node.resolver.cache.rrset_entry import FoundRRset, RRsetKey, key_of
+from dns_node.resolver.cache.stale_entries import CNAME_EXEMPT_TYPES
+from dns_node.resolver.question import OwnedRRset, Question, Security
+from dns_node.resolver.settings import CacheSettings
+from dns_node.resolver.upstreams.delegation import Delegation
+from dns_node.resolver.upstreams.response_kinds import (
+    AliasResponse,
+    ClassifiedResponse,
+    ErrorResponse,
+    NameTooLong,
+    NoDataResponse,
+    NxDomainResponse,
+    PositiveAnswer,
+    ReferralResponse,
+    Refusal,
+    UnusableResponse,
+)
+from dns_node.resolver.validator.claim import ValidationResult
+from dns_node.wire.codes import NOERROR, NXDOMAIN, YXDOMAIN
+from dns_node.wire.names import NAME_OCTETS_MAX, ROOT
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import ANY, CNAME, NS, SOA
+from dns_node.wire.spelling import synthesize_cname
+
+TTL_S_MAX: Final = 0x7FFF_FFFF
+
+
+class LookupResult(msgspec.Struct, frozen=True, gc=False):
+    """The data for one name and type.
+
+    *target* is the name to continue with when the answer holds only aliases.  *ttl_s* is how long
+    the whole result may be cached.  *is_local*: it comes from our own zones.
+    """
+
+    rcode: int
+    answer: tuple[OwnedRRset, ...] = ()
+    authority: tuple[OwnedRRset, ...] = ()
+    target: WireName | None = None
+    ttl_s: int = 0
+    security: Security = Security.INDETERMINATE
+    is_stale: bool = False
+    is_local: bool = False
+
+
+def from_cache(
+    cache: RRsetCache,
+    question: Question,
+    now_s: float,
+    *,
+    needs_validated: bool,
+    allows_stale: bool = False,
+    route: WireName = ROOT,
+) -> LookupResult | None:
+    """Return the cached result for *question*, or None.
+
+    With *needs_validated*, data that was never validated is ignored. *route* is the forwarded or
+    stub zone that contains the name; data about names above that zone is always ignored.
+    """
+    qname, qtype = question.qname, question.qtype
+    found = cache.find(qname, qtype, now_s, allows_stale=allows_stale, route=route)
+    if found is not None and not found.is_stale and _may_use(found, needs_validated):
+        return _from_entry(found, found.kept, NOERROR)
+    if qtype not in CNAME_EXEMPT_TYPES:
+        alias = cache.find_alias(qname, now_s, allows_stale=allows_stale, rrtype=qtype, route=route)
+        if alias is not None and _may_use(alias, needs_validated):
+            aliased = _from_alias(qname, alias)
+            if found is None or not alias.is_stale:
+                return aliased
+    if found is not None and _may_use(found, needs_validated):
+        return _from_entry(found, found.kept, NOERROR)
+    return None
+
+
+def _may_use(found: FoundRRset, needs_validated: bool) -> bool:
+    return not needs_validated or found.kept.security is not Security.INDETERMINATE
+
+
+def _from_entry(found: FoundRRset, kept: OwnedRRset | NegativeAnswer, rcode: int) -> LookupResult:
+    if isinstance(kept, OwnedRRset):
+        return LookupResult(rcode, (kept,), (), None, found.ttl_s, kept.security, found.is_stale)
+    rcode = NXDOMAIN if kept.is_nxdomain else NOERROR
+    return LookupResult(rcode, (), kept.authority, None, found.ttl_s, kept.security, found.is_stale)
+
+
+def _from_alias(qname: WireName, found: FoundRRset) -> LookupResult:
+    owned = found.kept
+    assert isinstance(owned, OwnedRRset), "an alias is an RRset"
+    ttl_s, security, is_stale = found.ttl_s, owned.security, found.is_stale
+    target = owned.rrset.rdatas[0]
+    if owned.rrset.rrtype == CNAME:
+        return LookupResult(NOERROR, (owned,), (), target, ttl_s, security, is_stale)
+    target = qname[: -len(owned.owner)] + target
+    if len(target) > NAME_OCTETS_MAX:
+        return LookupResult(YXDOMAIN, (owned,), (), None, ttl_s, security, is_stale)
+    cname = OwnedRRset(qname, synthesize_cname(owned.rrset, target), security)
+    return LookupResult(NOERROR, (owned, cname), (), target, ttl_s, security, is_stale)
+
+
+def from_servers(
+    classified: ClassifiedResponse,
+    validated: ValidationResult | None,
+    settings: CacheSettings,
+    delegation: Delegation,
+    now_s: float,
+) -> LookupResult:
+    """Convert *classified*, a response from the servers of *delegation*, to a `LookupResult`.
+
+    *validated* is the result of its DNSSEC validation, or None if it was not validated. The NS
+    RRset of a zone expires with the delegation.
+    """
+    target, rcode, ttl_s = None, NOERROR, TTL_S_MAX
+    match classified:
+        case PositiveAnswer(aliases=aliases, answer=found):
+            answer = aliases + found
+        case AliasResponse(aliases=answer):
+            target = classified.target
+        case NoDataResponse(aliases=answer, ttl_s=ttl_s):
+            pass
+        case NxDomainResponse(aliases=answer, ttl_s=ttl_s):
+            rcode = NXDOMAIN
+        case NameTooLong(aliases=answer):
+            rcode = YXDOMAIN
+        case _:
+            raise AssertionError("the response is not an answer")
+    authority, security = classified.authority, Security.INDETERMINATE
+    if validated is not None:
+        answer, authority, security = validated.answer, validated.authority, validated.security
+        if security is Security.SECURE:
+            rcode = validated.rcode
+    if answer and answer[-1].rrset.rrtype == NS:
+        answer = tuple(_cap_ttl(owned, delegation, now_s) for owned in answer)
+    ttl_max_s = settings.ttl_max_s
+    answer = tuple(
+        owned if owned.rrset.ttl_s <= ttl_max_s else _with_ttl(owned, ttl_max_s) for owned in answer
+    )
+    if isinstance(classified, NoDataResponse | NxDomainResponse):
+        if classified.soa is None and not ttl_s:
+            ttl_s = settings.bare_negative_ttl_s
+        ttl_s = min(ttl_s, settings.negative_ttl_max_s)
+    for owned in answer:
+        if owned.rrset.ttl_s < ttl_s:
+            ttl_s = owned.rrset.ttl_s
+    ttl_s = min(ttl_s, ttl_max_s)
+    if ttl_s < settings.ttl_min_s and answer and security is not Security.SECURE:
+        ttl_s = settings.ttl_min_s
+    return LookupResult(rcode, answer, authority, target, ttl_s, security)
+
+
+def _cap_ttl(owned: OwnedRRset, delegation: Delegation, now_s: float) -> OwnedRRset:
+    rrset = owned.rrset
+    left_s = delegation.limit_s(owned.owner, rrset.rrtype) - now_s
+    if rrset.ttl_s <= left_s:
+        return owned
+    return _with_ttl(owned, max(0, math.ceil(left_s)))
+
+
+def _with_ttl(owned: OwnedRRset, ttl_s: int) -> OwnedRRset:
+    return OwnedRRset(owned.owner, owned.rrset.with_ttl(ttl_s), owned.security)
+
+
+def cache_result(
+    cache: RRsetCache,
+    question: Question,
+    classified: ClassifiedResponse,
+    validated: ValidationResult | None,
+    result: LookupResult,
+    delegation: Delegation,
+    now_s: float,
+) -> list[RRsetKey]:
+    """Cache the result for *question* from the servers of *delegation*; return the keys of its
+    entries.
+
+    Records about the zone's own name servers expire with the delegation. Data that can't be cached
+    still invalidates older entries (RFC 8767 section 4).
+    """
+    assert not isinstance(classified, ReferralResponse), "referrals are kept as delegations"
+    assert not isinstance(classified, ErrorResponse | Refusal | UnusableResponse), "no result"
+    keys: list[RRsetKey] = []
+    if result.security is Security.BOGUS or isinstance(classified, NameTooLong):
+        return keys
+    is_wildcard = validated is not None and validated.is_wildcard
+    for owned in result.answer:
+        keys.append(key_of(owned.owner, owned.rrset.rrtype))
+        credibility = classified.credibility
+        if isinstance(classified, PositiveAnswer | AliasResponse):
+            credibility = classified.credibility_of(owned)
+        until_s = delegation.limit_s(owned.owner, owned.rrset.rrtype)
+        may_store = _stands_alone(owned, is_wildcard)
+        if not (may_store and cache.put(owned, credibility, now_s, until_s)):
+            cache.put_tombstone(keys[-1], credibility, owned.security, now_s)
+    if isinstance(classified, NoDataResponse | NxDomainResponse):
+        rrtype = WHOLE_NAME if result.rcode == NXDOMAIN else question.qtype
+        keys.append(key_of(classified.target, rrtype))
+        negative = NegativeAnswer(classified.target, rrtype, result.authority, result.security)
+        if not cache.put_negative(negative, classified.ttl_s, classified.credibility, now_s):
+            cache.put_tombstone(keys[-1], classified.credibility, result.security, now_s)
+    return keys
+
+
+def _stands_alone(owned: OwnedRRset, is_wildcard: bool) -> bool:
+    """Return whether the RRset may be served without the records that came with it.
+
+    Validating clients need a wildcard expansion together with its proofs, and a synthesized CNAME
+    together with its DNAME.
+    """
+    if owned.security is not Security.SECURE:
+        return True
+    return not is_wildcard and bool(owned.rrset.signatures)
+
+
+def from_sections(sections: Sections, question: Question) -> LookupResult | None:
+    """Convert *sections*, the answer from our own zones, to a `LookupResult`. Return None if the
+    name is outside our zones.
+
+    For a name below a delegation from our zone, the result has *target* set and the NS RRset of the
+    delegation in *authority*.
+    """
+    answer = tuple(map(_to_owned, sections.entries[ANSWER]))
+    authority = tuple(map(_to_owned, sections.entries[AUTHORITY]))
+    target = getattr(sections, "onward", None)
+    if target is None and answer and not authority and sections.rcode == NOERROR:
+        last = answer[-1]
+        if last.rrset.rrtype == CNAME and question.qtype not in (CNAME, ANY):
+            target = last.rrset.rdatas[0]
+    is_referral = any(owned.rrset.rrtype == NS for owned in authority) and not any(
+        owned.rrset.rrtype == SOA for owned in authority
+    )
+    if is_referral:
+        target = answer[-1].rrset.rdatas[0] if answer else question.qname
+    elif target is not None:
+        authority = ()
+        if not answer:
+            return None
+    owned_rrsets = answer or authority
+    ttl_s = min((owned.rrset.ttl_s for owned in owned_rrsets), default=0)
+    return LookupResult(sections.rcode, answer, authority, target, ttl_s, is_local=True)
+
+
+def _to_owned(entry: Entry) -> OwnedRRset:
+    rrset = entry.rrset
+    if rrset.ttl_s != entry.ttl_s:
+        rrset = rrset.with_ttl(entry.ttl_s)
+    return OwnedRRset(entry.owner, rrset)

@@ -1,0 +1,99 @@
+"""Shares cache entries between workers: fetches them on a local cache miss, and publishes new ones.
+
+The driver of a resolution performs the fetch in response to a `Recall` action
+(`resolver.question`). Nothing is shared if there are no other workers.
+"""
+
+from hashlib import blake2b
+
+import msgspec
+
+from dns_node.resolver.cache.negative_answers import WHOLE_NAME
+from dns_node.resolver.cache.rrset_entry import RRsetEntry, RRsetKey, key_of
+from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
+from dns_node.resolver.iterator.resolver_state import ResolverState
+from dns_node.resolver.question import Question, Recall, Security
+from dns_node.resolver.settings import ResolverSettings, digest_form
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import AAAA, CNAME, A
+
+GROUP_OCTETS = 8
+
+
+def recall(state: ResolutionState, question: Question) -> Subtask[bool]:
+    """Load the entries that other workers have for *question* into the cache. Return whether the
+    other workers were asked."""
+    resolver, qname = state.resolver, question.qname
+    if not resolver.has_others or not _is_shareable(resolver, qname, state.now_s, state.validates):
+        return False
+    types = dict.fromkeys((question.qtype, CNAME, WHOLE_NAME))
+    state.actions.append(Recall(tuple(key_of(qname, rrtype) for rrtype in types), resolver.group))
+    state.is_recalling = True
+    yield
+    return True
+
+
+def note_learnt(resolver: ResolverState, keys: list[RRsetKey]) -> None:
+    """Publish the cache entries for *keys*, which were just received from servers.
+
+    Workers of this node see them immediately through shared memory (`shared_answers`). The keys are
+    also queued for `take_learnt`, which passes the entries to the shared cache in Redis.
+    """
+    if resolver.learnt is not None:
+        resolver.learnt.update(keys)
+    if resolver.shared_answers is None:
+        return
+    for entry in filter(None, map(resolver.cache.entry, keys)):
+        if resolver.validator is None or entry.security is not Security.INDETERMINATE:
+            resolver.shared_answers.post(entry)
+
+
+def read_shared_answers(resolver: ResolverState, question: Question, now_s: float) -> bool:
+    """Copy newer entries for *question* from this node's shared table into the cache. Return
+    whether the cache changed."""
+    shared_answers, cache, has_changed = resolver.shared_answers, resolver.cache, False
+    if shared_answers is None:
+        return False
+    # An address shows that the name exists and is not an alias, whatever type is asked for.
+    for rrtype in dict.fromkeys((question.qtype, CNAME, WHOLE_NAME, A, AAAA)):
+        key = key_of(question.qname, rrtype)
+        entry = shared_answers.find(key, cache.entry(key), now_s)
+        has_changed |= entry is not None and cache.put_if_newer(entry)
+    return has_changed
+
+
+def take_learnt(resolver: ResolverState, now_s: float) -> list[RRsetEntry]:
+    """Return the entries that *resolver* has received from servers since the last call, omitting
+    those that can't be shared."""
+    keys, resolver.learnt = resolver.learnt, set()
+    return [
+        entry
+        for entry in resolver.cache.dump(now_s, keys or ())
+        if _is_shareable(resolver, entry.owner, now_s, entry.security is not Security.INDETERMINATE)
+    ]
+
+
+def _is_shareable(
+    resolver: ResolverState, owner: WireName, now_s: float, is_validated: bool
+) -> bool:
+    """Return whether data for *owner* can be shared with other resolvers. If validation is on, the
+    data must be validated and not covered by a negative trust anchor."""
+    validator = resolver.validator
+    if validator is None:
+        return True
+    return is_validated and validator.negative_anchors.closest(owner, now_s) is None
+
+
+def group_of(settings: ResolverSettings, partition: bytes = b"") -> bytes:
+    """Return the ID of the resolver's cache-sharing group, a digest of its settings.
+
+    Resolvers may share cache entries only if they query the same servers, use the same trust
+    anchors and TTL limits, and see the same *partition* of our own zones.
+    """
+    cache, routes = settings.cache, list(map(digest_form, settings.routes))
+    common = (
+        settings.mode, settings.upstreams, routes, settings.hints, settings.validates,
+        settings.trust_anchors, settings.accepts_sha1, settings.falls_back,
+        cache.ttl_min_s, cache.ttl_max_s, cache.negative_ttl_max_s,
+    )  # fmt: skip
+    return blake2b(msgspec.msgpack.encode(common) + partition, digest_size=GROUP_OCTETS).digest()

@@ -1,0 +1,310 @@
+"""Follows referrals from the closest known zone to the zone that answers (RFC 1034 section
+5.3.3)."""
+
+from typing import Final, TypeGuard
+
+from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.iterator import priming
+from dns_node.resolver.iterator.addresses import look_up_pending_servers, servers_of
+from dns_node.resolver.iterator.ask_zone import ask_zone
+from dns_node.resolver.iterator.qname_minimisation import next_name
+from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
+from dns_node.resolver.iterator.upstream_filter import ask_upstreams
+from dns_node.resolver.question import Question
+from dns_node.resolver.upstreams.delegation import Delegation, ds_question
+from dns_node.resolver.upstreams.name_servers import NameServer
+from dns_node.resolver.upstreams.response_kinds import (
+    AliasResponse,
+    ClassifiedResponse,
+    NoDataResponse,
+    NxDomainResponse,
+    PositiveAnswer,
+    ReferralResponse,
+)
+from dns_node.resolver.validator.claim import Claim
+from dns_node.wire.names import ROOT, is_subdomain, name_text, parent
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import CNAME, DS
+
+DELEGATED_S: Final = 1.0
+"""Time allowed for the servers of a delegation from one of our own zones, before the upstreams are
+tried."""
+
+_Found = tuple[ClassifiedResponse, Delegation, Question]
+
+
+def follow(
+    state: ResolutionState,
+    question: Question,
+    depth: int,
+    avoided: frozenset[NameServer] = frozenset(),
+    local: Delegation | None = None,
+    *,
+    wants_glue: bool = False,
+) -> Subtask[_Found | None]:
+    """Follow referrals until a server answers *question*. Raises BudgetExceeded.
+
+    Return the response, the delegation whose servers sent it, and the question that they were
+    asked, which may be a minimised one. Return None if no server responds.
+
+    A DS is requested from the parent zone (RFC 4035 section 3.1.4.1). *local* is a delegation from
+    one of our own zones at or above the name: no zone above it is queried, although the upstreams
+    may be. With *wants_glue*, a referral with glue for the name counts as the answer. If the
+    servers of a cached delegation fail, the parent zone is asked for a fresh referral, once per
+    client question.
+    """
+    if local is not None and state.delegations.route(question) == ROOT:
+        upstreams = state.delegations.find(ROOT, state.now_s)
+        if upstreams is not None and upstreams.is_forwarder:
+            return _forward_delegated(state, question, depth, avoided, local, upstreams)
+    return _descend(state, question, depth, avoided, local, wants_glue)
+
+
+def _forward_delegated(
+    state: ResolutionState,
+    question: Question,
+    depth: int,
+    avoided: frozenset[NameServer],
+    local: Delegation,
+    upstreams: Delegation,
+) -> Subtask[_Found | None]:
+    """Resolve a *question* below *local*, a delegation from one of our own zones, in forwarding
+    mode.
+
+    The question is forwarded to the *upstreams* like any other. The delegated servers are tried
+    first if they are private, since an upstream may not reach them, or if fallback to recursion is
+    enabled.
+    """
+    if not local.servers:
+        yield from look_up_pending_servers(state, local, depth)
+    is_private = any(server.is_private for server in local.servers)
+    is_direct = is_private or state.resolver.fallback is not None
+    if is_direct:
+        until_s = state.until_s
+        state.until_s = min(until_s, state.now_s + DELEGATED_S)
+        found = yield from _descend(state, question, depth, avoided, local, False)
+        state.until_s = until_s
+        if found is not None:
+            return found
+    state.step("forwarding the delegated name to the upstreams")
+    classified = yield from ask_upstreams(state, upstreams, question, depth, avoided)
+    if classified is not None and not (is_private and _denies_zone(classified, local.apex)):
+        return classified, upstreams, question
+    if not is_direct:
+        return None
+    # The upstreams may not know a private zone at all.  Its servers get the rest of the time.
+    return (yield from _descend(state, question, depth, avoided, local, False))
+
+
+def _denies_zone(classified: ClassifiedResponse, apex: WireName) -> bool:
+    """Return whether *classified* is a negative answer without aliases and without an SOA at or
+    below *apex*. Its sender then does not seem to know the zone at *apex*."""
+    if not isinstance(classified, NxDomainResponse | NoDataResponse) or classified.aliases:
+        return False
+    return classified.soa is None or not is_subdomain(classified.soa.owner, apex)
+
+
+def _descend(
+    state: ResolutionState,
+    question: Question,
+    depth: int,
+    avoided: frozenset[NameServer],
+    local: Delegation | None,
+    wants_glue: bool,
+) -> Subtask[_Found | None]:
+    qname = question.qname
+    delegation = _deepest(state, question, local)
+    if delegation is None:
+        delegation = yield from priming.prime(state)
+    known, is_again = delegation.apex, False
+    remembered = None if depth else _if_cached(state, delegation)
+    minimises = state.resolver.settings.minimises_qname and question.qtype != DS
+    while True:
+        name = qname
+        if minimises and not delegation.is_forwarder and len(qname) > len(known):
+            name = next_name(qname, known, state.minimised)
+        if name == qname:
+            ask = ask_upstreams if delegation.is_forwarder else ask_zone
+            classified = yield from ask(state, delegation, question, depth, avoided)
+            if classified is None:
+                above = _parent_to_retry(state, delegation) if delegation is remembered else None
+                if above is None:
+                    return None
+                delegation, known = above, above.apex
+                continue
+            if question.qtype == DS:
+                if not is_again and _may_be_from_child(state, classified, delegation, qname):
+                    is_again = minimises = True
+                    continue
+                classified = _as_ds_answer(classified, qname)
+            if type(classified) is not ReferralResponse:
+                return classified, delegation, question
+        else:
+            state.minimised += 1
+            asked, classified = yield from _ask_minimised(
+                state, delegation, Question(name, 0, question.qclass), depth, avoided
+            )
+            if delegation.apex == ROOT and _is_absent(classified):
+                # There are no names below one that does not exist (RFC 8020).
+                return classified, delegation, asked
+            if type(classified) is not ReferralResponse:
+                exists = _shows_existence(classified)
+                known = name if exists else known
+                minimises = exists
+                continue
+        state.budget.charge_referral()
+        above, delegation = delegation, store_referral(state, delegation, classified)
+        if wants_glue and qname in delegation.glue:
+            return classified, above, question
+        known = delegation.apex
+
+
+def _deepest(
+    state: ResolutionState, question: Question, local: Delegation | None
+) -> Delegation | None:
+    """Return the closest delegation at or above the zone that answers *question*."""
+    qname = question.qname
+    # The DS is in the parent zone.
+    start = parent(qname) if question.qtype == DS and qname != ROOT else qname
+    delegation = state.delegations.deepest(start, state.now_s)
+    if local is not None and (delegation is None or len(delegation.apex) <= len(local.apex)):
+        return local
+    return delegation
+
+
+def _if_cached(state: ResolutionState, delegation: Delegation) -> Delegation | None:
+    """Return *delegation* if it was cached from a referral and its zone is not in backoff,
+    otherwise None. Such a delegation may be outdated, so the parent zone is asked again if its
+    servers fail."""
+    is_learnt = state.delegations.is_learnt(delegation) and delegation.apex != ROOT
+    return delegation if is_learnt and delegation.failed_until_s <= state.now_s else None
+
+
+def _parent_to_retry(state: ResolutionState, delegation: Delegation) -> Delegation | None:
+    """Return the delegation of the parent zone, to ask it for a fresh referral. Return None if that
+    was already tried for this client question."""
+    if state.has_retried_parent:
+        return None
+    state.has_retried_parent = True
+    state.step("asking the parent zone for other servers")
+    return state.delegations.deepest(parent(delegation.apex), state.now_s)
+
+
+def _may_be_from_child(
+    state: ResolutionState, classified: ClassifiedResponse, delegation: Delegation, qname: WireName
+) -> bool:
+    """Return whether a negative answer or alias in response to a DS query may have come from the
+    child zone.
+
+    This can happen when one server hosts both the child zone and a distant ancestor. The real
+    parent zone must then be found (RFC 4035 section 4.2).
+    """
+    if qname == ROOT or delegation.is_forwarder or len(delegation.apex) >= len(parent(qname)):
+        return False
+    match classified:
+        case NoDataResponse(aliases=(), soa=soa):
+            if soa is not None and soa.owner != qname:
+                return False
+        case ReferralResponse():
+            return False
+        case _:
+            aliases = getattr(classified, "aliases", ())
+            if not aliases or aliases[0].owner != qname:
+                return False
+    state.step("the child zone may have answered: looking for the parent zone")
+    return True
+
+
+def _as_ds_answer(classified: ClassifiedResponse, qname: WireName) -> ClassifiedResponse:
+    """Convert a referral to *qname* itself into the answer to a DS query for *qname*. Other
+    responses are returned unchanged.
+
+    Such a referral means that the parent's server does not support DS, or has sent the DS with the
+    referral (RFC 4035 section 3.1.4).
+    """
+    if type(classified) is not ReferralResponse or classified.zone != qname:
+        return classified
+    authority_rrsets = classified.authority
+    if authority_rrsets and authority_rrsets[0].rrset.rrtype == DS:
+        return PositiveAnswer((), qname, (), Credibility.ANSWER, answer=authority_rrsets)
+    return NoDataResponse((), qname, None, authority_rrsets, Credibility.ANSWER, 0)
+
+
+def _ask_minimised(
+    state: ResolutionState,
+    delegation: Delegation,
+    about: Question,
+    depth: int,
+    avoided: frozenset[NameServer],
+) -> Subtask[tuple[Question, ClassifiedResponse | None]]:
+    """Ask the servers of *delegation* about the minimised name in *about* (RFC 9156).
+
+    The query types in `minimised_types`, which reveal nothing about the client's question, are
+    tried in order until a server responds. Return the last question asked and its response.
+    """
+    classified = None
+    for qtype in state.resolver.settings.minimised_types:
+        asked = Question(about.qname, qtype, about.qclass)
+        classified = yield from ask_zone(state, delegation, asked, depth, avoided, is_partial=True)
+        if classified is not None:
+            break
+    return asked, classified
+
+
+def _shows_existence(classified: ClassifiedResponse | None) -> bool:
+    """Return whether the response shows that the minimised name exists.  An NXDOMAIN does not
+    count: some servers send it for empty non-terminals (RFC 9156 section 3)."""
+    match classified:
+        case PositiveAnswer(aliases=()) | NoDataResponse(aliases=()):
+            return True
+        case PositiveAnswer(aliases=aliases) | AliasResponse(aliases=aliases):
+            return aliases[0].rrset.rrtype == CNAME
+        case _:
+            return False
+
+
+def _is_absent(classified: ClassifiedResponse | None) -> TypeGuard[NxDomainResponse]:
+    return type(classified) is NxDomainResponse and not classified.aliases
+
+
+def store_referral(
+    state: ResolutionState, above: Delegation, referral: ReferralResponse
+) -> Delegation:
+    """Cache and return the delegation in *referral*, which the servers of *above* sent.
+
+    The delegation expires no later than *above*; otherwise a removed domain could live on through
+    the names below it. Referrals from the root are exempt, because the root can't be removed.
+    """
+    resolver, now_s = state.resolver, state.now_s
+    settings = resolver.settings
+    limits, cache = settings.limits, settings.cache
+    apex = referral.zone
+    names = referral.name_servers.rrset.rdatas[: limits.name_servers_max]
+    glue: dict[WireName, list[NameServer]] = {}
+    for owned in referral.glue:
+        if found := servers_of(state, (owned,)):
+            glue.setdefault(owned.owner, []).extend(found)
+    servers = [known for each in glue.values() for known in each]
+    ttl_s: float = min(referral.name_servers.rrset.ttl_s, cache.ttl_max_s)
+    if above.apex != ROOT:
+        ttl_s = max(0.0, min(ttl_s, above.expires_s - now_s))
+    ds = None
+    if referral.authority:
+        is_ds = referral.authority[0].rrset.rrtype == DS
+        answer, proofs = (referral.authority, ()) if is_ds else ((), referral.authority)
+        ds = Claim(ds_question(apex), 0, answer, proofs, above.apex, said_s=now_s)
+        if resolver.validator is not None:
+            resolver.validator.forget_bogus(apex, now_s)
+    delegation = Delegation(
+        apex,
+        names,
+        list(dict.fromkeys(servers)),
+        [name for name in names if name not in glue],
+        now_s + ttl_s,
+        ds=ds,
+        glue=glue,
+    )
+    state.delegations.put(delegation)
+    if state.steps is not None:
+        state.step(f"referred to {name_text(apex)} ({len(names)} servers, {ttl_s:.0f} s)")
+    return delegation

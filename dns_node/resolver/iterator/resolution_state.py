@@ -1,0 +1,242 @@
+"""The state that the subtasks of one resolution share.
+
+Subtasks are generators. A subtask sends queries (`send`), yields, and is resumed with the event for
+one of those queries. The resolution logic therefore reads sequentially and never touches a socket.
+"""
+
+from collections.abc import Callable, Generator
+from typing import Final, TypeVar
+
+from dns_node.resolver.budget import Budget
+from dns_node.resolver.iterator.lookup_result import LookupResult
+from dns_node.resolver.iterator.resolver_state import LocalData, ResolverState
+from dns_node.resolver.question import (
+    Ask,
+    Event,
+    ExtendedError,
+    Forget,
+    Outcome,
+    OwnedRRset,
+    Question,
+    Recall,
+    Step,
+)
+from dns_node.resolver.upstreams.name_servers import NameServer
+from dns_node.resolver.upstreams.response_kinds import ClassifiedResponse
+from dns_node.wire.names import ROOT
+from dns_node.wire.rrset import WireName
+from dns_node.wire.transport import Transport
+
+T = TypeVar("T")
+Subtask = Generator[None, Event, T]
+"""A subtask of a resolution that returns a T."""
+
+FindRRset = Callable[["ResolutionState", Question, int], Subtask[tuple[OwnedRRset, ...] | None]]
+"""A function that resolves a name server's address (`own_lookups.find_rrset`). Its last argument is
+the nesting depth, since one such lookup may require another."""
+
+Prepare = Callable[[Question], bool]
+"""Loads the native core's cached data for a question into the RRset cache, and returns whether the
+cache changed."""
+
+FALLBACK_S: Final = 1.5
+"""How long to wait for forwarders before falling back to recursion, so that the client still gets
+an answer in time."""
+
+
+class ResolutionState:
+    """The mutable state of resolving one question, shared by all steps of the resolution.
+
+    - *client*: the client's netblock, empty for this node's own lookups.
+    - *sought*: the question being resolved now: first the client's, then each alias target.
+    - *actions*: actions not yet returned to the driver. *outstanding*: queries that await a reply.
+    - *errors*: extended errors for the outcome. *steps*: the `WHY` trace, or None if not requested.
+    - *in_progress*: the stack of address and key lookups, used to detect loops.
+    - *minimised*: number of minimised queries so far (RFC 9156).
+    - *address_lookups*: number of name server address lookups, by zone.
+    - *answered_by*: the server that sent the last response. *is_spoof_proof*: that response is
+      protected by a handshake or a cookie.
+    - *spare*: the last response from a name server that answered like a recursive resolver.
+    - *doubted*: name servers whose glue seems to be wrong.
+    - *heard*: the results from servers for the names of the alias chain, cacheable or not.
+    - *has_stale*: the cache holds expired data for a name that was queried. *is_renewing*: that
+      name is *sought*. *stale_target*: its target, if the expired data is an alias.
+    - *may_ask*: if false, no queries are sent and only cached and local data is used.
+    - *is_known_failure*: the failure came from the cache.
+    - *has_retried_parent*: a parent zone was already asked for a fresh referral.
+    - *is_recalling*: the task is waiting for the result of a `Recall`, and for no server.
+    - *until_s*: the deadline of the current strategy, such as forwarding. It is earlier than the
+      budget's deadline if a fallback remains.
+    """
+
+    __slots__ = (
+        "actions",
+        "address_lookups",
+        "answered_by",
+        "began_s",
+        "budget",
+        "client",
+        "delegations",
+        "doubted",
+        "errors",
+        "find_rrset",
+        "has_retried_parent",
+        "has_stale",
+        "heard",
+        "in_progress",
+        "is_bogus",
+        "is_cd",
+        "is_known_failure",
+        "is_recalling",
+        "is_refresh",
+        "is_renewing",
+        "is_spoof_proof",
+        "local",
+        "may_ask",
+        "minimised",
+        "next_number",
+        "now_s",
+        "outstanding",
+        "prepare",
+        "question",
+        "resolver",
+        "sought",
+        "spare",
+        "stale_target",
+        "steps",
+        "until_s",
+        "validates",
+    )
+
+    def __init__(
+        self,
+        resolver: ResolverState,
+        question: Question,
+        now_s: float,
+        find_rrset: FindRRset,
+        *,
+        is_cd: bool = False,
+        is_refresh: bool = False,
+        wants_steps: bool = False,
+        local: LocalData | None = None,
+        budget: Budget | None = None,
+        client: bytes = b"",
+        prepare: Prepare | None = None,
+    ):
+        self.resolver = resolver
+        self.find_rrset = find_rrset
+        self.question = self.sought = question
+        self.client = client
+        self.began_s = self.now_s = now_s
+        self.budget = budget or Budget(resolver.settings.limits, now_s)
+        self.until_s = self.budget.deadline_s
+        if resolver.fallback is not None:
+            self.until_s = min((now_s + self.until_s) / 2, self.budget.began_s + FALLBACK_S)
+        self.is_cd = is_cd
+        self.is_refresh = is_refresh
+        self.local = local
+        self.actions: list[Ask | Forget | Recall | Outcome] = []
+        self.outstanding: dict[int, NameServer] = {}
+        self.errors: dict[int, ExtendedError] = {}
+        self.steps: list[Step] | None = [] if wants_steps else None
+        self.in_progress: list[Question] = []
+        self.minimised = 0
+        self.next_number = 0
+        self.delegations = resolver.delegations
+        self.address_lookups: dict[WireName, int] = {}
+        self.validates = resolver.validator is not None and not is_cd
+        self.answered_by: NameServer | None = None
+        self.doubted: set[WireName] = set()
+        self.spare: ClassifiedResponse | None = None
+        self.has_stale = self.is_bogus = self.is_known_failure = self.is_spoof_proof = False
+        self.has_retried_parent = self.is_recalling = self.is_renewing = False
+        self.prepare = prepare
+        self.may_ask = True
+        self.stale_target: WireName | None = None
+        self.heard: dict[Question, LookupResult] = {}
+
+    def fork(self, budget: Budget | None) -> "ResolutionState":
+        """Return the state for a concurrent task that works on the same question and is charged to
+        *budget*. Both tasks share the received results and the trace."""
+        other = ResolutionState(
+            self.resolver,
+            self.question,
+            self.now_s,
+            self.find_rrset,
+            is_cd=self.is_cd,
+            local=self.local,
+            budget=budget,
+            client=self.client,
+            prepare=self.prepare,
+        )
+        other.heard, other.steps, other.began_s = self.heard, self.steps, self.began_s
+        return other
+
+    @property
+    def asks_with_cd(self) -> bool:
+        """Whether to set CD in queries to upstream resolvers. CD is needed if this resolver or the
+        client does the validation, so that upstreams don't withhold data that they consider bogus
+        (RFC 6840 section 5.9)."""
+        return self.is_cd or self.validates
+
+    def falls_back(self) -> bool:
+        """Switch to recursion after the upstreams have failed, if fallback is enabled. Return
+        whether to retry the question.
+
+        Names under a configured route never fall back. Instead, the servers of the route are
+        retried for the time that is left in the budget.
+        """
+        fallback = self.resolver.fallback
+        if fallback is None or self.delegations is fallback:
+            return False
+        if fallback.route(self.in_progress[-1] if self.in_progress else self.sought) != ROOT:
+            was_hurried = self.until_s < self.budget.deadline_s
+            self.until_s = self.budget.deadline_s
+            return was_hurried
+        self.step("the forwarders do not answer: falling back to recursion")
+        self.delegations = fallback
+        self.until_s = self.budget.deadline_s
+        return True
+
+    def send(
+        self,
+        name_server: NameServer,
+        transport: Transport,
+        query: bytes,
+        timeout_s: float,
+        *,
+        is_lower_case: bool,
+    ) -> int:
+        """Send *query* to *name_server*; return its number.  Raises BudgetExceeded."""
+        budget = self.budget
+        budget.charge_query(self.now_s)
+        left_s = self.until_s - self.now_s
+        if timeout_s > left_s:
+            # The current strategy's deadline may have passed while the question's has not.
+            timeout_s = left_s if left_s > 0 else budget.deadline_s - self.now_s
+        number = self.next_number
+        self.next_number = number + 1
+        self.outstanding[number] = name_server
+        name_server.asked += 1
+        name_server.in_flight += 1
+        server = name_server.server
+        self.actions.append(Ask(number, server, transport, query, timeout_s, is_lower_case))
+        return number
+
+    def forget(self, number: int) -> None:
+        """Cancel the query *number* if it is outstanding."""
+        name_server = self.outstanding.pop(number, None)
+        if name_server is not None:
+            name_server.in_flight -= 1
+            self.actions.append(Forget(number))
+
+    def explain(self, code: int, text: str = "") -> None:
+        """Add an extended error (RFC 8914) to the outcome; the first one of each code counts."""
+        if code not in self.errors:
+            self.errors[code] = ExtendedError(code, text)
+
+    def step(self, text: str) -> None:
+        """Add a line to the `WHY` trace. If the text is expensive to build, check `steps` for None
+        first."""
+        if self.steps is not None and len(self.steps) < 500:
+            self.steps.append(Step(self.now_s - self.began_s, text))

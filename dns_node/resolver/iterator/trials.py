@@ -1,0 +1,119 @@
+"""Decides whether to accept a reply, or first to retry with fewer query features
+(`capabilities`)."""
+
+from dns_node.resolver.iterator.resolution_state import ResolutionState
+from dns_node.resolver.upstreams.attempt import Attempt
+from dns_node.resolver.upstreams.capabilities import (
+    CASE,
+    EDNS,
+    Rank,
+    Result,
+    Trial,
+    describe_omitted,
+    rank_of,
+)
+from dns_node.resolver.upstreams.name_servers import NameServer
+from dns_node.resolver.upstreams.response_kinds import UnusableResponse
+from dns_node.wire.codes import AA
+from dns_node.wire.messages import Message
+from dns_node.wire.names import ROOT
+from dns_node.wire.rrtypes import SOA
+from dns_node.wire.transport import UDP
+
+
+def evaluate(
+    state: ResolutionState, name_server: NameServer, attempt: Attempt, result: Result
+) -> Message | UnusableResponse | bool:
+    """Decide whether to accept a server's *result*, or to test whether it answers better without
+    mixed case, cookies or EDNS.
+
+    Return the response to use, False if there is none, or True if *attempt* was changed and the
+    query must be sent again.
+    """
+    if attempt.trial is not None:
+        return _continue_trial(state, name_server, attempt, attempt.trial, result)
+    if result is None:
+        return False
+    capabilities, rank = name_server.capabilities, rank_of(result)
+    capabilities.is_heard = True
+    if rank is not Rank.FAILURE and attempt.is_rejected:
+        capabilities.remember(attempt.without, state.now_s)
+    if attempt.scope is None:
+        return result
+    if rank is Rank.RECORDS:
+        _settle(state, name_server, attempt)
+    elif attempt.has & capabilities.without(state.now_s):
+        # Meanwhile, another question has found out how to ask this server.
+        attempt.without |= capabilities.without(state.now_s)
+        return True
+    elif suspects := _suspect_features(name_server, attempt, result, state.now_s):
+        state.step("the server may not have understood the query")
+        attempt.trial = Trial(attempt.without, suspects, result)
+        attempt.without, attempt.transport = attempt.trial.variant, UDP
+        return True
+    return result
+
+
+def _settle(state: ResolutionState, name_server: NameServer, attempt: Attempt) -> None:
+    """Record that the server understands our queries, because it has returned records. Only UDP
+    counts, because mixed case is not used on other transports."""
+    if attempt.scope is not None and attempt.transport is UDP:
+        name_server.capabilities.settle(attempt.scope, state.now_s)
+
+
+def _suspect_features(
+    name_server: NameServer, attempt: Attempt, result: Message | UnusableResponse, now_s: float
+) -> int:
+    """Return the bitmask of the query features that may have caused the denial or error *result*,
+    or 0 if none is suspect."""
+    assert attempt.scope is not None, "a trial may begin"
+    is_settled = name_server.capabilities.is_settled(attempt.scope, now_s)
+    if isinstance(result, Message) and rank_of(result) is not Rank.FAILURE:
+        # A default forwarder may handle mixed case in general but not for its local names.
+        is_bare = not any(record.rrtype == SOA for record in result.authority)
+        return attempt.has & CASE if not is_settled or is_bare and attempt.scope == ROOT else 0
+    if is_settled:
+        return 0
+    if name_server.server_cookie:
+        return attempt.has & CASE
+    return attempt.has & ~EDNS if name_server.capabilities.has_edns else attempt.has
+
+
+def _is_own_failure(trial: Trial) -> bool:
+    """Return whether *trial* began with a failure of the forwarder itself, not one relayed from
+    other servers: no reply at all, a malformed reply, or an error without EDNS."""
+    first = trial.first
+    if not isinstance(first, Message):
+        return True
+    return rank_of(first) is Rank.FAILURE and first.edns is None and not trial.baseline & EDNS
+
+
+def _continue_trial(
+    state: ResolutionState, name_server: NameServer, attempt: Attempt, trial: Trial, result: Result
+) -> Message | UnusableResponse | bool:
+    """Process the *result* of a test query. Return the response to use, False if there is none, or
+    True if another query must be sent."""
+    left_s = state.budget.deadline_s - state.now_s
+    is_good = trial.take(result, is_hurried=left_s < 2 * name_server.timeout_s(0))
+    if is_good is None:
+        # The server works, so no time needs to be reserved for falling back to recursion.
+        state.until_s = state.budget.deadline_s
+        attempt.without, attempt.transport = trial.variant, UDP
+        return True
+    attempt.trial, attempt.without = None, trial.baseline
+    if not is_good:
+        attempt.transport, attempt.has_cookie = UDP, False
+        return trial.first or state.now_s < state.until_s
+    assert isinstance(result, Message), "it is better than a failure"
+    capabilities, first = name_server.capabilities, trial.first
+    capabilities.is_heard = True
+    if trial.variant != trial.baseline:
+        # Behind a forwarder for all names, the owner of any domain could fake the whole trial.
+        if attempt.scope == ROOT and not (result.flags & AA or _is_own_failure(trial)):
+            return result
+        omitted = describe_omitted(trial.variant)
+        state.step(f"from now on {name_server.server.address} is asked {omitted}")
+        capabilities.remember(trial.variant, state.now_s, was_silent=first is None)
+    if rank_of(result) is Rank.RECORDS:
+        _settle(state, name_server, attempt)
+    return result

@@ -1,0 +1,146 @@
+"""Runs validations: fetches the DS and DNSKEY records that the validator needs."""
+
+from typing import Final
+
+from dns_node.resolver.cache.negative_answers import NegativeAnswer
+from dns_node.resolver.iterator import referrals
+from dns_node.resolver.iterator.ask_server import question_text
+from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
+from dns_node.resolver.question import OwnedRRset, Question, Security
+from dns_node.resolver.upstreams.delegation import Delegation
+from dns_node.resolver.upstreams.name_servers import NameServer
+from dns_node.resolver.upstreams.response_kinds import (
+    AliasResponse,
+    ClassifiedResponse,
+    NameTooLong,
+    NxDomainResponse,
+    PositiveAnswer,
+)
+from dns_node.resolver.validator.claim import Claim, ValidationResult, Wanted
+from dns_node.wire.codes import NOERROR, NXDOMAIN, YXDOMAIN
+from dns_node.wire.names import parent
+from dns_node.wire.rrtypes import DS
+
+_NO_SERVERS: Final[frozenset[NameServer]] = frozenset()
+
+
+def validate(
+    state: ResolutionState,
+    question: Question,
+    classified: ClassifiedResponse,
+    delegation: Delegation,
+    depth: int,
+) -> Subtask[ValidationResult]:
+    """Validate the response that the servers of *delegation* gave to *question*, fetching DS and
+    DNSKEY records as needed. Raises BudgetExceeded."""
+    zone = None if delegation.is_forwarder else delegation.apex
+    claim = claim_of(question, classified, zone)
+    validator = state.resolver.validator
+    assert validator is not None, "validation is on"
+    validation = validator.validate(claim, state.budget, state.now_s)
+    fetched_from: dict[Question, frozenset[NameServer]] = {}
+    fresh: dict[Question, Claim | None] = {}
+    try:
+        need = next(validation)
+        while True:
+            asked = need.question
+            avoided = fetched_from.get(asked, _NO_SERVERS)
+            is_again = need.is_fresh and asked in fresh
+            if is_again and not _has_others(state, asked, avoided):
+                need = validation.send(fresh[asked])  # No other server is left to ask.
+                continue
+            fetched = yield from fetch_needed(
+                state, need, depth, avoided if need.is_fresh else _NO_SERVERS
+            )
+            if state.answered_by is not None:
+                fetched_from[asked] = avoided | {state.answered_by}
+            if need.is_fresh:
+                fresh[asked] = fetched
+            need = validation.send(fetched)
+    except StopIteration as end:
+        validated: ValidationResult = end.value
+    if state.steps is not None:
+        for line in validated.steps:
+            state.step(line)
+        state.step(f"{question_text(question)} is {validated.security.name.lower()}")
+    return validated
+
+
+def as_insecure(question: Question, classified: ClassifiedResponse) -> ValidationResult:
+    """Return a validation result that marks the whole response as insecure, without checking
+    signatures."""
+    claim = claim_of(question, classified, None)
+    answer, authority = (
+        tuple(OwnedRRset(owned.owner, owned.rrset, Security.INSECURE) for owned in owned_rrsets)
+        for owned_rrsets in (claim.answer, claim.authority)
+    )
+    return ValidationResult(Security.INSECURE, answer, authority, rcode=claim.rcode)
+
+
+def claim_of(question: Question, classified: ClassifiedResponse, zone: bytes | None) -> Claim:
+    """Convert the classified response to *question* to a `Claim`, the input of the validator."""
+    rcode = NOERROR
+    match classified:
+        case PositiveAnswer(aliases=aliases, answer=found):
+            answer = aliases + found
+        case NxDomainResponse(aliases=answer):
+            rcode = NXDOMAIN
+        case NameTooLong(aliases=answer):
+            rcode = YXDOMAIN
+        case _:
+            answer = getattr(classified, "aliases", ())
+    is_open = isinstance(classified, AliasResponse)
+    authority = getattr(classified, "authority", ())
+    return Claim(question, rcode, answer, authority, zone, is_open)
+
+
+def fetch_needed(
+    state: ResolutionState, need: Wanted, depth: int, avoided: frozenset[NameServer] = _NO_SERVERS
+) -> Subtask[Claim | None]:
+    """Fetch the DS or DNSKEY RRset that the validator requested in *need*, from the cache or from
+    servers. Return None if no server responds.
+
+    Servers in *avoided* sent bad data earlier, and are queried only if there are no others.
+    """
+    question, resolver = need.question, state.resolver
+    if not need.is_fresh:
+        if question.qtype == DS:
+            known = state.delegations.find(question.qname, state.now_s)
+            if known is not None and known.ds is not None:
+                return known.ds
+        route = state.delegations.route(question)
+        cached = resolver.cache.find(question.qname, question.qtype, state.now_s, route=route)
+        if cached is not None and cached.kept.security is Security.SECURE:
+            kept = cached.kept
+            if isinstance(kept, OwnedRRset):
+                return Claim(question, NOERROR, (kept,))
+            assert isinstance(kept, NegativeAnswer), "there are two kinds"
+            rcode = NXDOMAIN if kept.is_nxdomain else NOERROR
+            return Claim(question, rcode, (), kept.authority)
+    if question in state.in_progress:
+        return None
+    state.step(f"validation needs {question_text(question)}")
+    if avoided and not _has_others(state, question, avoided):
+        avoided = _NO_SERVERS
+    state.in_progress.append(question)
+    try:
+        found = yield from referrals.follow(state, question, depth, avoided)
+        if found is None and state.falls_back():
+            found = yield from referrals.follow(state, question, depth, avoided)
+    finally:
+        state.in_progress.pop()
+    if found is None:
+        return None
+    classified, delegation, asked = found
+    zone = None if delegation.is_forwarder else delegation.apex
+    return claim_of(asked, classified, zone)
+
+
+def _has_others(state: ResolutionState, question: Question, avoided: frozenset[NameServer]) -> bool:
+    """Return whether the zone that answers *question* has servers other than those in *avoided*."""
+    is_above = question.qtype == DS and question.qname != b"\0"
+    name = parent(question.qname) if is_above else question.qname
+    delegation = state.delegations.deepest(name, state.now_s)
+    if delegation is None:
+        return False
+    return bool(delegation.pending) or not avoided.issuperset(delegation.servers)

@@ -1,0 +1,1 @@
+"""The path of a query through a worker: limits, policy, resolution and the reply."""

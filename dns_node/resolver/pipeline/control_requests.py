@@ -1,0 +1,217 @@
+"""Carries out the requests that the node's main process sends to the resolver of a worker
+(`transports.worker_requests`).
+
+The replies hold lines of text or numbers, which the main process combines over all workers.
+"""
+
+from collections.abc import Callable
+from typing import Any, Final, assert_never
+
+import msgspec
+
+from dns_node.resolver.feeds.generated_zones import CANARY
+from dns_node.resolver.feeds.policy_tables import zone_row
+from dns_node.resolver.from_config import wire_name
+from dns_node.resolver.pipeline.existing_names import check_existence
+from dns_node.resolver.pipeline.explain import explain
+from dns_node.resolver.pipeline.own_queries import answer_in_no_view, find_host_name
+from dns_node.resolver.pipeline.view_pipelines import Pipelines
+from dns_node.resolver.pipeline.worker_resolver import Resolving
+from dns_node.resolver.question import Server, UrlServer
+from dns_node.resolver.upstreams.name_servers import NameServer
+from dns_node.transports.worker_requests import (
+    AnswerQuery,
+    CheckExistence,
+    Explain,
+    FindHostName,
+    FlushCache,
+    ListLostServers,
+    ListPolicyZones,
+    ListUpstreams,
+    ManageAnchors,
+    ManageCache,
+    ResolverRequest,
+)
+from dns_node.wire.names import name_text
+
+SendReply = Callable[[dict[str, Any]], None]
+
+SERVERS_SHOWN: Final = 100
+"""Maximum number of servers that one worker reports: configured ones first, then the most
+queried."""
+
+
+def answer_request(resolving: Resolving, request: ResolverRequest, answer: SendReply) -> None:
+    """Carry out *request*, and call *answer* once with the result, now or later. Never raises: an
+    exception is passed to *answer* as text under the key ``error``."""
+    try:
+        _dispatch(resolving, request, answer)
+    except Exception as error:
+        answer({"error": f"{type(error).__name__}: {error}"})
+
+
+def _dispatch(resolving: Resolving, request: ResolverRequest, answer: SendReply) -> None:
+    pipelines, settings = resolving.pipelines, resolving.answering.settings
+    if isinstance(request, AnswerQuery):
+        answer_in_no_view(resolving, request, answer)
+        return
+    if isinstance(request, FindHostName):
+        find_host_name(resolving, request, answer)
+        return
+    if pipelines is None:
+        # Without a resolver, there is still something to explain about views and clients.
+        if isinstance(request, Explain) and (
+            settings.views or (request.address, request.view, request.device) != (None,) * 3
+        ):
+            explain(resolving, request, answer)
+        else:
+            answer({"is_off": True})
+        return
+    match request:
+        case Explain():
+            explain(resolving, request, answer)
+        case CheckExistence():
+            check_existence(pipelines.of_any_client(settings), resolving, request, answer)
+        case FlushCache():
+            answer(_flush(resolving, pipelines, request))
+        case ManageCache():
+            answer(_manage_cache(resolving, pipelines, request))
+        case ManageAnchors():
+            answer(_manage_anchors(resolving, pipelines, request))
+        case ListUpstreams():
+            answer(_list_upstreams(resolving, pipelines))
+        case ListLostServers():
+            answer(_list_lost_servers(resolving, pipelines))
+        case ListPolicyZones():
+            answer(_list_policy_zones(resolving, pipelines))
+        case _:
+            assert_never(request)
+
+
+def _flush(resolving: Resolving, pipelines: Pipelines, request: FlushCache) -> dict[str, Any]:
+    messages, resolvers = pipelines.first.messages, pipelines.resolvers
+    if resolving.sharing is not None:
+        link = resolving.sharing.link
+        link.flushed_ms = max(link.flushed_ms, request.at_ms or 0)
+    for resolver in resolvers:
+        if resolver.shared_answers is not None:
+            resolver.shared_answers.since_s = resolving.now_s
+    match request.what:
+        case "all":
+            removed = messages.flush_all() + sum(each.flush() for each in resolvers)
+        case "subtree":
+            apex = wire_name(request.name)
+            removed = messages.flush_subtree(apex) + sum(each.flush(apex) for each in resolvers)
+        case "name":
+            owner = wire_name(request.name)
+            removed = messages.flush_name(owner)
+            removed += sum(each.cache.flush_name(owner) for each in resolvers)
+        case "type":
+            # A cached reply may contain a record of any type, so all replies are flushed. First
+            # save what only the native core has cached, so that records of other types survive.
+            assert request.type is not None
+            if pipelines.first.shortcut is not None:
+                pipelines.first.shortcut.feed_all()
+            removed = messages.flush_all()
+            removed += sum(each.cache.flush_type(request.type) for each in resolvers)
+    return {"removed": removed}
+
+
+def _manage_cache(
+    resolving: Resolving, pipelines: Pipelines, request: ManageCache
+) -> dict[str, Any]:
+    if request.what == "dump":
+        return {"octets": resolving.dump()}
+    if request.what == "load":
+        resolving.load()
+        return {}
+    messages, resolvers = pipelines.first.messages, pipelines.resolvers
+    caches = [each.cache for each in resolvers]
+    return {
+        "messages": len(messages),
+        "message octets": messages.size_octets,
+        "rrsets": sum(map(len, caches)),
+        "rrset octets": sum(cache.size_octets for cache in caches),
+        "rrset hits": sum(cache.hits for cache in caches),
+        "rrset misses": sum(cache.misses for cache in caches),
+        "evictions": sum(cache.evictions for cache in caches),
+        "cuts": sum(len(each.delegations) for each in resolvers),
+        "servers": sum(len(each.name_servers) for each in resolvers),
+    }
+
+
+def _manage_anchors(
+    resolving: Resolving, pipelines: Pipelines, request: ManageAnchors
+) -> dict[str, Any]:
+    resolvers = pipelines.resolvers
+    sets = [each.validator.negative_anchors for each in resolvers if each.validator is not None]
+    if not sets:
+        return {"error": "validation is off"}
+    if request.what != "list":
+        name = wire_name(request.name)
+        if request.what == "add":
+            for anchors in sets:
+                anchors.add(name, request.until_s)
+        elif not sum(anchors.remove(name) for anchors in sets):
+            return {"is_unknown": True}
+        # Earlier replies were validated with the other anchors.
+        pipelines.first.messages.flush_subtree(name)
+        for resolver in resolvers:
+            resolver.flush(name)
+    held = sets[0].current(resolving.now_s)
+    return {"anchors": [[name_text(name), until_s] for name, until_s in held]}
+
+
+def _list_upstreams(resolving: Resolving, pipelines: Pipelines) -> dict[str, Any]:
+    configured: set[Server] = set()
+    known: list[NameServer] = []
+    for resolver in pipelines.resolvers:
+        settings = resolver.settings
+        configured.update(settings.upstreams, *(route.servers for route in settings.routes))
+        known += (one for one in resolver.name_servers if one.asked)
+    known.sort(key=lambda one: (one.server not in configured, -one.asked))
+    now_s = resolving.now_s
+    return {"servers": [_server_row(one, now_s) for one in known[:SERVERS_SHOWN]]}
+
+
+def _list_lost_servers(resolving: Resolving, pipelines: Pipelines) -> dict[str, Any]:
+    reports = list(pipelines.report_sets(resolving.now_s))
+    validator = pipelines.first.resolver.validator
+    return {
+        "lost": msgspec.to_builtins([one for one in reports if one.cause is not None]),
+        "others": msgspec.to_builtins([one for one in reports if one.results and not one.cause]),
+        "revoked": [] if validator is None else list(map(name_text, validator.anchors.revoked())),
+    }
+
+
+def _list_policy_zones(resolving: Resolving, pipelines: Pipelines) -> dict[str, Any]:
+    rows, counts = [], pipelines.first.policy_counts
+    for tag, uses in enumerate(pipelines.first.messages.take_uses()):
+        counts.add(tag, uses)
+    for zone in sorted(resolving.policy_zones.values(), key=lambda zone: zone.apex == CANARY):
+        if zone.apex == CANARY and not counts.of_zone(zone.apex):
+            continue  # Nobody configured this zone, so it matters only once it has blocked a name.
+        rows.append(row := zone_row(zone, counts.of_zone(zone.apex)))
+        policy = pipelines.first.policy
+        if len(pipelines.by_view) > 1 or zone not in (*policy.zones, policy.safe_search):
+            users = [
+                name
+                for name, one in pipelines.by_view.items()
+                if zone in (*one.policy.zones, one.policy.safe_search)
+            ]
+            row |= {"views": list(filter(None, users)), "is_default": "" in users}
+    return {"zones": rows}
+
+
+def _server_row(known: NameServer, now_s: float) -> dict[str, Any]:
+    return {
+        "address": known.server.address,
+        "port": known.server.port,
+        "url": known.server.url if isinstance(known.server, UrlServer) else None,
+        "asked": known.asked,
+        "answered": known.answered,
+        "rtt_ms": round(known.rtt_s * 1000, 1) if known.rtt_s >= 0 else None,
+        "in_flight": known.in_flight,
+        "timeouts": known.timeouts,
+        "is_paused": known.is_paused(now_s),
+    }

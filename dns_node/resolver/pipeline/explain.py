@@ -1,0 +1,332 @@
+"""The WHY command: explains step by step how a question is answered."""
+
+import os
+import textwrap
+import time
+from collections.abc import Callable, Iterator
+from typing import TYPE_CHECKING, Any, Final
+
+import dns.message
+import dns.rcode
+from msgspec.structs import replace
+
+from dns_node.config.schedules import compose_instant
+from dns_node.config.views_section import all_block_lists
+from dns_node.config.worker_settings import WorkerSettings
+from dns_node.dns.answer.respond import Recurse, Reply, respond
+from dns_node.dns.answer.sections import ANSWER
+from dns_node.dns.zone.snapshot import ZoneSnapshot
+from dns_node.resolver.feeds.blocking_times import blocking_state
+from dns_node.resolver.feeds.generated_zones import SAFE_SEARCH, describe_zone
+from dns_node.resolver.feeds.policy_settings import allow_lists, list_name
+from dns_node.resolver.iterator.resolution import Resolution
+from dns_node.resolver.pipeline.explain_views import (
+    SimulatedClient,
+    client_lines,
+    record_lines,
+    refusal_lines,
+    simulate_client_at,
+    simulate_client_in,
+    simulate_device,
+    zone_lines,
+)
+from dns_node.resolver.pipeline.pipeline import Pipeline
+from dns_node.resolver.pipeline.shared_questions import SharedQuestion
+from dns_node.resolver.policy.decision import Answered, Decision, Dropped, PolicyRequest, Resolve
+from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security
+from dns_node.resolver.upstreams.server_sets import SetReport
+from dns_node.transports.worker_requests import Explain
+from dns_node.wire.codes import RD, REFUSED
+from dns_node.wire.names import name_text, parse_name
+from dns_node.wire.rdata import rdata_text, type_text
+from dns_node.wire.rrtypes import CNAME, SOA
+
+if TYPE_CHECKING:
+    from dns_node.resolver.pipeline.worker_resolver import Resolving
+
+LINES_MAX: Final = 300
+LINE_OCTETS_MAX: Final = 180
+
+_Failure = tuple[str, list[tuple[int, str]]]
+"""The rcode, and the code and the text of each extended error."""
+
+
+def explain(
+    resolving: "Resolving", request: Explain, answer: Callable[[dict[str, Any]], None]
+) -> None:
+    """Resolve the question of *request* and explain the steps.
+
+    *answer* is called once with a dict. It has either an ``error`` message or these keys:
+
+    - ``lines``: the explanation.
+    - ``blocked_by``: the block list or policy zone that matched, or None.
+    - ``failure``: the rcode and the extended errors if the question failed, or None.
+    - ``view``, ``view_reason``: the client's view and why it was chosen, if views are configured.
+    """
+    qname, qtype = parse_name(request.name), request.type
+    settings, reader = resolving.answering.settings, resolving.answering.reader
+    view_name = request.view
+    if view_name is not None and settings.views.section(view_name) is None:
+        names = ", ".join(each.name for each in settings.views.sections) or "none"
+        answer({"error": f"there is no view {view_name[:63]!r}; the setting views has {names}"})
+        return
+    if reader is None:
+        answer({"error": "this node has no store yet"})
+        return
+    if request.address is not None:
+        asking = simulate_client_at(settings, request.address)
+    elif request.device is not None:
+        if (device := simulate_device(settings, request.device)) is None:
+            answer({"error": f"there is no device {request.device[:64]!r}; DEVICE lists them"})
+            return
+        asking = device
+    else:
+        asking = simulate_client_in(settings, view_name or "")
+    client = asking.client
+    about = (
+        {"view": client.view_name or None, "view_reason": asking.reason} if settings.views else {}
+    )
+    resolving.check_zone_changes()
+    reader.renew()
+    try:
+        ours = _respond(reader, asking, qname, qtype)
+        lines = list(_zone_lines(reader, asking, Question(qname, qtype), ours))
+    finally:
+        reader.reset()
+
+    def on_done(blocked_by: str | None, failure: _Failure | None) -> None:
+        shown = list(map(_truncate, lines[:LINES_MAX]))
+        answer({"lines": shown, "blocked_by": blocked_by, "failure": failure, **about})
+
+    if not isinstance(ours, Recurse):
+        on_done(None, _failure(ours.octets[3] & 15, []))
+        return
+    assert resolving.pipelines is not None, "the client may have names resolved"
+    pipeline, question = resolving.pipelines.by_view[client.view_name], Question(ours.name, qtype)
+    _Explanation(pipeline, question, asking, lines, request.is_fresh, on_done).begin()
+
+
+def _failure(rcode: int, errors: list[tuple[int, str]]) -> _Failure | None:
+    if rcode not in (dns.rcode.SERVFAIL, REFUSED):
+        return None
+    return dns.rcode.to_text(dns.rcode.Rcode.make(rcode)), errors
+
+
+def _respond(
+    snapshot: ZoneSnapshot, asking: SimulatedClient, qname: bytes, qtype: int
+) -> Reply | Recurse:
+    """Return the reply from our own zones, or `Recurse` if the question needs recursion."""
+    question = qname + qtype.to_bytes(2, "big") + b"\0\1"
+    octets = os.urandom(2) + RD.to_bytes(2, "big") + b"\0\1\0\0\0\0\0\0" + question
+    found = respond(octets, snapshot, asking.client, time.time(), asking.settings)
+    assert isinstance(found, Reply | Recurse), "a plain query gets nothing else"
+    return found
+
+
+def _zone_lines(
+    snapshot: ZoneSnapshot, asking: SimulatedClient, question: Question, ours: Reply | Recurse
+) -> Iterator[str]:
+    """Yield lines about the client, the question, and what our own zones contribute to the
+    answer."""
+    qname, qtype = question.qname, question.qtype
+    yield f"question {name_text(qname)} {type_text(qtype)}"
+    yield from client_lines(asking)
+    yield from zone_lines(snapshot, asking, qname)
+    answer = ours.local.entries[ANSWER] if isinstance(ours, Recurse) else []
+    names = [entry.rrset.rdatas[0] for entry in answer if entry.rrset.rrtype == CNAME]
+    if isinstance(ours, Reply) and qtype != CNAME:
+        rrsets = dns.message.from_wire(ours.octets).answer
+        names = [parse_name(str(rrset[0].target)) for rrset in rrsets if rrset.rdtype == CNAME]
+    for name in dict.fromkeys([qname, *names]):
+        yield from record_lines(snapshot, asking, name, qtype)
+    if isinstance(ours, Reply):
+        if ours.octets[3] & 15 == REFUSED:
+            yield from refusal_lines(asking)
+        yield from _own_lines(ours)
+    elif ours.name != qname:
+        yield f"an alias in our own zones points to {name_text(ours.name)}"
+
+
+def _own_lines(ours: Reply) -> Iterator[str]:
+    """Yield lines with the authoritative answer, or with the reason why it is empty."""
+    reply = dns.message.from_wire(ours.octets)
+    rcode = reply.rcode()
+    why = ""
+    if rcode == dns.rcode.NXDOMAIN:
+        why = ", there is no such name"
+    elif rcode == dns.rcode.NOERROR and not reply.answer:
+        why = ", the name has no records of this type"
+    yield f"answer: {dns.rcode.to_text(rcode)}{why}"
+    for rrset in reply.answer:
+        yield from (f"  {line}" for line in rrset.to_text().splitlines())
+
+
+class _Explanation:
+    """Runs a question through policy and resolution for WHY, and records each step as text."""
+
+    def __init__(
+        self,
+        pipeline: Pipeline,
+        question: Question,
+        asking: SimulatedClient,
+        lines: list[str],
+        is_fresh: bool,
+        on_done: Callable[[str | None, _Failure | None], None],
+    ):
+        self._pipeline = pipeline
+        self._question = question
+        self._asking = asking
+        self._policy_check = pipeline.policy.check(PolicyRequest(question, asking.client))
+        self._lines = lines
+        self._is_fresh = is_fresh
+        self._on_done = on_done
+
+    def begin(self) -> None:
+        """Start the policy check and the resolution. When they end, the callback *on_done* gets the
+        name of the matching block list and the failure; either may be None."""
+        step = self._policy_check.begin()
+        apex = self._pipeline.policy.find_special(self._question)
+        if apex and not isinstance(step, Resolve):
+            self._lines += (
+                f"{name_text(apex)} is a special name: the resolver answers it itself, before any "
+                "block list",
+                "to have it resolved, add a route, or list it in "
+                "recursion.policy.resolved_special_names",
+            )
+        self._lines += _time_lines(self._asking)
+        self.follow(step)
+
+    def follow(self, step: Resolve | Decision) -> None:
+        """Carry out the next policy step: resolve a question, or report the decision."""
+        if not isinstance(step, Resolve):
+            blocked_by = _find_list(step, self._asking.settings.config)
+            if blocked_by == name_text(SAFE_SEARCH):
+                blocked_by = None
+                self._lines.append("safe search sends the client to a server that filters results")
+            elif blocked_by is not None:
+                self._lines.append(f"blocked by {describe_zone(blocked_by) or blocked_by}")
+                if not self._asking.settings.config.recursion.policy.rewrite_signed:
+                    self._lines.append(
+                        "clients that set DO get the real answer if it is signed, because "
+                        "recursion.policy.rewrite_signed is false"
+                    )
+            self._lines += _allow_list_lines(step, self._asking.settings.config)
+            self._lines += _verdict_lines(step)
+            if isinstance(step, Answered) and step.outcome.rcode == dns.rcode.SERVFAIL:
+                self._lines += self._cause_lines()
+            failure = None
+            if isinstance(step, Answered) and blocked_by is None:
+                errors = [(int(each.code), _truncate(each.text)) for each in step.outcome.errors]
+                failure = _failure(step.outcome.rcode, errors)
+            self._on_done(blocked_by, failure)
+            return
+        resolution: Resolution | None = None
+
+        def take(outcome: Outcome, _shared: SharedQuestion) -> None:
+            assert resolution is not None
+            self._lines += [f"{one.at_s * 1000:8.1f} ms  {one.text}" for one in resolution.steps]
+            self._lines += _cost_lines(resolution)
+            self.follow(self._policy_check.take(outcome))
+
+        questions = self._pipeline.questions
+        shared = questions.open(step.question, False, take)
+        resolution = self._pipeline.resolution(
+            shared, step.question, wants_steps=True, is_refresh=self._is_fresh,
+            asker=self._pipeline.asker(self._asking.client, 0),
+        )  # fmt: skip
+        questions.begin(shared, resolution)
+
+    def _cause_lines(self) -> Iterator[str]:
+        """Yield the cause and a remedy if the servers that the question depends on have stopped
+        working."""
+        resolver = self._pipeline.resolver
+        route = resolver.delegations.route(self._question)
+        for found in resolver.server_sets:
+            if found.is_lost and found.delegation.apex == route:
+                lost = self._named(found.report(time.time()))
+                for line in (f"cause: {lost}", f"remedy: {lost.remedy}"):
+                    yield from textwrap.wrap(line, LINE_OCTETS_MAX, subsequent_indent="  ")
+
+    def _named(self, lost: SetReport) -> SetReport:
+        """Return *lost*, the report about a set of failing servers, labelled with the client's view
+        if that view configures these servers."""
+        view = self._asking.settings.views.section(self._asking.client.view_name)
+        if view is None or (view.routes if lost.route else view.upstreams) is None:
+            return lost
+        return replace(lost, view=view.name)
+
+
+def _time_lines(asking: SimulatedClient) -> Iterator[str]:
+    """Yield a line for the pause and for each scheduled period that is in effect for the client."""
+    policy = asking.settings.config.recursion.policy
+    view = asking.settings.views.section(asking.client.view_name)
+    state = blocking_state(policy, view, time.time())
+    if state.paused_until_s is not None:
+        yield f"blocking is paused until {compose_instant(state.paused_until_s)}"
+    for period in state.periods:
+        what = "all names" if period.block_all else "further lists"
+        times = f"from {period.start} to {period.end} ({policy.time_zone or 'UTC'})"
+        yield f"the view's schedule blocks {what} now, {times}"
+
+
+def _find_list(verdict: Decision, config: WorkerSettings) -> str | None:
+    """Return the name of the block list or policy zone that rewrote or dropped the query, or None.
+    Block lists are named as in the settings."""
+    if isinstance(verdict, Dropped):
+        name: str | None = name_text(verdict.zone)
+    elif isinstance(verdict, Answered) and verdict.rule:
+        soas = (held.owner for held in verdict.outcome.additional if held.rrset.rrtype == SOA)
+        name = next(map(name_text, soas), None)
+    else:
+        return None
+    lists = all_block_lists(config.recursion, config.views)
+    return next((entry for entry in lists if list_name(entry) == name), name)
+
+
+def _allow_list_lines(verdict: Decision, config: WorkerSettings) -> Iterator[str]:
+    """Yield a line with the URL of the allow list whose rule decided, if there is one."""
+    for name, url in allow_lists(config.recursion, config.views).items():
+        if verdict.rule.endswith(f".{name}"):
+            yield f"allowed by {url}"
+
+
+def _cost_lines(resolution: Resolution) -> Iterator[str]:
+    spent, limits = resolution.budget.spent, resolution.budget.limits
+    yield (
+        f"cost: {spent.queries} of {limits.queries_max} queries, {spent.octets} of "
+        f"{limits.octets_max} octets, {spent.checks} of {limits.checks_max} signature checks, "
+        f"{spent.restarts} of {limits.restarts_max} restarts, {spent.hashes} hashes"
+    )
+
+
+def _verdict_lines(verdict: Decision) -> Iterator[str]:
+    if not isinstance(verdict, Answered):
+        what = type(verdict).__name__.lower()
+        yield f"policy: rule {verdict.rule}: {what}"
+        return
+    outcome = verdict.outcome
+    if verdict.rule:
+        yield f"policy: rule {verdict.rule}"
+    rcode = dns.rcode.to_text(dns.rcode.Rcode.make(outcome.rcode))
+    security = Security(outcome.security).name.lower()
+    stale = ", stale" if outcome.is_stale else ""
+    yield f"answer: {rcode}, {security}{stale}, cached for {outcome.ttl_s} s"
+    for error in outcome.errors:
+        yield f"extended error {error.code}{': ' * bool(error.text)}{error.text}"
+    for held in (*outcome.answer, *outcome.authority):
+        yield from _record_lines(held)
+
+
+def _record_lines(held: OwnedRRset) -> Iterator[str]:
+    head = f"  {name_text(held.owner)} {held.rrset.ttl_s} {type_text(held.rrset.rrtype)} "
+    signed = f"  ({len(held.rrset.signatures)} RRSIG)" if held.rrset.signatures else ""
+    for rdata in held.rrset.written_rdatas:
+        try:
+            text = rdata_text(held.rrset.rrtype, rdata)
+        except Exception:  # Data from a remote server may be malformed.
+            text = rdata.hex()
+        yield f"{head}{text}{signed}"
+
+
+def _truncate(line: str) -> str:
+    return line if len(line) <= LINE_OCTETS_MAX else line[: LINE_OCTETS_MAX - 1] + "…"

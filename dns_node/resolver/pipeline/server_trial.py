@@ -1,0 +1,152 @@
+"""Tests servers before they are configured as upstreams, with one query each, sent the way the
+resolver would send it."""
+
+import logging
+import secrets
+from collections.abc import Sequence
+from typing import Any, Final
+
+import dns.rcode
+import msgspec
+from twisted.internet.defer import Deferred
+
+from dns_node.diagnostics.errors import WireError
+from dns_node.diagnostics.metrics import Counters
+from dns_node.resolver.pipeline.bootstrap import Bootstrap
+from dns_node.resolver.question import Ask, Event, Failed, Fault, Question, Server
+from dns_node.resolver.settings import ResolverSettings
+from dns_node.resolver.upstreams.datagrams import Datagrams
+from dns_node.resolver.upstreams.message import compose_query, parse_response
+from dns_node.resolver.upstreams.outgoing_queries import OutgoingQueries
+from dns_node.resolver.upstreams.own_addresses import OwnAddresses
+from dns_node.resolver.upstreams.random_numbers import RandomBits
+from dns_node.resolver.upstreams.streams import Streams
+from dns_node.wire.codes import AA, NOERROR, NXDOMAIN, RA, TC
+from dns_node.wire.names import ROOT, name_text
+from dns_node.wire.rrtypes import NS, RRSIG, SOA
+from dns_node.wire.transport import Transport
+
+TIMEOUT_S: Final = 3.0
+NAMED_TIMEOUT_S: Final = 8.0
+PAYLOAD_OCTETS: Final = 1232
+
+_log = logging.getLogger("dns_node.recursion")
+
+
+class Candidate(msgspec.Struct, frozen=True):
+    """A *server* to be tested for the names at and below *suffix*: a resolver, or an authoritative
+    server if *is_stub*. *needs_signatures* means that it must return DNSSEC signatures."""
+
+    server: Server
+    transport: Transport
+    suffix: bytes = ROOT
+    is_stub: bool = False
+    needs_signatures: bool = False
+
+    @property
+    def timeout_s(self) -> float:
+        """How long the test waits for the server."""
+        return NAMED_TIMEOUT_S if self.server.is_named else TIMEOUT_S
+
+
+class Verdict(msgspec.Struct, frozen=True):
+    """The result of testing a candidate: whether it *works*, a one-sentence explanation, and the
+    time taken."""
+
+    works: bool
+    text: str
+    time_ms: float = 0.0
+
+
+async def try_servers(
+    reactor: Any, candidates: Sequence[Candidate], lookups: ResolverSettings, own: OwnAddresses
+) -> list[Verdict]:
+    """Ask all *candidates* at once for the SOA record of their suffix; return a verdict for each,
+    within `TIMEOUT_S`, or `NAMED_TIMEOUT_S` if a host name has to be resolved with the settings
+    *lookups*."""
+    datagrams, streams = Datagrams(RandomBits()), Streams(reactor)
+    bootstrap = Bootstrap(datagrams, streams, reactor, own, Counters(), _report)
+    bootstrap.configure(lookups)
+    asks = OutgoingQueries(datagrams, streams, reactor, bootstrap.named_servers)
+    began_s = reactor.seconds()
+
+    def begin(candidate: Candidate) -> Deferred[tuple[Event, float]]:
+        query = compose_query(
+            Question(candidate.suffix, SOA), secrets.randbits(16), is_rd=not candidate.is_stub,
+            is_do=True, payload=PAYLOAD_OCTETS, is_padded=candidate.transport.is_padded,
+        )  # fmt: skip
+        ask = Ask(0, candidate.server, candidate.transport, query, candidate.timeout_s)
+        ended: Deferred[tuple[Event, float]] = Deferred()
+        asks.put(ask, lambda event: ended.callback((event, reactor.seconds() - began_s)))
+        return ended
+
+    datagrams.start(reactor)
+    try:
+        events = [await ended for ended in list(map(begin, candidates))]
+    finally:
+        # Close later: this code may be running in the callback of one of these sockets.
+        reactor.callLater(0, _close, reactor, bootstrap, datagrams, streams)
+    return [
+        Verdict(*evaluate(candidate, event), round(time_s * 1000, 1))
+        for candidate, (event, time_s) in zip(candidates, events, strict=True)
+    ]
+
+
+def _report(what: str, error: BaseException) -> None:
+    _log.error("%s", what, exc_info=error)
+
+
+def _close(reactor: Any, bootstrap: Bootstrap, datagrams: Datagrams, streams: Streams) -> None:
+    bootstrap.stop()
+    reactor.removeReader(datagrams)
+    datagrams.close()
+    streams.close()
+
+
+def evaluate(candidate: Candidate, event: Event) -> tuple[bool, str]:
+    """Evaluate *event*, the reply to the test query or its failure. Return whether *candidate* is
+    usable, and a one-sentence explanation for the operator."""
+    if isinstance(event, Failed):
+        if event.is_timeout:
+            return False, f"No reply within {candidate.timeout_s:.0f} seconds."
+        return False, _describe_failure(candidate, event)
+    try:
+        reply = parse_response(event.octets)
+    except WireError:
+        return False, "Its reply is malformed."
+    name = "the root zone" if candidate.suffix == ROOT else name_text(candidate.suffix)[:-1]
+    if reply.rcode not in (NOERROR, NXDOMAIN):
+        rcode = dns.rcode.to_text(dns.rcode.Rcode.make(reply.rcode))
+        return False, f"It answers {rcode} when asked for {name}."
+    if candidate.is_stub:
+        is_referral = any(
+            record.rrtype == NS and record.owner == candidate.suffix for record in reply.authority
+        )
+        if not reply.flags & AA and not is_referral:
+            return False, f"It answers, but is not authoritative for {name}."
+    elif not reply.flags & (RA if candidate.suffix == ROOT else RA | AA):
+        return False, "It answers, but does not resolve names for this node."
+    is_signed = any(record.rrtype == RRSIG for record in reply.answer)
+    if candidate.needs_signatures and not is_signed and not reply.flags & TC:
+        return False, "It answers without DNSSEC signatures, which recursion.validation needs."
+    return True, f"It answers that {name} does not exist." if reply.rcode else "It answers."
+
+
+def _describe_failure(candidate: Candidate, event: Failed) -> str:
+    """Return a sentence that explains *event* to the operator."""
+    if event.fault is Fault.CLIENT_CERTIFICATE_REQUIRED:
+        return "It wants a client certificate, which the node does not send."
+    if event.fault is Fault.BAD_CERTIFICATE:
+        return f"Its certificate is not trusted, or not valid for {candidate.server.tls_name}."
+    if event.fault is Fault.PORT_CLOSED:
+        return "Nothing listens on this port."
+    if event.fault is Fault.HTTP_ERROR:
+        return f"Check the URL: {event.reason}."
+    if event.fault is Fault.NO_ADDRESS:
+        return f"Not asked: {event.reason}. Check the name, or set recursion.bootstrap."
+    transport = candidate.transport
+    if transport.alpn and event.fault in (Fault.TLS_ERROR, Fault.CONNECTION_LOST):
+        name, port = transport.name.upper(), transport.default_port
+        check = f"Check that it offers DNS over {name} on this port, usually {port}."
+        return f"No reply over {name}. {check}"
+    return f"No reply: {event.reason}."

@@ -1,0 +1,114 @@
+"""The pipelines of a worker: one for each view, and one for the clients in no view.
+
+Views share a resolver and its caches if they use the same servers and see the same data in our own
+zones. If they also have the same policy, they share cached replies: they have the same *scope*.
+"""
+
+from collections.abc import Callable, Iterator, Mapping
+
+from msgspec.structs import replace
+
+from dns_node.dns.answer.respond import AnswerSettings, Recurse
+from dns_node.resolver.iterator.resolver import Resolver
+from dns_node.resolver.pipeline.pipeline import Pipeline
+from dns_node.resolver.pipeline.view_settings import CachePartition
+from dns_node.resolver.settings import ResolverSettings
+from dns_node.resolver.upstreams.server_sets import SetReport
+from dns_node.transports.answering import Local, Send
+
+Basis = tuple[ResolverSettings, CachePartition]
+"""The settings and the cache partition that determine a resolver's cache contents; views with an
+equal basis share a resolver."""
+
+
+class Pipelines:
+    """A worker's pipelines by view name; implements `transports.answering.Recursion`. *first* is
+    the pipeline for clients in no view, whose name is ''."""
+
+    def __init__(self, first: Pipeline):
+        self.first = first
+        self.by_view = {"": first}
+
+    def __iter__(self) -> Iterator[Pipeline]:
+        return iter(self.by_view.values())
+
+    @property
+    def resolvers(self) -> list[Resolver]:
+        """The distinct resolvers, starting with the one for clients in no view."""
+        return list(dict.fromkeys(pipeline.resolver for pipeline in self))
+
+    @property
+    def partitions(self) -> dict[Resolver, CachePartition]:
+        """For each resolver, the view-specific part of our zone data that it sees."""
+        return {pipeline.resolver: pipeline.zones.partition for pipeline in self}
+
+    def take(self, recurse: Recurse, octets: bytes, local: Local, send: Send) -> None:
+        """Pass the question to the pipeline of the client's view; see `Recursion.take`."""
+        pipeline = self.by_view.get(recurse.client.view_name)
+        if pipeline is None:  # The view has just been removed: the client will ask again.
+            send(None)
+        else:
+            pipeline.take(recurse, octets, local, send)
+
+    def of_scope(self, scope: int) -> Pipeline | None:
+        """Return a pipeline that uses the message cache partition *scope*, or None."""
+        return next((pipeline for pipeline in self if pipeline.scope == scope), None)
+
+    def of_any_client(self, settings: AnswerSettings) -> Pipeline:
+        """Return a pipeline whose clients are allowed recursion: that of the clients in no view if
+        possible, otherwise that of the first such view."""
+        views = (view.name for view in settings.views.sections if view.recursion)
+        return self.first if settings.recursion.texts else self.by_view[next(views, "")]
+
+    def report_sets(self, now_s: float) -> Iterator[SetReport]:
+        """Yield a health report for each set of upstream servers: the root servers, the forwarders,
+        and those of each route. Sets that a view configures are labelled with its name."""
+        default, seen = self.first.resolver.settings, set()
+        for name, pipeline in self.by_view.items():
+            if pipeline.resolver in seen:
+                continue
+            seen.add(pipeline.resolver)
+            own = pipeline.resolver.settings
+            has_upstreams = (own.mode, own.upstreams) != (default.mode, default.upstreams)
+            for found in pipeline.resolver.server_sets:
+                report = found.report(now_s)
+                is_own = own.routes != default.routes if report.route else has_upstreams
+                yield replace(report, view=name) if is_own else report
+
+    def renew(self, make: Callable[[ResolverSettings, CachePartition], Resolver]) -> None:
+        """Replace each resolver by a new one, which *make* returns."""
+        made = {
+            resolver: make(resolver.settings, partition)
+            for resolver, partition in self.partitions.items()
+        }
+        for pipeline in self:
+            pipeline.use_resolver(made[pipeline.resolver], pipeline.zones.partition)
+
+    def arrange(
+        self,
+        bases: Mapping[str, Basis],
+        make: Callable[[ResolverSettings, CachePartition], Resolver],
+    ) -> bool:
+        """Create or update the pipeline of each view; return whether anything changed.
+
+        *bases* gives each view's resolver settings and cache partition. Existing resolvers that
+        match are kept with their caches, and *make* creates the others.
+        """
+        known = {(each.resolver.settings, each.zones.partition): each.resolver for each in self}
+        before, self.by_view = self.by_view, {}
+        is_changed = list(before) != list(bases)  # The order determines the scope numbers.
+        for name, basis in bases.items():
+            if basis not in known:
+                known[basis] = make(*basis)
+            pipeline = self.by_view[name] = before.get(name) or self.first.for_view(name)
+            is_changed |= pipeline.resolver is not known[basis]
+            pipeline.use_resolver(known[basis], basis[1])
+        return is_changed
+
+    def number_scopes(self, rules: Mapping[str, object]) -> None:
+        """Assign each pipeline its scope, the number of its partition of the message cache.
+        Pipelines get the same scope if they have the same resolver and equal policy *rules*, which
+        are keyed by view name."""
+        scopes: dict[object, int] = {}
+        for name, pipeline in self.by_view.items():
+            pipeline.scope = scopes.setdefault((pipeline.resolver, rules.get(name)), len(scopes))

@@ -1,0 +1,504 @@
+"""Starts, configures and stops the resolver of a worker and its supporting components."""
+
+import contextlib
+import logging
+import time
+from collections.abc import Callable, Iterable
+from functools import partial
+from math import inf
+from pathlib import Path
+from typing import Any, Final
+
+from dns_node.config.recursion import QuestionLimitsSection as LimitsSection
+from dns_node.config.recursion import RecursionSection as Section
+from dns_node.config.views_section import is_resolving
+from dns_node.diagnostics.errors import StoreError
+from dns_node.dns.answer.access import Networks
+from dns_node.resolver.cache.cached_replies import Messages, PythonMessages
+from dns_node.resolver.cache.message_cache import PREFETCH, Prefetch
+from dns_node.resolver.cache.native_message_cache import NativeMessageCache
+from dns_node.resolver.cache.shared_answers import SharedAnswers
+from dns_node.resolver.feeds.policy_settings import make_policy
+from dns_node.resolver.feeds.policy_tables import PolicyTables, policy_directory
+from dns_node.resolver.from_config import bootstrap_settings, resolver_settings
+from dns_node.resolver.iterator.anchor_refresh import refresh_trust_anchors
+from dns_node.resolver.iterator.recall import group_of
+from dns_node.resolver.iterator.resolver import Resolver
+from dns_node.resolver.iterator.root_probe import (
+    note_outage,
+    probe_lost_servers,
+    probe_root_servers,
+)
+from dns_node.resolver.pipeline.admission import Admission
+from dns_node.resolver.pipeline.bootstrap import Bootstrap
+from dns_node.resolver.pipeline.cache_persistence import ResolverFiles
+from dns_node.resolver.pipeline.housekeeping import Housekeeper
+from dns_node.resolver.pipeline.local_zones import ZoneWatch
+from dns_node.resolver.pipeline.native_miss import NativeMiss
+from dns_node.resolver.pipeline.pipeline import FAULT, Pipeline
+from dns_node.resolver.pipeline.shared_questions import Questions, SharedQuestion
+from dns_node.resolver.pipeline.sharing import Sharing, counting_link
+from dns_node.resolver.pipeline.view_pipelines import Pipelines
+from dns_node.resolver.pipeline.view_settings import (
+    DEFAULT_PARTITION,
+    CachePartition,
+    own_rules,
+    partition_of,
+    section_for,
+)
+from dns_node.resolver.policy.decision import ZoneServers
+from dns_node.resolver.policy.known_name_servers import find_name_servers
+from dns_node.resolver.policy.policy import Policy
+from dns_node.resolver.policy.rpz_match import PolicyZone
+from dns_node.resolver.question import Outcome
+from dns_node.resolver.settings import ResolverSettings
+from dns_node.resolver.upstreams.datagrams import Datagrams
+from dns_node.resolver.upstreams.outage import EXPLANATION
+from dns_node.resolver.upstreams.outgoing_queries import OutgoingQueries
+from dns_node.resolver.upstreams.own_addresses import OwnAddresses
+from dns_node.resolver.upstreams.random_numbers import RandomBits
+from dns_node.resolver.upstreams.streams import Streams
+from dns_node.transports.answering import Answering
+from dns_node.transports.native_core import load_recursion
+from dns_node.transports.stage_times import Stage
+from dns_node.wire.rrset import WireName
+
+CLOCK_STEP_S: Final = 5.0
+"""The resolver starts over if the clock is set back by more than this."""
+
+_log = logging.getLogger("dns_node.recursion")
+
+
+class Resolving:
+    """Sets up and runs recursive resolution in one worker, if any client is allowed recursion.
+
+    *clock* is the reactor; *listening* are the node's own DNS addresses and ports. *count_waiting*
+    returns the number of client datagrams queued in the sockets.
+    """
+
+    def __init__(
+        self,
+        answering: Answering,
+        clock: Any,
+        data_directory: Path | None = None,
+        worker: int = 0,
+        listening: Iterable[tuple[str, int]] = (),
+        count_waiting: Callable[[], int] = lambda: 0,
+    ):
+        self.answering = answering
+        self._own = OwnAddresses(listening)
+        self._directory = data_directory
+        self._files: ResolverFiles | None = None
+        if data_directory is not None:
+            self._files = ResolverFiles(data_directory, worker, clock, answering.report)
+        self.is_persistent = False
+        self._prefetch = PREFETCH
+        self._anchor_refresh: SharedQuestion | None = None
+        self._listener = Stage(answering.counters, "listener")
+        self._count_waiting = count_waiting
+        self._rules: dict[str, object] = {}
+        """The rules from which the policy of each view was built."""
+        self.policy_zones: dict[WireName, PolicyZone] = {}
+        """The policy zones of all views, each once."""
+        self._watch = ZoneWatch(answering)
+        self._with_records: set[str] = set()
+        self._tables: PolicyTables | None = None
+        self._policy_section: Section | None = None
+        """The settings from which the policies were built."""
+        self._policy_span_s = -inf, inf
+        """The Unix times between which the policies are valid. They depend on the time if there are
+        pauses, schedules or temporary names."""
+        self._clock = clock
+        self._clients = Networks(())
+        self._settings: dict[str, ResolverSettings] = {}
+        """The resolver settings by view name, starting with '' (no view)."""
+        self._rng = RandomBits()
+        self._last_tick_s = 0.0
+        """The time of the last periodic check, used to detect that the clock was set back."""
+        self.datagrams: Datagrams | None = None
+        self.streams: Streams | None = None
+        self.pipelines: Pipelines | None = None
+        self._native_miss: NativeMiss | None = None
+        self._housekeeper: Housekeeper | None = None
+        self._asks: OutgoingQueries | None = None
+        self._bootstrap: Bootstrap | None = None
+        self.sharing: Sharing | None = None
+
+    @property
+    def pipeline(self) -> Pipeline | None:
+        """The pipeline for clients in no view; None until recursion is first enabled."""
+        return None if self.pipelines is None else self.pipelines.first
+
+    def apply(self, clients: Networks, section: Section) -> None:
+        """Apply new settings: the *clients* that may use recursion, and the `recursion` *section*
+        with the overrides of the worker's current views."""
+        self.is_persistent = section.cache.persistent
+        self._prefetch = Prefetch(section.cache.prefetch_uses, section.cache.prefetch_percent)
+        views = self.answering.settings.views.sections
+        sections = {"": section} | {view.name: section_for(section, view) for view in views}
+        settings = {name: resolver_settings(each) for name, each in sections.items()}
+        own = {view.name: own_rules(view) for view in views}
+        rules: dict[str, object] = {
+            name: (each.policy, each.routes, own.get(name)) for name, each in sections.items()
+        }
+        try:
+            self._configure(clients, settings, section.limits)
+            if self._bootstrap is not None:
+                self._bootstrap.configure(bootstrap_settings(section))
+            if self.pipelines is not None and rules != self._rules:
+                self._use_policy(self.pipelines, section)
+                self._rules = rules
+        finally:  # Even after a failure, no view may get the replies of another.
+            self._assign_scopes()
+        if self.sharing is not None:
+            self.sharing.apply(section.shared_cache)
+
+    def configure(
+        self, clients: Networks, settings: ResolverSettings, limits: LimitsSection
+    ) -> None:
+        """Apply *clients*, *settings* and *limits* directly, without views. If the resolver
+        settings have changed, the caches start empty."""
+        self._configure(clients, {"": settings}, limits)
+
+    def _configure(
+        self, clients: Networks, settings: dict[str, ResolverSettings], limits: LimitsSection
+    ) -> None:
+        is_new = settings[""] != self._settings.get("")
+        self._clients, self._settings = clients, settings
+        views = self.answering.settings.views
+        is_on, is_first = is_resolving(clients.texts, views.sections), self.pipelines is None
+        if is_on and is_first:
+            self._build_pipelines(settings[""])
+        if self.pipelines is not None:
+            self.pipelines.first.admission.limits = limits
+            self._assign_resolvers(self.pipelines)
+        self._use_messages(settings[""], is_new)
+        if is_first and self.is_persistent:
+            self.load()
+        self.answering.recursion = (self.pipelines if views else self.pipeline) if is_on else None
+
+    def _assign_resolvers(self, pipelines: Pipelines) -> None:
+        """Give each view a resolver that matches its settings and its cache partition."""
+        views = self.answering.settings.views
+        self._with_records = self._watch.with_records()
+        bases = {
+            name: (settings, partition_of(views, name, self._with_records))
+            for name, settings in self._settings.items()
+        }
+        if pipelines.arrange(bases, self._resolver):
+            self._flush_messages()
+        for resolver in pipelines.resolvers:
+            resolver.outstanding_max = max(1, pipelines.first.admission.limits.questions // 2)
+
+    def _assign_scopes(self) -> None:
+        """Decide which views share a partition of the message cache, and enable the native fast
+        path for the views that use the default resolver."""
+        pipelines, core = self.pipelines, self.answering.native
+        if pipelines is None:
+            return
+        pipelines.number_scopes(self._rules)
+        for pipeline in pipelines:
+            is_first = pipeline.resolver is pipelines.first.resolver
+            pipeline.shortcut = self._native_miss if is_first else None
+        if core is not None:
+            names = (*(view.name for view in self.answering.settings.views.sections), "")
+            core.configure_scopes([pipelines.by_view[name].scope for name in names])
+
+    def core_changed(self) -> None:
+        """Switch to the native message cache after the native core was loaded, or to the Python one
+        after the core has failed."""
+        if self._settings:
+            self._use_messages(self._settings[""], True)
+            self._assign_scopes()
+
+    def check_zone_changes(self) -> None:
+        """React to changes in our own zones. Flush cached replies if a zone was added or removed,
+        since their aliases may lead into it. Give a separate resolver to each view that has gained
+        overlay records."""
+        if self.pipelines is None:
+            return
+        if self._watch.have_changed():
+            self._flush_messages()
+        if self._watch.with_records() != self._with_records:
+            self._assign_resolvers(self.pipelines)
+            self._assign_scopes()
+
+    @property
+    def now_s(self) -> float:
+        """The current Unix time in seconds."""
+        now_s: float = self._clock.seconds()
+        return now_s
+
+    def call_later(self, delay_s: float, work: Callable[[], None]) -> None:
+        """Call *work* after *delay_s*."""
+        self._clock.callLater(delay_s, work)
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether no client question is pending."""
+        return self.pipeline is None or not len(self.pipeline.admission)
+
+    def begin_stop(self) -> None:
+        """Begin shutting down: stop prefetching and cache maintenance."""
+        for pipeline in self.pipelines or ():
+            pipeline.is_stopping = True
+        if self._housekeeper is not None:
+            self._housekeeper.stop()
+
+    def give_up(self) -> None:
+        """Send SERVFAIL to all waiting clients because the worker is stopping. If the cache is
+        persistent, save it for the next worker."""
+        if self.pipeline is not None:
+            self.pipeline.questions.stop()
+            if self.is_persistent:
+                self.dump()
+
+    def dump(self) -> int:
+        """Write the RRset caches into their files; return the size in octets."""
+        if self._files is None or self.pipelines is None:
+            return 0
+        if self._native_miss is not None:
+            self._native_miss.feed_all()
+        self._files.remove_view_files()
+        return sum(
+            self._files.dump(
+                resolver.cache, resolver.settings, self.now_s, partition.octets, number
+            )
+            for number, (resolver, partition) in enumerate(self.pipelines.partitions.items())
+        )
+
+    def load(self) -> None:
+        """Load the saved RRset caches in the background."""
+        if self.pipelines is not None and self._files is not None:
+            for resolver, partition in self.pipelines.partitions.items():
+                self._files.load(resolver.cache, resolver.settings, partition.octets)
+
+    def _build_pipelines(self, settings: ResolverSettings) -> None:
+        answering, clock = self.answering, self._clock
+        self.datagrams, self.streams = Datagrams(self._rng), Streams(clock)
+        self.datagrams.start(clock)
+        counters, report = answering.counters, answering.report
+        links = self.datagrams, self.streams, clock
+        self._bootstrap = Bootstrap(*links, self._own, counters, report)
+        self._asks = asks = OutgoingQueries(*links, self._bootstrap.named_servers)
+        link = None if self._directory is None else counting_link(clock, self._directory, counters)
+        first = Pipeline(
+            answering,
+            Admission(answering.block),
+            Questions(asks, clock, counters, report, FAULT, link),
+            PythonMessages(0),
+            self._resolver(settings, DEFAULT_PARTITION),
+            Policy(),
+            clock,
+            self.check_zone_changes,
+        )
+        self.pipelines = Pipelines(first)
+        if link is not None:
+            self.sharing = Sharing(first, link, counters)
+        self._housekeeper = Housekeeper(
+            self.pipelines,
+            asks,
+            counters,
+            clock,
+            report,
+            self._on_tick,
+            self._on_sweep,
+            self._has_work,
+        )
+        self._housekeeper.start()
+        with contextlib.suppress(StoreError):  # The worker's periodic check reports this.
+            # Record the current zones as the baseline for detecting changes.
+            self._watch.have_changed()
+
+    def _resolver(self, settings: ResolverSettings, partition: CachePartition) -> Resolver:
+        own = self._own
+        resolver = Resolver(
+            settings, self._rng, lambda server: (server.address, server.port) in own
+        )
+        block = self.answering.block
+        resolver.outage.shared = block.outage
+        resolver.group = group_of(settings, partition.octets)
+        if block.workers > 1:
+            resolver.shared_answers = SharedAnswers(
+                block.shared_answers, block.hash_key, resolver.group, self.now_s
+            )
+        if resolver.validator is not None and self._files is not None:
+            resolver.validator.load_anchor_rows(self._files.anchors())
+        before = None if self.pipeline is None else self.pipeline.resolver.validator
+        if resolver.validator is not None and before is not None:
+            for name, until_s in before.negative_anchors.current(self.now_s):
+                if until_s is not None:  # Added by the NTA command, which applies to all views.
+                    resolver.validator.negative_anchors.add(name, until_s)
+        return resolver
+
+    def _use_policy(self, pipelines: Pipelines, section: Section) -> None:
+        """Rebuild the policy of every pipeline from *section* and the views' overrides."""
+
+        def name_servers(pipeline: Pipeline, name: WireName) -> tuple[ZoneServers, ...]:
+            return find_name_servers(pipeline.resolver, name, self._clock.seconds())
+
+        began_s, views = time.time(), self.answering.settings.views
+        zones: dict[WireName, PolicyZone] = {}
+        policies = {}
+        for name, pipeline in pipelines.by_view.items():
+            view = views.section(name)
+            own = section if view is None else section_for(section, view)
+            policies[pipeline] = make_policy(
+                own, partial(name_servers, pipeline), time.time, view, zones
+            )
+        ends_s = (policy.expiry.at_s for policy in policies.values() if policy.expiry)
+        self._policy_section = section
+        self._policy_span_s = began_s - CLOCK_STEP_S, min(ends_s, default=inf)
+        self.policy_zones, self._tables = zones, None
+        if zones and self._directory is not None:
+            directory = policy_directory(self._directory)
+            self._tables = PolicyTables(directory, tuple(zones.values()), self._flush_messages)
+            self._tables.check()
+        self._flush_messages()
+        for pipeline, policy in policies.items():
+            pipeline.policy = policy
+        if self._native_miss is not None:
+            self._native_miss.forget_cuts()  # The new policy may have to see every question.
+
+    def _flush_messages(self) -> None:
+        """Flush the message cache after a change of rules or zones; the RRset caches are kept."""
+        if self.pipelines is not None:
+            for pipeline in self.pipelines:
+                pipeline.policy.rules_changed()
+            self.pipelines.first.messages.flush_all()
+
+    def _use_messages(self, settings: ResolverSettings, is_new: bool) -> None:
+        """Select the message cache: the native core's if there is one, else a Python one. Empty it
+        if *is_new*."""
+        core, size_octets_max = self.answering.native, settings.cache.messages_mib << 20
+        if core is not None:
+            stale_s = settings.cache.stale_max_s
+            messages: Messages = NativeMessageCache(
+                core, self._clients, size_octets_max, stale_s, self._prefetch
+            )
+            if is_new:
+                messages.flush_all()
+        elif (
+            self.pipeline is None
+            or is_new
+            or not isinstance(self.pipeline.messages, PythonMessages)
+        ):
+            messages = PythonMessages(size_octets_max)
+            messages.prefetch = self._prefetch
+        else:
+            messages = self.pipeline.messages
+            messages.prefetch = self._prefetch
+        for pipeline in self.pipelines or ():
+            pipeline.messages = messages
+        if self.pipeline is not None:
+            self._use_shortcut(self.pipeline, messages)
+
+    def _use_shortcut(self, pipeline: Pipeline, messages: Messages) -> None:
+        """Start or stop the native fast path for cache misses, depending on whether there is a
+        native core."""
+        core = self.answering.native
+        if core is None and self._native_miss is not None:
+            self._native_miss.stop(self._clock)
+            pipeline.shortcut = self._native_miss = None
+        elif core is not None and isinstance(messages, NativeMessageCache):
+            if self._native_miss is None:
+                recursion_class = load_recursion()
+                self._native_miss = NativeMiss(core, recursion_class, pipeline, self.answering)
+                self._native_miss.start(self._clock)
+            self._native_miss.messages = messages
+            pipeline.shortcut = self._native_miss
+
+    def _has_work(self) -> object:
+        """Return a true value if periodic checks must go on even without queries, so that the next
+        query does not meet outdated policy, views or server health."""
+        sets = () if self.pipeline is None else self.pipeline.resolver.server_sets
+        return (
+            self._tables is not None
+            or self._policy_span_s[1] != inf
+            or self.answering.settings.views.sections
+            or (self.sharing is not None and self.sharing.is_wanted)
+            or self.answering.block.outage[0]
+            or any(each.unanswered or each.is_lost for each in sets)
+        )
+
+    def _on_sweep(self, now_s: float) -> None:
+        self.check_zone_changes()
+        if self._native_miss is not None:
+            self._native_miss.feed()
+        self._listener.wait(self._count_waiting())
+        if self.pipelines is not None:
+            # A resolver that has had no client queries sends no queries of its own.
+            asked = {each.resolver: each for each in self.pipelines if each.is_asked}
+            for number, pipeline in enumerate(asked.values()):
+                self._refresh_anchors(pipeline, now_s, saves=not number)
+
+    def _on_tick(self, now_s: float) -> None:
+        """Check for clock steps, outages, expired policies and new policy tables, and update the
+        shared cache."""
+        assert self.pipelines is not None, "the housekeeper is created with the pipelines"
+        if now_s < self._last_tick_s - CLOCK_STEP_S:
+            self._reset(self.pipelines)
+        self._last_tick_s = now_s
+        start_s, end_s = self._policy_span_s
+        if self._policy_section is not None and not start_s <= time.time() < end_s:
+            self._use_policy(self.pipelines, self._policy_section)
+        resolvers = self.pipelines.resolvers
+        for resolver in resolvers:
+            self._check_outage(self.pipelines.first, resolver, now_s)
+        if self._tables is not None:
+            self._tables.check()
+        if self.sharing is not None:
+            self.sharing.look(now_s, self._native_miss, resolvers[1:])
+
+    def _reset(self, pipelines: Pipelines) -> None:
+        """Forget everything after the clock was set back.  Cached failures, pauses and deadlines
+        would otherwise last until the clock has reached its old time again."""
+        _log.info("the clock was set back; the resolver starts over with empty caches")
+        pipelines.first.questions.stop()
+        self.answering.block.outage[0] = 0
+        pipelines.renew(self._resolver)
+        self._assign_resolvers(pipelines)
+        self._assign_scopes()
+        self._flush_messages()
+        if self._native_miss is not None:
+            self._native_miss.forget_cuts()
+
+    def _check_outage(self, pipeline: Pipeline, resolver: Resolver, now_s: float) -> None:
+        """Probe the root servers, and any failing forwarders or routes, when a probe is due. Handle
+        the start or end of a network outage."""
+        probes = filter(None, [probe_root_servers(resolver, now_s)])
+        for resolution in (*probes, *probe_lost_servers(resolver, now_s)):
+            shared = pipeline.questions.open(resolution.question, False, _ignore)
+            pipeline.questions.begin(shared, resolution)
+        is_on = resolver.outage.take_change(now_s)
+        if is_on:
+            note_outage(resolver, now_s)
+        if is_on and self._native_miss is not None:
+            self._native_miss.forget_cuts()
+        elif is_on is False:
+            resolver.forget_failures()
+        found, resolver.outage.found = resolver.outage.found, None
+        if found:
+            _log.warning("%s; names outside our zones get SERVFAIL until one replies", EXPLANATION)
+        elif found is False:
+            _log.warning("the root servers can be reached again; names are resolved as usual")
+
+    def _refresh_anchors(self, pipeline: Pipeline, now_s: float, *, saves: bool) -> None:
+        """Refresh the trust anchors that are due (RFC 5011). *saves* is set for the one resolver
+        that writes their state to disk."""
+        validator = pipeline.resolver.validator
+        if validator is None:
+            return
+        if saves and validator.has_changed_anchors and self._files is not None:
+            self._files.dump_anchors(validator.anchor_rows())
+        if self._anchor_refresh is not None and self._anchor_refresh.resolution is not None:
+            return
+        resolution = refresh_trust_anchors(pipeline.resolver, now_s)
+        if resolution is not None:
+            question = resolution.question
+            self._anchor_refresh = pipeline.questions.open(question, False, _ignore)
+            pipeline.questions.begin(self._anchor_refresh, resolution)
+
+
+def _ignore(_outcome: Outcome, _shared: SharedQuestion) -> None:
+    """No-op callback for background resolutions that no client waits for."""

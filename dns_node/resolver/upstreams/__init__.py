@@ -1,0 +1,1 @@
+"""The servers that the resolver asks: delegations, server health, messages and connections."""

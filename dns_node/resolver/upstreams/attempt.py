@@ -1,0 +1,75 @@
+"""The parameters of one query to one server, and the choice of their initial values."""
+
+from dns_node.resolver.upstreams.capabilities import CASE, COOKIE, EDNS, Trial
+from dns_node.resolver.upstreams.name_servers import NameServer
+from dns_node.wire.rrset import WireName
+from dns_node.wire.transport import TCP, UDP, Transport
+
+
+class Attempt:
+    """The parameters of a query to one server, which are adjusted between retries.
+
+    - *kind*: the group in which timeouts are counted (`ignored_queries.query_kind`).
+    - *without*: the optional features to omit, as a bitmask: mixed case, cookie and EDNS.
+    - *has*: the optional features that the last query used.
+    - *trial*: the running test of whether the server answers better with fewer features, if any.
+    - *scope*: the forwarded suffix (b"" for an authoritative server); None disables that test.
+    - *is_recheck*: the query has already been repeated because of a suspicious reply.
+    - *has_no_tcp*: that repetition failed over TCP.
+    - *has_case_mismatch*: UDP replies arrived, but none echoed the letter case of the question.
+    - *is_rejected*: the server has rejected a cookie or EDNS.
+    """
+
+    __slots__ = (
+        "has", "has_cookie", "has_no_tcp", "is_cd", "is_rd", "is_recheck", "is_rejected",
+        "has_case_mismatch", "kind", "scope", "sent_s", "transport", "trial", "without",
+    )  # fmt: skip
+
+    def __init__(self, transport: Transport, without: int, is_rd: bool, is_cd: bool, kind: int):
+        self.kind = kind
+        self.transport = transport
+        self.without = without
+        self.has = 0
+        self.is_rd = is_rd
+        self.is_cd = is_cd
+        self.is_recheck = self.has_cookie = self.has_no_tcp = self.has_case_mismatch = False
+        self.is_rejected = False
+        self.sent_s = 0.0
+        self.scope: WireName | None = None
+        self.trial: Trial | None = None
+
+    @property
+    def is_spoof_proof(self) -> bool:
+        """Whether a handshake, or a cookie that only the server knows, proves who sent the
+        reply."""
+        return self.has_cookie or self.transport is not UDP
+
+
+def first_attempt(
+    name_server: NameServer,
+    now_s: float,
+    kind: int,
+    *,
+    is_rd: bool,
+    is_cd: bool,
+    transport: Transport,
+    scope: WireName | None = None,
+) -> Attempt:
+    """Return the parameters of the first query to *name_server*, based on its known capabilities
+    and the *transport* of its delegation.
+
+    *scope* is the suffix for which the server is a forwarder, or b"" for an authoritative server.
+    Unless it is None, a server at a private address may be tested with fewer query features
+    (`capabilities.Trial`).
+    """
+    transport = name_server.server.transport_for(transport)
+    if transport is UDP and name_server.over_tcp_until_s > now_s:
+        transport = TCP
+    capabilities = name_server.capabilities
+    attempt = Attempt(transport, capabilities.without(now_s), is_rd, is_cd, kind)
+    if scope is not None and name_server.is_private and transport is UDP:
+        attempt.scope = scope
+        if capabilities.begins_silent_trial(name_server.timeouts, now_s):
+            attempt.trial = Trial(attempt.without, CASE | COOKIE | EDNS, None)
+            attempt.without = attempt.trial.variant
+    return attempt

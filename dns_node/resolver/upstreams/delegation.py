@@ -1,0 +1,315 @@
+"""Delegations: which servers serve a zone, according to its parent zone.
+
+Only the parent zone can renew or replace a delegation; the child zone can merely add servers, which
+are asked when the others do not help.  So a name that its parent has removed disappears when the
+parent's TTL expires (ghost domains).  A delegation never outlives the delegation of the zone that
+sent the referral (phoenix domains).  Glue is only used to reach the servers, never to answer a
+question.
+"""
+
+import math
+from collections.abc import Iterator
+from typing import Final
+
+from dns_node.resolver.question import Question
+from dns_node.resolver.upstreams.ignored_queries import ADDRESS_QUERIES
+from dns_node.resolver.upstreams.name_servers import NameServer
+from dns_node.resolver.upstreams.zone_load import FORWARDER_CLIENTS_MAX, ZoneLoad
+from dns_node.resolver.validator.claim import Claim
+from dns_node.wire.codes import IN
+from dns_node.wire.names import ROOT, ancestors, is_subdomain, parent
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import AAAA, DS, NS, A
+from dns_node.wire.transport import UDP, Transport
+
+DELEGATIONS_COST_MAX: Final = 200_000
+"""Size limit of the delegation cache. Each delegation costs one, plus one for every name and
+address."""
+
+CUT_FAILURE_S: Final = 5.0
+CUT_FAILURE_MAX_S: Final = 60.0
+
+
+class Delegation:
+    """A zone cut: the name servers of the zone at *apex*, their addresses and their backoff state.
+
+    - *glue*: the addresses that the parent zone supplied for some of the name server *names*.
+    - *pending*: names of servers whose addresses have not been looked up yet.
+    - *absent*: names with no known address, each with the time of its next lookup.
+    - *ds*: the DS part of the referral, or None if it is unknown.
+    - *is_forwarder*: the servers are resolvers. They are queried with RD for everything below
+      *apex*, *in_parallel* of them at once.
+    - *failures*: number of consecutive questions that no server answered. After a failure the zone
+      is not queried until *failed_until_s*.
+    """
+
+    __slots__ = (
+        "absent",
+        "apex",
+        "ds",
+        "expires_s",
+        "glue",
+        "failed_until_s",
+        "failures",
+        "in_parallel",
+        "is_forwarder",
+        "is_used",
+        "load",
+        "names",
+        "pending",
+        "servers",
+        "transport",
+    )
+
+    def __init__(
+        self,
+        apex: WireName,
+        names: tuple[WireName, ...],
+        servers: list[NameServer],
+        pending: list[WireName],
+        expires_s: float,
+        *,
+        ds: Claim | None = None,
+        glue: dict[WireName, list[NameServer]] | None = None,
+        is_forwarder: bool = False,
+        transport: Transport = UDP,
+    ):
+        self.apex = apex
+        self.names = names
+        self.servers = servers
+        self.pending = pending
+        self.expires_s = expires_s
+        self.ds = ds
+        self.glue = glue or {}
+        self.is_forwarder = is_forwarder
+        self.transport = transport
+        self.in_parallel = 1
+        self.is_used = False
+        self.absent: dict[WireName, float] = {}
+        self.failures = 0
+        self.failed_until_s = 0.0
+        self.load = ZoneLoad(FORWARDER_CLIENTS_MAX) if is_forwarder else ZoneLoad()
+
+    @property
+    def cost(self) -> int:
+        """The size of this delegation, as counted against `DELEGATIONS_COST_MAX`."""
+        return 1 + len(self.names) + max(len(self.servers), len(self.names))
+
+    @property
+    def scope(self) -> WireName:
+        """The key under which the servers' support for EDNS, cookies and mixed case is tracked: the
+        forwarded suffix, or b"" for authoritative servers."""
+        return self.apex if self.is_forwarder else b""
+
+    def limit_s(self, owner: WireName, rrtype: int) -> float:
+        """Return the latest expiry time for a cached RRset from this zone. NS records and the
+        addresses of the zone's name servers expire with the delegation; other RRsets have no
+        limit."""
+        is_of_servers = rrtype == NS or rrtype in (A, AAAA) and owner in self.names
+        return self.expires_s if is_of_servers and self.apex != ROOT else math.inf
+
+    def note_failure(self, now_s: float) -> None:
+        """Record that no server answered, and back off from the zone exponentially (RFC 9520
+        section 3.2)."""
+        pause_s = CUT_FAILURE_S * (1 << min(self.failures, 8))
+        self.failures += 1
+        self.failed_until_s = now_s + min(pause_s, CUT_FAILURE_MAX_S)
+
+    def is_closed(self, now_s: float) -> bool:
+        """Return whether the zone or all of its servers are in backoff, so that every question
+        fails immediately."""
+        return self.failed_until_s > now_s or all(
+            server.is_paused(now_s) for server in self.servers
+        )
+
+    def reopen(self, now_s: float, kind: int = ADDRESS_QUERIES) -> None:
+        """End the backoff of the zone. If all servers are in backoff for questions of *kind*, end
+        their backoff too."""
+        self.failed_until_s = 0.0
+        if all(server.is_paused(now_s, kind) for server in self.servers):
+            for server in self.servers:
+                server.reopen(kind)
+
+    def is_overloaded(self, now_s: float, outstanding_max: int, client: bytes = b"") -> bool:
+        """Return whether a new question from *client* must be rejected to limit the load on the
+        servers. *outstanding_max* limits the questions in flight, except to forwarders."""
+        if self.is_forwarder:
+            # All questions go to a forwarder, and its failures are those of other zones.
+            return self.load.is_overloaded(self.servers, now_s, 1 << 30, client)
+        return self.load.is_overloaded(self.servers, now_s, outstanding_max, client)
+
+    def note_answer(self) -> None:
+        """Reset the failure count and backoff, because a server answered or may be reachable
+        again."""
+        self.failures = 0
+        self.failed_until_s = 0.0
+
+
+class Delegations:
+    """The delegations learnt from referrals, and the configured ones, which never expire."""
+
+    def __init__(self) -> None:
+        self._learnt: dict[WireName, Delegation] = {}
+        self._configured: dict[WireName, Delegation] = {}
+        self._cost = 0
+
+    def __len__(self) -> int:
+        return len(self._learnt)
+
+    def __iter__(self) -> Iterator[Delegation]:
+        yield from self._configured.values()
+        yield from self._learnt.values()
+
+    def configure(self, delegation: Delegation) -> None:
+        """Add a configured *delegation*. It is used for its apex and the names below, and takes
+        precedence over referrals to zones above its apex."""
+        self._configured[delegation.apex] = delegation
+
+    def is_configured(self, apex: WireName) -> bool:
+        """Return whether the servers of *apex* are configured."""
+        return apex in self._configured
+
+    def configured(self) -> tuple[Delegation, ...]:
+        """Return the configured delegations."""
+        return tuple(self._configured.values())
+
+    def route(self, question: Question) -> WireName:
+        """Return the configured suffix whose servers handle *question*, or the root if no suffix
+        matches.
+
+        Cached data about names above that suffix does not apply to the question. The DS of a suffix
+        belongs to its parent zone (RFC 4035 section 3.1.4.1).
+        """
+        name = question.qname
+        if not self._configured or name == ROOT:
+            return ROOT
+        start = parent(name) if question.qtype == DS else name
+        return next((suffix for suffix in ancestors(start) if suffix in self._configured), ROOT)
+
+    def is_parent_side(self, question: Question) -> bool:
+        """Return whether *question* asks for the DS of a forwarded or stub zone. The answer comes
+        from the parent zone, and must not be cached as data of the child."""
+        return question.qtype == DS and question.qname in self._configured
+
+    def find(self, apex: WireName, now_s: float) -> Delegation | None:
+        """Return the configured or unexpired cached delegation at exactly *apex*, or None."""
+        found = self._configured.get(apex)
+        if found is not None:
+            return found
+        found = self._learnt.get(apex)
+        if found is None:
+            return None
+        if found.expires_s <= now_s:
+            self._forget(found)
+            return None
+        return found
+
+    def is_learnt(self, delegation: Delegation) -> bool:
+        """Return whether *delegation* came from a referral and is still valid."""
+        return self._learnt.get(delegation.apex) is delegation
+
+    def deepest(self, name: WireName, now_s: float) -> Delegation | None:
+        """Return the closest delegation at or above *name*.
+
+        A delegation whose servers failed and whose backoff has ended is skipped, so that the parent
+        zone is asked for a fresh referral.
+        """
+        learnt, configured = self._learnt, self._configured
+        offset = 0
+        while True:
+            suffix = name[offset:] if offset else name
+            found = learnt.get(suffix)
+            if found is not None:
+                if found.expires_s <= now_s:
+                    self._forget(found)
+                elif not found.failures or found.failed_until_s > now_s:
+                    found.is_used = True
+                    return found
+                # Its servers failed the last time: the parent zone may know better ones.
+            if configured and (found := configured.get(suffix)) is not None:
+                return found
+            if not name[offset]:
+                return None
+            offset += name[offset] + 1
+
+    def put(self, delegation: Delegation) -> None:
+        """Store the delegation from a referral, and evict entries that were not used lately when
+        room is needed.
+
+        Recorded failures remain unless the servers have changed.
+        """
+        apex = delegation.apex
+        if apex in self._configured:
+            return
+        old = self._learnt.get(apex)
+        if old is not None:
+            self._forget(old)
+            delegation.load = old.load
+            if delegation.names == old.names and set(delegation.servers) <= set(old.servers):
+                delegation.failures = old.failures
+                delegation.failed_until_s = old.failed_until_s
+        self._learnt[apex] = delegation
+        self._cost += delegation.cost
+        skips_left = 32
+        while self._cost > DELEGATIONS_COST_MAX:
+            oldest = next(iter(self._learnt.values()))
+            if oldest.is_used and skips_left:
+                skips_left -= 1
+                oldest.is_used = False
+                self._learnt[oldest.apex] = self._learnt.pop(oldest.apex)
+            else:
+                self._forget(oldest)
+
+    def add_servers(self, delegation: Delegation, servers: list[NameServer]) -> None:
+        """Add *servers* to *delegation*, after the addresses of its name servers were looked up."""
+        is_kept = self.is_learnt(delegation)
+        cost = delegation.cost
+        delegation.servers.extend(server for server in servers if server not in delegation.servers)
+        if is_kept:
+            self._cost += delegation.cost - cost
+
+    def add_names(
+        self, delegation: Delegation, names: tuple[WireName, ...], names_max: int
+    ) -> None:
+        """Add new *names* of servers, up to *names_max* in total."""
+        is_kept = self.is_learnt(delegation)
+        cost = delegation.cost
+        new = [name for name in dict.fromkeys(names) if name not in delegation.names]
+        new = new[: max(0, names_max - len(delegation.names))]
+        delegation.names += tuple(new)
+        delegation.pending += new
+        if is_kept:
+            self._cost += delegation.cost - cost
+
+    def flush(self, apex: WireName | None = None) -> int:
+        """Remove the delegations learnt from referrals at and below *apex*, or all learnt
+        delegations if *apex* is None. Return the number removed."""
+        if apex is None:
+            found = list(self._learnt.values())
+        else:
+            found = [each for each in self._learnt.values() if is_subdomain(each.apex, apex)]
+        for delegation in found:
+            self._forget(delegation)
+        return len(found)
+
+    def sweep(self, now_s: float, entries_max: int) -> int:
+        """Check the *entries_max* oldest delegations and remove the expired ones; return the number
+        removed."""
+        expired = []
+        for number, delegation in enumerate(self._learnt.values()):
+            if number >= entries_max:
+                break
+            if delegation.expires_s <= now_s:
+                expired.append(delegation)
+        for delegation in expired:
+            self._forget(delegation)
+        return len(expired)
+
+    def _forget(self, delegation: Delegation) -> None:
+        del self._learnt[delegation.apex]
+        self._cost -= delegation.cost
+
+
+def ds_question(apex: WireName) -> Question:
+    """Return the question for the DS of *apex*."""
+    return Question(apex, DS, IN)

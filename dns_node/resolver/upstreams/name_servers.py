@@ -1,0 +1,316 @@
+"""The infrastructure cache: round-trip times, failures and capabilities of upstream servers.
+
+There is one `NameServer` per address and port. Their number is limited, and the least recently used
+are evicted first. This data only decides which server to query, how, and with what timeout. It
+never affects which answers are trusted.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final
+
+from dns_node.dns.answer.access import Networks
+from dns_node.resolver.question import Server
+from dns_node.resolver.upstreams.capabilities import Capabilities
+from dns_node.resolver.upstreams.ignored_queries import (
+    ADDRESS_QUERIES,
+    SILENT_MAX,
+    IgnoredQueries,
+    pause_s,
+)
+from dns_node.wire.rrset import WireName
+
+SERVERS_MAX: Final = 20_000
+LAME_ZONES_MAX: Final = 16
+
+SILENCE_S: Final = 0.2
+"""Minimum time without any reply before a server with outstanding queries counts as
+unresponsive."""
+FIRST_TIMEOUT_S: Final = 0.4
+"""Timeout for a server whose round-trip time is unknown."""
+ALONE_TIMEOUT_S: Final = 1.25
+"""First timeout for a zone's only server. It is long enough that a slow server, such as a
+forwarder, does not get every query twice, and short enough that a retry can still reach the client
+in time."""
+TIMEOUT_MIN_S: Final = 0.25
+TIMEOUT_MAX_S: Final = 3.0
+STREAM_TIMEOUT_S: Final = 2.0
+"""The additional timeout for the handshakes of TCP and TLS."""
+
+UNKNOWN_RTT_S: Final = 0.12
+"""The expected round trip of a server that was never asked: better than a slow server, worse than a
+good one."""
+BAND_S: Final = 0.03
+"""Servers at most this much slower than the fastest count as equal; one of them is picked at
+random."""
+
+LAME_S: Final = 60.0
+OVER_TCP_S: Final = 600.0
+
+_PRIVATE: Final = Networks((
+    "10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16", "172.16.0.0/12",
+    "192.168.0.0/16", "::1", "fc00::/7", "fe80::/10",
+))  # fmt: skip
+
+FAMILY_FAILURES_MAX: Final = 3
+FAMILY_PAUSE_S: Final = 60.0
+
+
+class Family:
+    """The reachability of one address family, IPv4 or IPv6.
+
+    After FAMILY_FAILURES_MAX consecutive queries that could not be sent, servers of the other
+    family are preferred for FAMILY_PAUSE_S.
+    """
+
+    __slots__ = ("failures", "last_until_s")
+
+    def __init__(self) -> None:
+        self.failures = 0
+        self.last_until_s = 0.0
+
+    def note_unreachable(self, now_s: float) -> None:
+        """Record that a query could not be sent."""
+        self.failures += 1
+        if self.failures >= FAMILY_FAILURES_MAX:
+            self.last_until_s = now_s + FAMILY_PAUSE_S
+
+    def note_reply(self) -> None:
+        """Record a reply over this address family, which resets its failure count."""
+        self.failures = 0
+        self.last_until_s = 0.0
+
+
+class NameServer:
+    """The state of one upstream server, identified by address and port. Times are in seconds of the
+    caller's clock.
+
+    - *timeouts*: number of consecutive unanswered queries.
+    - *failed_s*, *replied_s*: time of the last timeout and of the last reply.
+    - *ignored*: the kinds of queries that the server drops.
+    - *server_cookie*, *client_cookie*: the server's latest cookie, and our cookie for this server
+      (RFC 7873).
+    - *is_private*: the server has a private address or serves a configured route, so it may
+      mishandle optional query features (`capabilities`).
+    """
+
+    __slots__ = (
+        "answered",
+        "asked",
+        "client_cookie",
+        "failed_s",
+        "family",
+        "in_flight",
+        "is_private",
+        "lame_until_s",
+        "capabilities",
+        "over_tcp_until_s",
+        "paused_until_s",
+        "replied_s",
+        "rtt_s",
+        "rtt_variation_s",
+        "server",
+        "server_cookie",
+        "ignored",
+        "timeouts",
+    )
+
+    def __init__(self, server: Server, family: Family | None = None):
+        self.server = server
+        self.family = family or Family()
+        self.rtt_s = -1.0
+        self.rtt_variation_s = 0.0
+        self.timeouts = 0
+        self.ignored: IgnoredQueries | None = None
+        self.failed_s = self.replied_s = 0.0
+        self.paused_until_s = self.over_tcp_until_s = 0.0
+        self.lame_until_s: dict[WireName, float] | None = None
+        self.client_cookie = self.server_cookie = b""
+        self.capabilities = Capabilities()
+        self.is_private = not server.is_named and _PRIVATE.lists(server.address.partition("%")[0])
+        self.asked = self.answered = self.in_flight = 0
+
+    def timeout_s(self, tries: int, *, is_alone: bool = False) -> float:
+        """Return how long to wait for a reply after *tries* earlier queries for the same question.
+        *is_alone*: there is no other server to ask."""
+        if self.rtt_s < 0.0:
+            timeout_s = FIRST_TIMEOUT_S
+        else:
+            timeout_s = max(TIMEOUT_MIN_S, self.rtt_s + 4 * self.rtt_variation_s)
+        # Timeouts of any question count: the same short timeout would fail again.
+        doublings = max(tries, self.timeouts)
+        if is_alone and not doublings and timeout_s < ALONE_TIMEOUT_S:
+            return ALONE_TIMEOUT_S
+        timeout_s *= 1 << min(doublings, 4)
+        return timeout_s if timeout_s < TIMEOUT_MAX_S else TIMEOUT_MAX_S
+
+    def note_reply(self, rtt_s: float, kind: int = ADDRESS_QUERIES) -> None:
+        """Record a reply to a query of *kind* after *rtt_s* (RFC 6298 section 2)."""
+        self.answered += 1
+        if self.ignored is not None and not self.ignored.note_reply(kind):
+            self.ignored = None
+        self.timeouts = 0
+        if self.family.failures:
+            self.family.note_reply()
+        self.failed_s = 0.0
+        self.paused_until_s = 0.0
+        if self.rtt_s < 0.0:
+            self.rtt_s = rtt_s
+            self.rtt_variation_s = rtt_s / 2
+        else:
+            difference_s = rtt_s - self.rtt_s
+            self.rtt_s += difference_s / 8
+            self.rtt_variation_s += (abs(difference_s) - self.rtt_variation_s) / 4
+
+    def note_failure(self, now_s: float, sent_s: float, kind: int | None = ADDRESS_QUERIES) -> None:
+        """Record that a query of *kind* (None: unknown), sent at *sent_s*, got no reply.
+
+        Queries that were outstanding together count as one failure.  A server that ignores one kind
+        of query is still asked the others.
+        """
+        if self.ignored is None:
+            self.ignored = IgnoredQueries()
+        if self.ignored.note_failure(kind, now_s, sent_s) or sent_s < self.failed_s:
+            return
+        self.failed_s = now_s
+        self.timeouts += 1
+        if self.timeouts >= SILENT_MAX and self.ignored.suggest_outage:
+            self.paused_until_s = now_s + pause_s(self.timeouts)
+
+    def is_silent(self, since_s: float, now_s: float) -> bool:
+        """Return whether the server has gone unusually long without a reply, given that queries
+        have been outstanding since *since_s*."""
+        if self.rtt_s < 0.0:
+            return self.timeouts > 0
+        return now_s - max(self.replied_s, since_s) > max(SILENCE_S, 2 * self.rtt_s)
+
+    def forget_failures(self) -> None:
+        """Clear the server's timeouts and backoff. Called when they had another cause, such as a
+        network outage."""
+        self.timeouts = 0
+        self.failed_s = self.paused_until_s = 0.0
+        self.ignored = None
+
+    def note_lame(self, apex: WireName, now_s: float) -> None:
+        """Record that the server is lame for the zone at *apex*: the delegation names it, but it
+        does not serve the zone."""
+        lame = self.lame_until_s
+        if lame is None:
+            lame = self.lame_until_s = {}
+        lame.pop(apex, None)
+        lame[apex] = now_s + LAME_S
+        if len(lame) > LAME_ZONES_MAX:
+            del lame[next(iter(lame))]
+
+    def is_lame(self, apex: WireName, now_s: float) -> bool:
+        """Return whether the server was recently found to be lame for the zone at *apex*."""
+        lame = self.lame_until_s
+        return lame is not None and lame.get(apex, 0.0) > now_s
+
+    def is_paused(self, now_s: float, kind: int | None = None) -> bool:
+        """Return whether the server is in backoff after repeated timeouts, either completely or for
+        queries of *kind*."""
+        if self.paused_until_s > now_s:
+            return True
+        if kind is None or self.ignored is None:
+            return False
+        return self.ignored.until_s(kind) > now_s
+
+    def ignores(self, kind: int) -> bool:
+        """Return whether the server has dropped queries of *kind* while answering others."""
+        return self.ignored is not None and self.ignored.is_dropping(kind)
+
+    def has_partial_backoff(self, now_s: float) -> bool:
+        """Return whether the server is in backoff for at least one kind of query."""
+        return self.ignored is not None and self.ignored.last_until_s > now_s
+
+    def reopen(self, kind: int) -> None:
+        """Allow queries of *kind* again despite earlier timeouts."""
+        self.paused_until_s = 0.0
+        if self.ignored is not None:
+            self.ignored.reopen(kind)
+
+    def is_over_tcp(self, now_s: float) -> bool:
+        """Return whether to query the server over TCP only, because spoofing is suspected or the
+        server changes the letter case of questions."""
+        return self.over_tcp_until_s > now_s
+
+    @property
+    def expected_s(self) -> float:
+        """The expected response time, with a penalty for recent timeouts. Used to rank servers."""
+        rtt_s = self.rtt_s if self.rtt_s >= 0.0 else UNKNOWN_RTT_S
+        return rtt_s + self.timeouts * FIRST_TIMEOUT_S
+
+
+class NameServers:
+    """All known servers, at most SERVERS_MAX."""
+
+    def __init__(self) -> None:
+        self._known: dict[Server, NameServer] = {}
+        self._families = Family(), Family()
+
+    def __len__(self) -> int:
+        return len(self._known)
+
+    def __iter__(self) -> Iterator[NameServer]:
+        return iter(self._known.values())
+
+    def of(self, server: Server) -> NameServer:
+        """Return the entry of *server*, a new one if needed."""
+        known = self._known.get(server)
+        if known is None:
+            if len(self._known) >= SERVERS_MAX:
+                self._evict()
+            family = None if server.is_named else self._families[":" in server.address]
+            known = self._known[server] = NameServer(server, family)
+        return known
+
+    def _evict(self) -> None:
+        # Evict the oldest, except those with outstanding queries; those that answered get a second
+        # chance.
+        for number, server in enumerate(list(self._known)):
+            known = self._known.pop(server)
+            if known.in_flight or known.answered > 1 and number < SERVERS_MAX // 2:
+                known.answered //= 2
+                self._known[server] = known
+            if len(self._known) < SERVERS_MAX - SERVERS_MAX // 64:
+                return
+
+
+def choose(
+    candidates: Sequence[NameServer],
+    tries: dict[NameServer, int],
+    apex: WireName,
+    now_s: float,
+    rng: Callable[[int], int],
+    kind: int | None = None,
+) -> NameServer | None:
+    """Return the server among *candidates* to query next for the zone at *apex*, or None if all are
+    lame or in backoff (completely, or for queries of *kind*).
+
+    *tries* counts how often each server was already asked this question. The fastest of the
+    least-tried servers is chosen, and *rng* breaks ties. About one time in twenty, speed is
+    ignored, so that the measured round-trip times stay current.
+    """
+    usable: list[NameServer] = []
+    fewest = 1 << 30
+    for candidate in candidates:
+        if (
+            candidate.paused_until_s > now_s
+            or (candidate.ignored is not None and candidate.is_paused(now_s, kind))
+            or (candidate.lame_until_s is not None and candidate.is_lame(apex, now_s))
+        ):
+            continue
+        number = tries.get(candidate, 0)
+        if candidate.family.last_until_s > now_s:
+            number += 1000
+        if number < fewest:
+            fewest, usable = number, [candidate]
+        elif number == fewest:
+            usable.append(candidate)
+    if len(usable) <= 1:
+        return usable[0] if usable else None
+    random = rng(32)
+    if random % 20:
+        limit_s = min(candidate.expected_s for candidate in usable) + BAND_S
+        usable = [candidate for candidate in usable if candidate.expected_s <= limit_s]
+    return usable[(random >> 8) % len(usable)]

@@ -1,0 +1,365 @@
+"""Outgoing queries over UDP or a stream, with deduplication and deadlines.
+
+An *ask* is a resolution's request to send a query. Concurrent asks with the same question and
+server share one *flight* (RFC 5452 section 5); each gets the reply with its own message ID and
+letter case.
+
+A slow server may still answer: a UDP reply is accepted for `LINGER_S` after the deadline, and kept
+for the next client with the same question. So a query counts as in flight as long as the server may
+be working on it. Each server has at most `SERVER_DATAGRAMS_MAX` in flight. Beyond that nothing is
+resent and new queries are refused, except for each client's first, so that no client can block a
+server for the others.
+"""
+
+import contextlib
+import heapq
+from collections import Counter
+from collections.abc import Callable
+from functools import partial
+from typing import Any, Final, TypeVar
+
+from dns_node.resolver.question import Ask, Event, Failed, Replied, Server
+from dns_node.resolver.upstreams.datagrams import DatagramQuery, Datagrams
+from dns_node.resolver.upstreams.faults import OverloadError, classify
+from dns_node.resolver.upstreams.named_servers import NamedQuery, NamedServers
+from dns_node.resolver.upstreams.streams import OnFailure, OnReply, StreamQuery, Streams
+from dns_node.wire.transport import UDP
+
+FLIGHTS_MAX: Final = 4096
+"""Maximum number of outstanding queries per worker; each needs a socket."""
+
+FLIGHT_JOINERS_MAX: Final = 1000
+"""Maximum number of resolutions that may wait for the same outstanding query."""
+
+SERVER_DATAGRAMS_MAX: Final = 512
+"""Maximum number of unanswered datagrams per server, including those that have timed out."""
+
+RESEND_S: Final = 0.9
+"""Minimum interval before the same question is resent to a server, however often clients retry. A
+slow server is far more likely than a lost datagram (RFC 1035 section 4.2.1 suggests seconds)."""
+
+LINGER_S: Final = 3.0
+"""Time for which a late UDP reply is still accepted after its query has timed out."""
+
+Take = Callable[[Event], None]
+Key = TypeVar("Key")
+
+_HEADER_OCTETS: Final = 12
+
+
+class Ticket:
+    """A caller's handle on an outgoing query, valid until the result is delivered or the query is
+    cancelled."""
+
+    __slots__ = ("ask", "flight", "take")
+
+    def __init__(self, ask: Ask, flight: "_Flight", take: Take):
+        self.ask = ask
+        self.flight: _Flight | None = flight
+        self.take = take
+
+
+class _Transmission:
+    """One transmission of a query: its octets, the send time and the transport's handle."""
+
+    __slots__ = ("inquiry", "query", "sent_s")
+
+    def __init__(self, query: bytes, sent_s: float):
+        self.query = query
+        self.sent_s = sent_s
+        self.inquiry: DatagramQuery | StreamQuery | NamedQuery | None = None
+
+
+class _Flight:
+    """An outstanding query to one server, shared by all callers that wait for its reply.
+
+    *client* is the netblock of the first client. *sent* holds the unanswered transmissions.
+    *is_overdue* is set when a caller times out, and makes the next caller schedule a retransmission
+    (the timer *resend*). *replied* holds a reply that arrived while no caller was waiting. The
+    timer *linger* ends the query once all callers have timed out.
+    """
+
+    __slots__ = (
+        "client", "is_overdue", "key", "linger", "replied", "resend", "sent", "server", "tickets",
+    )  # fmt: skip
+
+    def __init__(self, key: object, server: Server, client: bytes):
+        self.key = key
+        self.server = server
+        self.client = client
+        self.sent: list[_Transmission] = []
+        self.tickets: list[Ticket] = []
+        self.is_overdue = False
+        self.replied: tuple[_Transmission, bytes, float] | None = None
+        self.linger: Any = None
+        self.resend: Any = None
+
+
+class OutgoingQueries:
+    """Sends and tracks one worker's outgoing queries. *clock* is the reactor, or a fake one in
+    tests. Without *named*, all servers must have an IP address."""
+
+    def __init__(
+        self, datagrams: Datagrams, streams: Streams, clock: Any, named: NamedServers | None = None
+    ):
+        self._named = named
+        self._datagrams = datagrams
+        self._streams = streams
+        self._clock = clock
+        self._flights: dict[object, _Flight] = {}
+        self._lingering = 0
+        self._unanswered: Counter[Server] = Counter()
+        self._unanswered_of: Counter[tuple[Server, bytes]] = Counter()
+        self._deadlines: list[tuple[float, int, Ticket]] = []
+        self._number = 0
+        self._timer: Any = None
+        self._timer_s = 0.0
+        self.sent = 0
+        self.joined = 0
+
+    def __len__(self) -> int:
+        """Return the number of outstanding queries that a caller is still waiting for."""
+        return len(self._flights) - self._lingering
+
+    def put(self, ask: Ask, take: Take, client: bytes = b"") -> Ticket:
+        """Send the query in *ask* on behalf of *client*, or join an identical outstanding query.
+        *take* is called later with the reply or failure, never from within this call."""
+        key = (ask.server, ask.transport, ask.is_lower_case, _question_key(ask.query))
+        flight = self._flights.get(key)
+        if flight is None or len(flight.tickets) >= FLIGHT_JOINERS_MAX:
+            flight = _Flight(key, ask.server, client)
+            if len(self._flights) >= FLIGHTS_MAX:
+                overload = OverloadError("too many queries are in flight")
+                return self._refused(ask, flight, take, overload)
+            is_first = not self._unanswered_of[ask.server, client]
+            if not (self._has_capacity(ask.server) or is_first):
+                overload = OverloadError("too many queries wait for this server")
+                return self._refused(ask, flight, take, overload)
+            try:
+                self._send(ask, flight)
+            except OSError as error:
+                return self._refused(ask, flight, take, error)
+            self._flights[key] = flight
+        else:
+            self._join(ask, flight)
+        ticket = Ticket(ask, flight, take)
+        flight.tickets.append(ticket)
+        self._add_deadline(self._clock.seconds() + ask.timeout_s, ticket)
+        return ticket
+
+    def _join(self, ask: Ask, flight: _Flight) -> None:
+        if flight.linger is not None:
+            flight.linger.cancel()
+            flight.linger = None
+            self._lingering -= 1
+        if flight.replied is not None:
+            self._clock.callLater(0, self._deliver, flight)
+        elif flight.is_overdue:
+            flight.is_overdue = False
+            if flight.resend is None:
+                last_s = max((sent.sent_s for sent in flight.sent), default=0.0)
+                wait_s = max(0.0, last_s + RESEND_S - self._clock.seconds())
+                flight.resend = self._clock.callLater(wait_s, self._retransmit, flight, ask)
+        else:
+            self.joined += 1
+
+    def _retransmit(self, flight: _Flight, ask: Ask) -> None:
+        """Retransmit the query of *flight* if it is still awaited, because the first datagram may
+        have been lost."""
+        flight.resend = None
+        if flight.tickets and flight.replied is None and self._has_capacity(ask.server):
+            with contextlib.suppress(OSError):
+                self._send(ask, flight)
+
+    def forget(self, ticket: Ticket) -> None:
+        """Stop waiting for the query of *ticket*; its callback is not called."""
+        flight, ticket.flight = ticket.flight, None
+        if flight is None:
+            return
+        flight.tickets.remove(ticket)
+        if not flight.tickets:
+            self._end_flight(flight)
+
+    # ---- flights
+
+    def _has_capacity(self, server: Server) -> bool:
+        return self._unanswered[server] < SERVER_DATAGRAMS_MAX
+
+    def _send(self, ask: Ask, flight: _Flight) -> None:
+        sent = _Transmission(ask.query, self._clock.seconds())
+        on_reply = partial(self._on_reply, flight, sent)
+        on_failure = partial(self._on_failure, flight, sent)
+        if self._named is not None and ask.server.is_named:
+            send_to = partial(self._send_to, ask)
+            sent.inquiry = self._named.send(ask.server, send_to, self._cancel, on_reply, on_failure)
+        else:
+            sent.inquiry = self._send_to(ask, ask.server, on_reply, on_failure)
+        flight.sent.append(sent)
+        self.sent += 1
+        self._unanswered[flight.server] += 1
+        self._unanswered_of[flight.server, flight.client] += 1
+
+    def _send_to(
+        self, ask: Ask, server: Server, on_reply: OnReply, on_failure: OnFailure
+    ) -> DatagramQuery | StreamQuery:
+        if ask.transport is UDP:
+            return self._datagrams.send(server, ask.query, on_reply, on_failure)
+        return self._streams.send(
+            server, ask.transport, ask.query, ask.timeout_s, on_reply, on_failure
+        )
+
+    def _refused(self, ask: Ask, flight: _Flight, take: Take, error: Exception) -> Ticket:
+        ticket = Ticket(ask, flight, take)
+        flight.tickets.append(ticket)
+        self._clock.callLater(0, self._on_failure, flight, None, error)
+        return ticket
+
+    def _end_flight(self, flight: _Flight) -> None:
+        if self._flights.get(flight.key) is flight:
+            del self._flights[flight.key]
+        if flight.linger is not None:
+            flight.linger.cancel()
+            flight.linger = None
+            self._lingering -= 1
+        if flight.resend is not None:
+            flight.resend.cancel()
+            flight.resend = None
+        for sent in list(flight.sent):
+            self._cancel_sent(flight, sent)
+
+    def _cancel_sent(self, flight: _Flight, sent: _Transmission) -> None:
+        flight.sent.remove(sent)
+        _decrement(self._unanswered, flight.server)
+        _decrement(self._unanswered_of, (flight.server, flight.client))
+        self._cancel(sent.inquiry)
+
+    def _cancel(self, inquiry: DatagramQuery | StreamQuery | NamedQuery | None) -> None:
+        if isinstance(inquiry, DatagramQuery):
+            self._datagrams.forget(inquiry)
+        elif isinstance(inquiry, NamedQuery):
+            inquiry.cancel()
+        elif inquiry is not None:
+            self._streams.forget(inquiry)
+
+    def _on_reply(self, flight: _Flight, sent: _Transmission, octets: bytes) -> None:
+        flight.replied = (sent, octets, max(0.0, self._clock.seconds() - sent.sent_s))
+        near_misses = _near_misses(flight)
+        for each in list(flight.sent):
+            self._cancel_sent(flight, each)
+        if flight.linger is None:
+            self._deliver(flight, near_misses)
+        elif near_misses:
+            # Possible spoofing, and no ask is waiting: discard the reply rather than keep it.
+            self._end_flight(flight)
+
+    def _deliver(self, flight: _Flight, near_misses: int = 0) -> None:
+        """Pass the server's reply to all callers that wait for it."""
+        if flight.replied is None or not flight.tickets:
+            return
+        sent, octets, rtt_s = flight.replied
+        self._end_flight(flight)
+        for ticket in _detach_tickets(flight):
+            own = octets
+            if ticket.ask.query is not sent.query:
+                own = _as_reply_to(ticket.ask.query, octets)
+            ticket.take(Replied(ticket.ask.number, own, rtt_s, near_misses))
+
+    def _on_failure(self, flight: _Flight, sent: _Transmission | None, error: Exception) -> None:
+        near_misses = _near_misses(flight)
+        if sent is not None:
+            self._cancel_sent(flight, sent)
+            if flight.sent:
+                return  # Another transmission may still be answered.
+        self._end_flight(flight)
+        fault, reason = classify(error)
+        for ticket in _detach_tickets(flight):
+            ticket.take(Failed(ticket.ask.number, False, reason, near_misses, fault))
+
+    # ---- deadlines
+
+    def _let_linger(self, ticket: Ticket, flight: _Flight) -> None:
+        """Detach the caller that has timed out, but keep the query open so that a retry can use a
+        late reply."""
+        ticket.flight = None
+        flight.tickets.remove(ticket)
+        if not flight.tickets:
+            self._lingering += 1
+            flight.linger = self._clock.callLater(LINGER_S, self._end_linger, flight)
+
+    def _end_linger(self, flight: _Flight) -> None:
+        flight.linger = None
+        self._lingering -= 1
+        self._end_flight(flight)
+
+    def _add_deadline(self, deadline_s: float, ticket: Ticket) -> None:
+        self._number += 1
+        heapq.heappush(self._deadlines, (deadline_s, self._number, ticket))
+        if self._timer is None:
+            self._set_timer(deadline_s)
+        elif deadline_s < self._timer_s:
+            self._timer.cancel()
+            self._set_timer(deadline_s)
+
+    def _set_timer(self, deadline_s: float) -> None:
+        self._timer_s = deadline_s
+        delay_s = max(0.0, deadline_s - self._clock.seconds())
+        self._timer = self._clock.callLater(delay_s, self._on_timer)
+
+    def _on_timer(self) -> None:
+        self._timer = None
+        now_s = self._clock.seconds()
+        deadlines = self._deadlines
+        while deadlines and (deadlines[0][0] <= now_s or deadlines[0][2].flight is None):
+            ticket = heapq.heappop(deadlines)[2]
+            flight = ticket.flight
+            if flight is None:
+                continue  # Already finished or cancelled.
+            near_misses = _near_misses(flight)
+            flight.is_overdue = True
+            if near_misses or ticket.ask.transport is not UDP:
+                self.forget(ticket)
+            else:
+                self._let_linger(ticket, flight)
+            ticket.take(Failed(ticket.ask.number, True, "", near_misses))
+        if deadlines and self._timer is None:
+            self._set_timer(deadlines[0][0])
+
+
+def _decrement(counter: Counter[Key], key: Key) -> None:
+    """Decrement the count of *key*, and delete the entry when it reaches 0."""
+    counter[key] -= 1
+    if not counter[key]:
+        del counter[key]
+
+
+def _near_misses(flight: _Flight) -> int:
+    return sum(sent.inquiry.near_misses for sent in flight.sent if sent.inquiry is not None)
+
+
+def _detach_tickets(flight: _Flight) -> list[Ticket]:
+    tickets, flight.tickets = flight.tickets, []
+    for ticket in tickets:
+        ticket.flight = None
+    return tickets
+
+
+def _question_key(query: bytes) -> bytes:
+    """Return the deduplication key of *query*: the message without its ID, with the name in lower
+    case."""
+    end = _name_end(query)
+    return query[2:_HEADER_OCTETS] + query[_HEADER_OCTETS:end].lower() + query[end:]
+
+
+def _as_reply_to(query: bytes, octets: bytes) -> bytes:
+    """Return the reply *octets* with the message ID and the letter case of *query*."""
+    if octets[4:6] == b"\0\0":
+        return query[:2] + octets[2:]  # a server that could not read the question
+    end = _name_end(query)
+    return query[:2] + octets[2:_HEADER_OCTETS] + query[_HEADER_OCTETS:end] + octets[end:]
+
+
+def _name_end(query: bytes) -> int:
+    end = _HEADER_OCTETS
+    while query[end]:
+        end += query[end] + 1
+    return end

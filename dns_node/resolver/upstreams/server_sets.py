@@ -1,0 +1,230 @@
+"""Tracks the health of each set of servers that many questions depend on: the root servers, the
+forwarders, and the servers of each route.
+
+A failed question proves little, because its domain may be broken, so it only triggers a background
+probe (`root_probe`). If the probe fails, it reports a cause, and the set is marked as *lost* until
+a probe succeeds. To catch faults that the probe misses, each set also keeps the results for the
+most recently queried domains.
+"""
+
+import math
+import zlib
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+import msgspec
+
+from dns_node.resolver.failure_causes import (
+    EXPLANATIONS,
+    REMEDIES,
+    UNREACHABLE,
+    Cause,
+    time_text,
+)
+from dns_node.resolver.question import Question
+from dns_node.resolver.upstreams.delegation import Delegation
+from dns_node.wire.names import ROOT, labels, name_text
+from dns_node.wire.rrset import WireName
+
+EVERY_S: Final = 2.0
+"""Interval between probes while questions are failing."""
+AFTER_REPLY_S: Final = 10.0
+"""Minimum interval between a successful probe and the next probe."""
+IDLE_EVERY_S: Final = 30.0
+"""Interval between probes of failing servers when no question has failed for `IDLE_S`."""
+IDLE_S: Final = 60.0
+SHOWN_MAX: Final = 3
+FORGOTTEN_S: Final = 900.0
+"""Servers are no longer reported as failing once no question has failed for this long."""
+DOMAINS_MAX: Final = 20
+"""The number of domains whose latest result is kept."""
+
+
+class Finding(msgspec.Struct, frozen=True):
+    """The result of a probe: the *cause* of its failure, or None if it succeeded, and a *detail*
+    message."""
+
+    cause: Cause | None = None
+    detail: str = ""
+
+
+class Result(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """The result of the latest question for one domain, identified by the checksum *domain*. *at_s*
+    is when the question ended. *error* is its extended error code (RFC 8914), or None if it was
+    answered."""
+
+    domain: int
+    at_s: float
+    error: int | None
+
+
+class SetReport(msgspec.Struct, frozen=True):
+    """The health report for one set of servers.
+
+    - *route*: the suffix of the servers' route, or '' for the default servers.
+    - *are_forwarders*: the servers are resolvers, not authoritative servers.
+    - *view*: the view that configures these servers as its own route or upstreams, if any.
+    - *unanswered*: number of questions that failed since the last successful probe.
+    - *cause*, *detail*, *since_s*: why the servers are failing, and since when (Unix time).
+    """
+
+    route: str
+    are_forwarders: bool
+    servers: tuple[str, ...]
+    since_s: float
+    unanswered: int
+    view: str = ""
+    cause: Cause | None = Cause.SILENT
+    detail: str = ""
+    results: tuple[Result, ...] = ()
+
+    @property
+    def who(self) -> str:
+        """A description of the servers for messages, in the singular and with their addresses, such
+        as ``root server (198.41.0.4, …)``."""
+        if self.route:
+            who = f"server of the route for {self.route}"
+        elif self.are_forwarders:
+            who = "upstream" if self.view else "resolver in recursion.upstreams"
+        else:
+            who = "root server"
+        who += f" of the view {self.view}" * bool(self.view)
+        names = ", ".join(self.servers[:SHOWN_MAX])
+        if len(self.servers) > SHOWN_MAX:
+            names += f" and {len(self.servers) - SHOWN_MAX} more"
+        return f"{who} ({names})"
+
+    @property
+    def explanation(self) -> str:
+        """A description of why the servers are failing."""
+        assert self.cause is not None, "the set is lost"
+        return EXPLANATIONS[self.cause]
+
+    @property
+    def remedy(self) -> str:
+        """Advice to the operator on how to fix the cause."""
+        assert self.cause is not None, "the set is lost"
+        section = f"views.{self.view}" if self.view else "recursion"
+        key = f"{section}.{'routes' if self.route else 'upstreams'}"
+        is_root = not self.route and not self.are_forwarders
+        return REMEDIES[self.cause].format(
+            key="recursion.root_hints" if is_root and self.cause in UNREACHABLE else key
+        )
+
+    def __str__(self) -> str:
+        verb = "answered" if self.cause in UNREACHABLE else "given a usable answer"
+        text = f"no {self.who} has {verb} since {time_text(self.since_s)}"
+        if self.cause is not Cause.SILENT:
+            text += f": {self.explanation}"
+        return f"{text} ({self.detail})" if self.detail else text
+
+
+class ServerSet:
+    """One worker's health state for the servers of *delegation*. *is_root*: they are the root
+    servers. *answered* is the last question that they answered."""
+
+    __slots__ = (
+        "_asked_s", "_domain_labels", "_is_probing", "_next_probe_s", "_results", "answered",
+        "delegation", "finding", "is_root", "since_s", "unanswered",
+    )  # fmt: skip
+
+    def __init__(self, delegation: Delegation, *, is_root: bool = False):
+        self.delegation, self.is_root = delegation, is_root
+        self.finding = Finding()
+        self.answered: Question | None = None
+        self.unanswered = 0
+        self.since_s = 0.0
+        self._is_probing = False
+        self._asked_s = self._next_probe_s = -math.inf
+        self._results: dict[int, Result] = {}
+        self._domain_labels = max(2, len(labels(delegation.apex)) + 1)
+
+    @property
+    def is_lost(self) -> bool:
+        """Whether the last conclusive probe failed."""
+        return self.finding.cause is not None
+
+    def note_failure(self, question: Question, error: int, now_s: float) -> None:
+        """Record a question that failed with the info code *error*."""
+        self.unanswered += 1
+        self._asked_s = now_s
+        self._record_result(question, now_s, error)
+
+    def note_answer(self, question: Question, now_s: float) -> None:
+        """Record a question that the servers answered."""
+        self.answered = question
+        if self.unanswered and not self.is_lost:
+            self.unanswered -= 1  # No probe is needed while most questions are answered.
+        self._record_result(question, now_s, None)
+
+    def _record_result(self, question: Question, now_s: float, error: int | None) -> None:
+        # A domain counts once, however many of its names are asked for.
+        domain = zlib.crc32(b".".join(labels(question.qname)[-self._domain_labels :]))
+        results = self._results
+        if results.pop(domain, None) is None and len(results) >= DOMAINS_MAX:
+            del results[next(iter(results))]
+        results[domain] = Result(domain, now_s, error)
+
+    def is_due(self, now_s: float) -> bool:
+        """Return whether to probe the servers now."""
+        if self._is_probing or now_s < self._next_probe_s:
+            return False
+        return self.is_lost or self.unanswered > 0
+
+    def begin_probe(self) -> None:
+        """Record that a probe has started."""
+        self._is_probing = True
+
+    def end_probe(self, now_s: float, finding: Finding | None) -> None:
+        """Record that a probe has ended with the result *finding*, which is None if the probe was
+        inconclusive."""
+        self._is_probing = False
+        self.conclude(now_s, finding)
+
+    def conclude(self, now_s: float, finding: Finding | None) -> None:
+        """Update the state of the set with the probe result *finding* (None: inconclusive), and
+        schedule the next probe."""
+        is_good = finding is not None and finding.cause is None
+        if is_good or now_s > self._asked_s + FORGOTTEN_S:
+            if self.is_lost:
+                self._results.clear()  # The recorded failures no longer apply.
+            self.finding, self.unanswered = Finding(), 0
+            self._next_probe_s = now_s + AFTER_REPLY_S
+            return
+        if finding is not None:
+            self.since_s = self.since_s if self.is_lost else now_s
+            self.finding = finding
+        is_idle = now_s > self._asked_s + IDLE_S
+        self._next_probe_s = now_s + (IDLE_EVERY_S if is_idle else EVERY_S)
+
+    def report(self, now_s: float) -> SetReport:
+        """Return the health report for this set."""
+        delegation = self.delegation
+        return SetReport(
+            "" if delegation.apex == ROOT else name_text(delegation.apex)[:-1],
+            delegation.is_forwarder,
+            tuple(known.server.label for known in delegation.servers),
+            self.since_s,
+            self.unanswered,
+            cause=self.finding.cause,
+            detail=self.finding.detail,
+            results=tuple(one for one in self._results.values() if now_s - one.at_s <= FORGOTTEN_S),
+        )
+
+
+class ServerSets:
+    """All server sets of one worker. *root* is the set of root servers, or None if names are never
+    resolved iteratively from the root."""
+
+    def __init__(self, root: Delegation | None, configured: Iterable[Delegation]):
+        self.root = None if root is None else ServerSet(root, is_root=True)
+        self._configured = {each.apex: ServerSet(each) for each in configured}
+
+    def __iter__(self) -> Iterator[ServerSet]:
+        if self.root is not None:
+            yield self.root
+        yield from self._configured.values()
+
+    def of_route(self, route: WireName) -> ServerSet | None:
+        """Return the servers configured for the suffix *route*, or else the root servers."""
+        return self._configured.get(route) or self.root

@@ -1,0 +1,42 @@
+"""What a reply says about a server that is tried."""
+
+import dns.flags
+import dns.message
+import dns.rcode
+import pytest
+from OpenSSL import SSL
+
+from dns_node.resolver.pipeline.server_trial import Candidate, evaluate
+from dns_node.resolver.question import Failed, Replied, Server
+from dns_node.resolver.upstreams.faults import classify
+from dns_node.wire.names import parse_name
+from dns_node.wire.transport import TLS, UDP
+
+SERVER, CORP = Server("192.0.2.1"), parse_name("corp.example")
+
+
+@pytest.mark.parametrize(
+    ("candidate", "flags", "rcode", "works"),
+    [
+        (Candidate(SERVER, UDP), "RA", "NOERROR", True),
+        (Candidate(SERVER, UDP), "", "NOERROR", False),
+        (Candidate(SERVER, UDP), "RA", "REFUSED", False),
+        (Candidate(SERVER, UDP, needs_signatures=True), "RA", "NOERROR", False),
+        (Candidate(SERVER, UDP, CORP), "AA", "NXDOMAIN", True),
+        (Candidate(SERVER, UDP, CORP, is_stub=True), "AA", "NOERROR", True),
+        (Candidate(SERVER, UDP, CORP, is_stub=True), "RA", "NOERROR", False),
+    ],
+)
+def test_a_server_works_only_if_it_can_do_its_job(candidate, flags, rcode, works):
+    reply = dns.message.make_query("corp.example", "SOA", flags=dns.flags.from_text(f"QR {flags}"))
+    reply.set_rcode(dns.rcode.from_text(rcode))
+    assert evaluate(candidate, Replied(0, reply.to_wire(), 0.01))[0] == works
+
+
+@pytest.mark.parametrize("why", ["wrong version number", "certificate verify failed"])
+def test_the_text_of_openssl_is_not_passed_on(why):
+    fault, reason = classify(SSL.Error([("SSL routines", "", why)]))
+    failed = Failed(0, False, reason, fault=fault)
+    works, text = evaluate(Candidate(SERVER, TLS), failed)
+    assert not works
+    assert "routines" not in text
