@@ -10,6 +10,7 @@ mod folder;
 mod parts;
 mod records;
 mod recursion;
+mod resolver;
 mod signing;
 mod staged;
 mod told;
@@ -53,5 +54,6 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(staged::are_sound_pairs, module)?)?;
     module.add_function(wrap_pyfunction!(staged::compose_new_zones, module)?)?;
     module.add_function(wrap_pyfunction!(whole::read_small_files, module)?)?;
+    resolver::register(module)?;
     module.add_class::<core::Core>()
 }

@@ -1,0 +1,1 @@
+//! The RRset cache, which Python uses through the binding (`dns_node.resolver.cache`).

@@ -1,0 +1,1 @@
+//! Resolves a question without I/O (`dns_node.resolver.iterator`).

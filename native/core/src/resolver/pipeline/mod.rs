@@ -1,0 +1,3 @@
+//! The path of a query that is not in the message cache (`dns_node.resolver.pipeline`).
+
+pub mod client_reply;

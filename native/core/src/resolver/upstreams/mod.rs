@@ -1,0 +1,6 @@
+//! The servers that the resolver asks (`dns_node.resolver.upstreams`).
+
+pub mod delegation;
+pub mod message;
+pub mod name_servers;
+pub mod response_classifier;

@@ -1,0 +1,1 @@
+//! See `dns_node.resolver.upstreams.response_classifier`.

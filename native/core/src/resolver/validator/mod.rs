@@ -1,0 +1,1 @@
+//! DNSSEC validation (`dns_node.resolver.validator`).
