@@ -1,1 +1,372 @@
-//! See `dns_node.resolver.upstreams.delegation`.
+//! Delegations: which servers serve a zone, according to its parent zone
+//! (`dns_node.resolver.upstreams.delegation`).
+
+mod zone_load;
+
+use std::cell::{Cell, RefCell};
+use std::collections::hash_map::RandomState;
+use std::rc::Rc;
+
+use hashlink::LinkedHashMap;
+
+use crate::name::is_at_or_below;
+use crate::resolver::question::{ancestors, parent, Claim, Name, Question, ROOT};
+use crate::resolver::upstreams::name_servers::NameServer;
+use crate::rrtypes::{A, AAAA, DS, NS};
+use crate::transport::Transport;
+pub use zone_load::ZoneLoad;
+
+/// Size limit of the cache. Each delegation costs one, plus one for every name and address.
+const DELEGATIONS_COST_MAX: usize = 200_000;
+/// Maximum number of recently used delegations that one eviction skips.
+const SKIPS_MAX: usize = 32;
+const CUT_FAILURE_S: f64 = 5.0;
+const CUT_FAILURE_MAX_S: f64 = 60.0;
+
+/// Names of servers, each with the addresses that the parent zone supplied.
+pub type Glue = Vec<(Name, Vec<Rc<NameServer>>)>;
+
+/// A zone cut: the name servers of a zone, their addresses and their backoff state.
+#[derive(Debug)]
+pub struct Delegation {
+    /// The name of the zone.
+    pub apex: Name,
+    /// The expiry time.
+    pub expires_s: f64,
+    /// Whether the servers are resolvers, which are queried with RD.
+    pub is_forwarder: bool,
+    /// The configured transport.
+    pub transport: Transport,
+    /// The number of forwarders that are queried at once.
+    pub in_parallel: Cell<usize>,
+    /// The names of the servers. Only `Delegations::add_names` may change them.
+    pub names: RefCell<Vec<Name>>,
+    /// The servers with known addresses. Only `Delegations::add_servers` may change them.
+    pub servers: RefCell<Vec<Rc<NameServer>>>,
+    /// The names whose addresses have not been looked up yet.
+    pub pending: RefCell<Vec<Name>>,
+    /// The names with no known address, each with the time of its next lookup.
+    pub absent: RefCell<Vec<(Name, f64)>>,
+    /// The glue of the referral.
+    pub glue: RefCell<Glue>,
+    /// The number of consecutive questions that no server answered.
+    pub failures: Cell<u32>,
+    /// The end of the zone's backoff.
+    pub failed_until_s: Cell<f64>,
+    /// The load on the servers.
+    pub load: ZoneLoad,
+    ds: Option<Box<Claim>>,
+    is_used: Cell<bool>,
+}
+
+/// Return *items* without spare capacity, for long-term storage.
+fn compact<T>(mut items: Vec<T>) -> Vec<T> {
+    items.shrink_to_fit();
+    items
+}
+
+impl Delegation {
+    /// Return a delegation to authoritative servers that are queried over UDP.
+    pub fn new(
+        apex: Name,
+        names: Vec<Name>,
+        servers: Vec<Rc<NameServer>>,
+        pending: Vec<Name>,
+        expires_s: f64,
+        ds: Option<Claim>,
+        glue: Glue,
+    ) -> Self {
+        let ds = ds.map(|ds| {
+            Box::new(Claim { answer: compact(ds.answer), authority: compact(ds.authority), ..ds })
+        });
+        Delegation {
+            apex,
+            expires_s,
+            is_forwarder: false,
+            transport: Transport::Udp,
+            in_parallel: Cell::new(1),
+            names: RefCell::new(compact(names)),
+            servers: RefCell::new(compact(servers)),
+            pending: RefCell::new(compact(pending)),
+            absent: RefCell::default(),
+            glue: RefCell::new(compact(glue)),
+            failures: Cell::new(0),
+            failed_until_s: Cell::new(0.0),
+            load: ZoneLoad::new(false),
+            ds,
+            is_used: Cell::new(false),
+        }
+    }
+
+    /// Return this new delegation with the options of a configured route.
+    pub fn with_options(self, is_forwarder: bool, transport: Transport) -> Self {
+        Delegation { is_forwarder, transport, load: ZoneLoad::new(is_forwarder), ..self }
+    }
+
+    /// Return the DS part of the referral, or None if it is unknown.
+    pub fn ds(&self) -> Option<Claim> {
+        self.ds.as_deref().cloned()
+    }
+
+    /// Return the servers at the glue addresses of *name*.
+    pub fn glue_of(&self, name: &[u8]) -> Vec<Rc<NameServer>> {
+        let glue = self.glue.borrow();
+        let found = glue.iter().find(|(owner, _)| owner == name);
+        found.map(|(_, servers)| servers.clone()).unwrap_or_default()
+    }
+
+    /// Return the key under which the servers' capabilities are tracked: the forwarded suffix, or
+    /// an empty key for authoritative servers.
+    pub fn scope(&self) -> &[u8] {
+        if self.is_forwarder {
+            &self.apex
+        } else {
+            b""
+        }
+    }
+
+    /// Return the latest expiry time for a cached RRset from this zone. NS records and the addresses
+    /// of the zone's name servers expire with the delegation.
+    pub fn limit_s(&self, owner: &[u8], rrtype: u16) -> f64 {
+        let is_of_servers = rrtype == NS
+            || matches!(rrtype, A | AAAA) && self.names.borrow().iter().any(|name| name == owner);
+        if is_of_servers && self.apex != ROOT {
+            self.expires_s
+        } else {
+            f64::INFINITY
+        }
+    }
+
+    /// Whether the zone is in backoff, or a failed address lookup is due to be repeated. The core
+    /// leaves such a zone to Python.
+    pub fn is_failing(&self, now_s: f64) -> bool {
+        self.failed_until_s.get() > now_s
+            || self.absent.borrow().iter().any(|&(_, until_s)| until_s <= now_s)
+    }
+
+    /// Record that no server answered, and back off exponentially (RFC 9520 section 3.2).
+    pub fn note_failure(&self, now_s: f64) {
+        let pause_s = CUT_FAILURE_S * f64::from(1 << self.failures.get().min(8));
+        self.failures.set(self.failures.get().saturating_add(1));
+        self.failed_until_s.set(now_s + pause_s.min(CUT_FAILURE_MAX_S));
+    }
+
+    /// Reset the failure count and the backoff.
+    pub fn note_answer(&self) {
+        self.failures.set(0);
+        self.failed_until_s.set(0.0);
+    }
+
+    /// Whether the zone or all of its servers are in backoff.
+    pub fn is_closed(&self, now_s: f64) -> bool {
+        self.failed_until_s.get() > now_s || self.are_all_paused(now_s, None)
+    }
+
+    /// End the backoff of the zone, and that of its servers if all are in backoff for *kind*.
+    pub fn reopen(&self, now_s: f64, kind: u8) {
+        self.failed_until_s.set(0.0);
+        if self.are_all_paused(now_s, Some(kind)) {
+            self.servers.borrow().iter().for_each(|server| server.reopen(kind));
+        }
+    }
+
+    /// Whether a new question from *client* must be rejected to limit the load on the servers.
+    /// *outstanding_max* limits the questions in flight, except to forwarders.
+    pub fn is_overloaded(&self, now_s: f64, outstanding_max: usize, client: &[u8]) -> bool {
+        let outstanding_max = if self.is_forwarder { usize::MAX } else { outstanding_max };
+        self.load.is_overloaded(&self.servers.borrow(), now_s, outstanding_max, client)
+    }
+
+    fn are_all_paused(&self, now_s: f64, kind: Option<u8>) -> bool {
+        self.servers.borrow().iter().all(|server| server.is_paused(now_s, kind))
+    }
+
+    fn cost(&self) -> usize {
+        let names = self.names.borrow().len();
+        1 + names + names.max(self.servers.borrow().len())
+    }
+
+    /// Take over the load of the *old* delegation, and its failures unless there are new servers.
+    fn inherit(&self, old: &Delegation) {
+        self.load.share(&old.load);
+        let (servers, old_servers) = (self.servers.borrow(), old.servers.borrow());
+        if self.names == old.names && servers.iter().all(|server| old_servers.contains(server)) {
+            self.failures.set(old.failures.get());
+            self.failed_until_s.set(old.failed_until_s.get());
+        }
+    }
+}
+
+type ByApex = RefCell<LinkedHashMap<Name, Rc<Delegation>, RandomState>>;
+
+/// The delegations learnt from referrals, and the configured ones, which never expire.
+#[derive(Default)]
+pub struct Delegations {
+    learnt: ByApex,
+    configured: ByApex,
+    cost: Cell<usize>,
+}
+
+impl Delegations {
+    /// Return the number of learnt delegations.
+    pub fn count(&self) -> usize {
+        self.learnt.borrow().len()
+    }
+
+    /// Return the configured delegations, then the learnt ones.
+    pub fn all(&self) -> Vec<Rc<Delegation>> {
+        self.configured.borrow().values().chain(self.learnt.borrow().values()).cloned().collect()
+    }
+
+    /// Add a configured *delegation*.
+    pub fn configure(&self, delegation: Rc<Delegation>) {
+        self.configured.borrow_mut().replace(delegation.apex.clone(), delegation);
+    }
+
+    /// Whether the servers of *apex* are configured.
+    pub fn is_configured(&self, apex: &[u8]) -> bool {
+        self.find_configured(apex).is_some()
+    }
+
+    /// Return the configured delegations.
+    pub fn configured(&self) -> Vec<Rc<Delegation>> {
+        self.configured.borrow().values().cloned().collect()
+    }
+
+    /// Return the configured suffix whose servers handle *question*, or else the root. The DS of a
+    /// suffix belongs to its parent zone (RFC 4035 section 3.1.4.1).
+    pub fn route<'q>(&self, question: &'q Question) -> &'q [u8] {
+        let start = if question.qtype == DS { parent(&question.qname) } else { &question.qname };
+        ancestors(start).find(|suffix| self.is_configured(suffix)).unwrap_or(ROOT)
+    }
+
+    /// Whether *question* asks for the DS of a forwarded or stub zone.
+    pub fn is_parent_side(&self, question: &Question) -> bool {
+        question.qtype == DS && self.is_configured(&question.qname)
+    }
+
+    /// Return the configured or unexpired delegation at exactly *apex*.
+    pub fn find(&self, apex: &[u8], now_s: f64) -> Option<Rc<Delegation>> {
+        self.find_configured(apex).or_else(|| self.find_learnt(apex, now_s))
+    }
+
+    /// Whether *delegation* came from a referral and is still in the cache.
+    pub fn is_learnt(&self, delegation: &Rc<Delegation>) -> bool {
+        self.learnt.borrow().get(&delegation.apex).is_some_and(|kept| Rc::ptr_eq(kept, delegation))
+    }
+
+    /// Return the closest delegation at or above *name*. One whose servers failed and whose backoff
+    /// has ended is skipped, so that the parent zone is asked for a fresh referral.
+    pub fn deepest(&self, name: &[u8], now_s: f64) -> Option<Rc<Delegation>> {
+        ancestors(name).find_map(|suffix| match self.find_learnt(suffix, now_s) {
+            Some(found) if found.failures.get() == 0 || found.failed_until_s.get() > now_s => {
+                found.is_used.set(true);
+                Some(found)
+            }
+            _ => self.find_configured(suffix),
+        })
+    }
+
+    /// Store the *delegation* from a referral, and evict others if room is needed.
+    pub fn put(&self, delegation: Rc<Delegation>) {
+        if self.is_configured(&delegation.apex) {
+            return;
+        }
+        if let Some(old) = self.forget(&delegation.apex) {
+            delegation.inherit(&old);
+        }
+        self.cost.set(self.cost.get() + delegation.cost());
+        self.learnt.borrow_mut().insert(delegation.apex.clone(), delegation);
+        self.evict();
+    }
+
+    /// Add *servers* to *delegation*, unless it has them already.
+    pub fn add_servers(&self, delegation: &Rc<Delegation>, servers: &[Rc<NameServer>]) {
+        let cost = delegation.cost();
+        for server in servers {
+            let mut known = delegation.servers.borrow_mut();
+            if !known.contains(server) {
+                known.push(server.clone());
+            }
+        }
+        self.charge_growth(delegation, cost);
+    }
+
+    /// Add new *names* of servers to *delegation*, up to *names_max* in total.
+    pub fn add_names(&self, delegation: &Rc<Delegation>, names: &[Name], names_max: usize) {
+        let cost = delegation.cost();
+        for name in names {
+            let mut known = delegation.names.borrow_mut();
+            if known.len() < names_max && !known.contains(name) {
+                known.push(name.clone());
+                delegation.pending.borrow_mut().push(name.clone());
+            }
+        }
+        self.charge_growth(delegation, cost);
+    }
+
+    /// Remove the learnt delegations at and below *apex*; return their number.
+    pub fn flush(&self, apex: &[u8]) -> usize {
+        self.forget_oldest(usize::MAX, |delegation| is_at_or_below(&delegation.apex, apex))
+    }
+
+    /// Remove the expired delegations among the *entries_max* oldest; return their number.
+    pub fn sweep(&self, now_s: f64, entries_max: usize) -> usize {
+        self.forget_oldest(entries_max, |delegation| delegation.expires_s <= now_s)
+    }
+
+    fn find_configured(&self, apex: &[u8]) -> Option<Rc<Delegation>> {
+        let configured = self.configured.borrow();
+        if configured.is_empty() {
+            return None; // Saves hashing the name.
+        }
+        configured.get(apex).cloned()
+    }
+
+    fn find_learnt(&self, apex: &[u8], now_s: f64) -> Option<Rc<Delegation>> {
+        let found = self.learnt.borrow().get(apex)?.clone();
+        if found.expires_s <= now_s {
+            self.forget(apex);
+            return None;
+        }
+        Some(found)
+    }
+
+    fn charge_growth(&self, delegation: &Rc<Delegation>, old_cost: usize) {
+        let growth = delegation.cost() - old_cost;
+        if growth > 0 && self.is_learnt(delegation) {
+            self.cost.set(self.cost.get() + growth);
+        }
+    }
+
+    fn evict(&self) {
+        let mut learnt = self.learnt.borrow_mut();
+        let mut skips = 0;
+        while self.cost.get() > DELEGATIONS_COST_MAX {
+            let Some((apex, oldest)) = learnt.pop_front() else { return };
+            if skips < SKIPS_MAX && oldest.is_used.take() {
+                skips += 1;
+                learnt.insert(apex, oldest);
+            } else {
+                self.cost.set(self.cost.get() - oldest.cost());
+            }
+        }
+    }
+
+    fn forget_oldest(&self, entries_max: usize, matches: impl Fn(&Delegation) -> bool) -> usize {
+        let learnt = self.learnt.borrow();
+        let oldest = learnt.values().take(entries_max);
+        let found: Vec<_> = oldest.filter(|delegation| matches(delegation)).cloned().collect();
+        drop(learnt);
+        for delegation in &found {
+            self.forget(&delegation.apex);
+        }
+        found.len()
+    }
+
+    fn forget(&self, apex: &[u8]) -> Option<Rc<Delegation>> {
+        let old = self.learnt.borrow_mut().remove(apex)?;
+        self.cost.set(self.cost.get() - old.cost());
+        Some(old)
+    }
+}

@@ -1,0 +1,83 @@
+//! The query features that a server supports (`dns_node.resolver.upstreams.capabilities`).
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+
+/// The bit for mixed case (0x20) in a set of features.
+pub const CASE: u8 = 1;
+/// The bit for DNS cookies.
+pub const COOKIE: u8 = 2;
+/// The bit for EDNS.
+pub const EDNS: u8 = 4;
+
+const REMEMBERED_S: f64 = 900.0;
+const AFTER_SILENCE_S: f64 = 3600.0;
+const SILENT_TRIAL_EVERY_S: f64 = 5.0;
+
+/// The features that one server is known to support. For *scope*, see `Delegation::scope`.
+#[derive(Debug, Default)]
+pub struct Capabilities {
+    /// Whether the server has replied to a normal query.
+    pub is_heard: Cell<bool>,
+    /// Whether the server has replied with EDNS.
+    pub has_edns: Cell<bool>,
+    without: Cell<u8>,
+    until_s: Cell<f64>,
+    was_silent: Cell<bool>,
+    next_trial_s: Cell<f64>,
+    settled_until_s: RefCell<BTreeMap<Vec<u8>, f64>>,
+}
+
+impl Capabilities {
+    /// Return the features to omit from queries.
+    pub fn without(&self, now_s: f64) -> u8 {
+        if now_s < self.until_s.get() {
+            self.without.get()
+        } else {
+            0
+        }
+    }
+
+    /// Omit the features *without* for a while. *was_silent*: the server drops queries with them.
+    pub fn remember(&self, without: u8, now_s: f64, was_silent: bool) {
+        let was_silent = was_silent || self.was_silent.get() && now_s < self.until_s.get();
+        self.was_silent.set(was_silent);
+        self.without.set(self.without(now_s) | without);
+        self.until_s.set(now_s + if was_silent { AFTER_SILENCE_S } else { REMEMBERED_S });
+    }
+
+    /// Record that the server has answered a normal query for *scope* with records.
+    pub fn settle(&self, scope: &[u8], now_s: f64) {
+        let is_downgraded = self.without(now_s) != 0;
+        let until_s = if is_downgraded { self.until_s.get() } else { now_s + REMEMBERED_S };
+        self.settled_until_s.borrow_mut().insert(scope.to_vec(), until_s);
+    }
+
+    /// Whether the server has recently answered a normal query for *scope* with records.
+    pub fn is_settled(&self, scope: &[u8], now_s: f64) -> bool {
+        self.settled_until_s.borrow().get(scope).is_some_and(|&until_s| until_s > now_s)
+    }
+
+    /// Whether it is time to test if the server drops normal queries but answers simpler ones.
+    pub fn is_silent_trial_due(&self, timeouts: u32, now_s: f64) -> bool {
+        self.has_silence_expired(now_s)
+            || !self.is_heard.get() && timeouts >= 2 && now_s >= self.next_trial_s.get()
+    }
+
+    /// Return `is_silent_trial_due`, and record the start of the trial if it is due.
+    pub fn begins_silent_trial(&self, timeouts: u32, now_s: f64) -> bool {
+        if !self.is_silent_trial_due(timeouts, now_s) {
+            return false;
+        }
+        if self.has_silence_expired(now_s) {
+            self.was_silent.set(false);
+            self.is_heard.set(false);
+        }
+        self.next_trial_s.set(now_s + SILENT_TRIAL_EVERY_S);
+        true
+    }
+
+    fn has_silence_expired(&self, now_s: f64) -> bool {
+        self.was_silent.get() && now_s >= self.until_s.get()
+    }
+}
