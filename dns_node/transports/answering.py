@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 import msgspec
 
 from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.devices_section import Sender
 from dns_node.config.protection import RateLimit
 from dns_node.config.stored_views import listed_zones, renamed_views
 from dns_node.diagnostics.errors import WireError
@@ -329,7 +330,7 @@ class Answering:
         if self.native is None:
             return
         if self._logs:
-            configure_log(self.native, self.settings, self.ignored, *self._log_source)
+            configure_log(self.native, self.ignored, *self._log_source)
         else:
             self.native.end_log()
 
@@ -365,7 +366,8 @@ class Answering:
 
     def is_native_for(self, client: Client) -> bool:
         """Return whether the native core is there and may answer the queries of *client*."""
-        return self.native is not None and not self.settings.may_be_named(client)
+        has_listed_id = client.claimed_id and self.settings.views.has_id(client.claimed_id)
+        return self.native is not None and not has_listed_id
 
     def count_blocked(self, octets: bytes, client: Client) -> None:
         """Count a query whose answer a policy has replaced or dropped."""
@@ -374,20 +376,25 @@ class Answering:
 
     def _note(self, sampler: Sampler, octets: bytes, client: Client) -> None:
         """Offer a query to *sampler*, under the identifier by which its device is known."""
-        sender = client.sender
-        if not (sender.mac or sender.device_id):
-            sampler.note(octets, sender.address)
-        elif not self.ignored.has_sender(sender):
-            listed = self.settings.views.devices.listed_identifier(sender)
-            sampler.note(octets, listed or sender.address)
+        if (key := self._top_list_key(*client.sender)) is not None:
+            sampler.note(octets, key)
+
+    def _top_list_key(self, address: str, mac: str, device_id: str = "") -> str | None:
+        """Return the identifier of a client in the top lists, or None to leave the client out."""
+        if not (mac or device_id):
+            return address
+        sender = Sender(address, mac, device_id)
+        if self.ignored.has_sender(sender):
+            return None
+        return self.settings.views.devices.listed_identifier(sender) or address
 
     def take_top(self) -> dict[str, dict[str, int]]:
         """Return the most frequent clients, names and blocked names since the last call, with their
         estimated query counts."""
         asked, blocked = [self._asked.take()], [self._blocked.take()]
         if self.native is not None:
-            asked.append(self.native.take_sample(of_blocked=False))
-            blocked.append(self.native.take_sample(of_blocked=True))
+            asked.append(self.native.take_sample(of_blocked=False, key_of=self._top_list_key))
+            blocked.append(self.native.take_sample(of_blocked=True, key_of=self._top_list_key))
         return compute_top(asked, blocked, self.ignored)
 
     def _decide(self, octets: bytes, client: Client, local: Local) -> bytes | Later | None:

@@ -35,9 +35,7 @@ def configure_core(core: "Core", settings: AnswerSettings) -> None:
     core.configure_routes(list(settings.routes))
 
 
-def configure_log(
-    core: "Core", settings: AnswerSettings, ignored: Ignored, node: str, worker: int
-) -> None:
+def configure_log(core: "Core", ignored: Ignored, node: str, worker: int) -> None:
     """Have the native core compose lines of the query log. Call this after each
     `configure_core`."""
     core.configure_log(
@@ -45,7 +43,7 @@ def configure_log(
         [type_text(rrtype) for rrtype in range(CAA + 1)],
         ignored.networks.texts,
         list(ignored.names),
-        settings.config.access.client_subnet,
+        ignored.macs,
     )
 
 

@@ -12,6 +12,7 @@ use dns_node_core::geo::Geo;
 use dns_node_core::mapping::map_numbers;
 use dns_node_core::message_cache::MessageCache;
 use dns_node_core::query_lines::{LineSettings, QueryLines};
+use dns_node_core::router_options::Mac;
 use dns_node_core::serve::Server;
 use dns_node_core::shared_block::SharedBlock;
 use dns_node_core::{Decision, Snapshot, Store};
@@ -148,14 +149,16 @@ impl Core {
         types: Vec<String>,
         ignored_clients: Vec<String>,
         ignored_names: Vec<Vec<u8>>,
-        forwarders: Vec<String>,
+        ignored_macs: Vec<String>,
     ) -> PyResult<()> {
         self.lines = Some(QueryLines::new(LineSettings {
             source,
             types,
             ignored_clients: networks(&ignored_clients)?,
             ignored_names,
-            forwarders: networks(&forwarders)?,
+            ignored_macs: ignored_macs.iter().filter_map(|text| Mac::parse(text)).collect(),
+            forwarders: self.server.settings.config.access.client_subnet.clone(),
+            routers: self.server.settings.config.access.routers.clone(),
             views: self.server.settings.config.views.clone(),
             geo: self.server.settings.geo.clone(),
         }));
@@ -233,17 +236,29 @@ impl Core {
         }
     }
 
-    /// The sample of all queries, or of the blocked ones: (weight, [(address, question)]).
+    /// The sample of all queries, or of the blocked ones: (weight, [(client, question)]).
+    /// A client is its address. If its MAC address is known too, *key_of* is called with both, and
+    /// returns the client, or None to leave the query out.
+    #[pyo3(signature = (of_blocked, key_of=None))]
     fn take_sample<'py>(
         &mut self,
         python: Python<'py>,
         of_blocked: bool,
-    ) -> (u64, Vec<(String, Bound<'py, PyBytes>)>) {
+        key_of: Option<Bound<'py, PyAny>>,
+    ) -> PyResult<Sample<'py>> {
         let samples = &mut self.server.samples;
         let sampler = if of_blocked { &mut samples.blocked } else { &mut samples.asked };
         let (weight, kept) = sampler.take();
-        let told = kept.map(|one| (one.address.to_string(), PyBytes::new(python, one.question())));
-        (weight, told.collect())
+        let mut queries = Vec::new();
+        for one in kept {
+            let address = one.address.to_string();
+            let key = match (&key_of, one.mac) {
+                (Some(key_of), Some(mac)) => key_of.call1((address, mac.to_string()))?.extract()?,
+                _ => Some(address),
+            };
+            queries.extend(key.map(|key| (key, PyBytes::new(python, one.question()))));
+        }
+        Ok((weight, queries))
     }
 
     fn take_fault(&self) -> Option<String> {
@@ -348,6 +363,9 @@ impl Core {
         Cache { core }
     }
 }
+
+/// The result of `take_sample`.
+type Sample<'py> = (u64, Vec<(String, Bound<'py, PyBytes>)>);
 
 /// What two lists of a wake-up are.
 type Lists<'py> = (Option<Bound<'py, PyList>>, Option<Bound<'py, PyList>>);

@@ -1,10 +1,8 @@
-//! The addresses of named devices (`dns_node.config.devices_section`).
+//! The identifiers of named devices (`dns_node.config.devices_section`).
 //!
-//! Queries that carry an id or come from a listed router fall back to Python, so only addresses
-//! decide a view here.
+//! Python answers the clients that send an id, so only IP and MAC addresses decide a view here.
 
 use std::collections::HashMap;
-use std::net::IpAddr;
 
 use serde::Deserialize;
 
@@ -18,11 +16,11 @@ struct Section {
     ids: Vec<String>,
 }
 
-/// The addresses of each device, by its name in lower case and by each of its identifiers.
+/// The identifiers of each device, by its name in lower case and by each of its identifiers.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(from = "Vec<Section>")]
 pub struct Devices {
-    addresses: Vec<Vec<IpAddr>>,
+    identifiers: Vec<Vec<String>>,
     numbers: HashMap<String, usize>,
 }
 
@@ -32,11 +30,11 @@ impl Devices {
         Devices::default()
     }
 
-    /// Return the addresses that *reference*, an item of `views[].devices`, stands for.
-    pub fn addresses_of(&self, reference: &str) -> Vec<IpAddr> {
+    /// Return the identifiers that *reference*, an item of `views[].devices`, stands for.
+    pub fn identifiers_of(&self, reference: &str) -> Vec<String> {
         match self.numbers.get(&reference.to_lowercase()) {
-            Some(&number) => self.addresses[number].clone(),
-            None => reference.parse().into_iter().collect(),
+            Some(&number) => self.identifiers[number].clone(),
+            None => vec![reference.to_owned()],
         }
     }
 }
@@ -49,10 +47,11 @@ impl From<Vec<Section>> for Devices {
             devices.numbers.entry(section.name.to_lowercase()).or_insert(number);
         }
         for (number, Section { addresses, macs, ids, .. }) in sections.into_iter().enumerate() {
-            devices.addresses.push(addresses.iter().filter_map(|text| text.parse().ok()).collect());
-            for identifier in addresses.into_iter().chain(macs).chain(ids) {
-                devices.numbers.entry(identifier).or_insert(number);
+            let identifiers = [addresses, macs, ids].concat();
+            for identifier in &identifiers {
+                devices.numbers.entry(identifier.clone()).or_insert(number);
             }
+            devices.identifiers.push(identifiers);
         }
         devices
     }

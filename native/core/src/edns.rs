@@ -47,6 +47,8 @@ pub struct Edns<'q> {
     pub cookie: Option<&'q [u8]>,
     /// The data of the keepalive option.
     pub keepalive: Option<&'q [u8]>,
+    /// All options in wire format, for `find_option`; empty unless the version is 0.
+    pub options: &'q [u8],
 }
 
 /// Return the size that a reply may have.

@@ -7,6 +7,7 @@ use crate::decision::{Decision, ERROR};
 use crate::edns::Opt;
 use crate::message::finish;
 use crate::query::{is_cookie, Query, FORMERR, HEADER_SIZE_OCTETS, NOERROR, QUERY};
+use crate::router_options::Forwarded;
 use crate::rrtypes::{AXFR, IXFR, TKEY};
 use crate::scratch::Scratch;
 use crate::settings::Settings;
@@ -103,8 +104,7 @@ impl<'x> Exchange<'x> {
         if octets.len() < HEADER_SIZE_OCTETS || octets[2] & 0x80 != 0 || client.port == 0 {
             return Err(Decision::Drop);
         }
-        // Python reads the options in which a router names its client.
-        if out.len() < REPLY_OCTETS_MIN || settings.config.access.routers.lists(client.address) {
+        if out.len() < REPLY_OCTETS_MIN {
             return Err(Decision::Punt);
         }
         let query = match Query::parse(octets, client.transport) {
@@ -116,7 +116,10 @@ impl<'x> Exchange<'x> {
         let cookie = Cookie::answer(&query, client, now_s, &settings.cookie_secrets);
         scratch.facts.has_cookie = cookie.is_there();
         scratch.facts.has_good_cookie = cookie.is_good;
-        let view = settings.config.views.view_of(client.address, &settings.geo);
+        let forwarded = Forwarded::of(&query, client.address, &settings.config.access.routers);
+        scratch.real_address = forwarded.address.unwrap_or(client.address);
+        let view =
+            settings.config.views.view_of(scratch.real_address, forwarded.mac, &settings.geo);
         let may_recurse = view
             .recursion
             .unwrap_or_else(|| settings.config.access.recursion.lists(client.address));
@@ -134,7 +137,7 @@ impl<'x> Exchange<'x> {
             view_prefix: 0,
         };
         if let Some(data) = query.edns.and_then(|edns| edns.subnet) {
-            exchange.take_subnet(data);
+            exchange.take_subnet(data, forwarded != Forwarded::default());
             if exchange.subnet.is_some_and(|subnet| subnet.may_embed_ipv4()) {
                 return Err(Decision::Punt);
             }
@@ -143,7 +146,8 @@ impl<'x> Exchange<'x> {
     }
 
     /// The option of an unlisted resolver is ignored, well-formed or not (RFC 7871 section 7.2.1).
-    fn take_subnet(&mut self, data: &'x [u8]) {
+    /// A client that *is_named* by a router keeps its own view.
+    fn take_subnet(&mut self, data: &'x [u8], is_named: bool) {
         let config = &self.settings.config;
         if self.is_relayed()
             || self.query.rcode != NOERROR
@@ -154,6 +158,7 @@ impl<'x> Exchange<'x> {
         self.subnet = Subnet::parse(data);
         match self.subnet {
             None => self.query.rcode = FORMERR,
+            Some(_) if is_named => self.view_prefix = data[2],
             Some(Subnet { address: Some(address), .. }) => {
                 let (view, prefix) = config.views.find(address, &self.settings.geo);
                 (self.records_of, self.view_prefix) = (&view.name, prefix);

@@ -52,6 +52,7 @@ pub mod recursion;
 pub mod resolver;
 pub mod respond;
 pub mod return_address;
+pub mod router_options;
 pub mod rows;
 pub mod rrtypes;
 pub mod sampler;

@@ -169,10 +169,12 @@ fn parse_opt<'q>(fixed: &[u8], rdata: &'q [u8], transport: Transport) -> (Edns<'
         subnet: None,
         cookie: None,
         keepalive: None,
+        options: &[],
     };
     if edns.version != 0 {
         return (edns, BADVERS);
     }
+    edns.options = rdata;
     let mut rest = rdata;
     let mut number = 0;
     while !rest.is_empty() {
@@ -200,6 +202,19 @@ fn parse_opt<'q>(fixed: &[u8], rdata: &'q [u8], transport: Transport) -> (Edns<'
         return (edns, FORMERR); // a client leaves the timeout out (RFC 7828 section 3.2.1)
     }
     (edns, NOERROR)
+}
+
+/// Return the data of the first option with *code*. The search ends at a malformed option.
+pub fn find_option(mut options: &[u8], code: u16) -> Option<&[u8]> {
+    for _ in 0..OPTIONS_MAX {
+        let (head, rest) = options.split_at_checked(4)?;
+        let (data, rest) = rest.split_at_checked(u16::from_be_bytes([head[2], head[3]]).into())?;
+        if head[..2] == code.to_be_bytes() {
+            return Some(data);
+        }
+        options = rest;
+    }
+    None
 }
 
 /// Say whether the data of a COOKIE option has a size that RFC 7873 section 4 allows.

@@ -9,6 +9,7 @@ use crate::client::Client;
 use crate::geo::Geo;
 use crate::name::is_at_or_below;
 use crate::query::{Query, HEADER_SIZE_OCTETS};
+use crate::router_options::{Forwarded, Mac};
 use crate::rrtypes::SOA;
 use crate::transport::Transport;
 use crate::views::Views;
@@ -27,10 +28,14 @@ pub struct LineSettings {
     pub types: Vec<String>,
     /// Clients that are left out.
     pub ignored_clients: Networks,
+    /// The MAC addresses of clients that are left out.
+    pub ignored_macs: Vec<Mac>,
     /// Names that are left out with all names below them, in wire format and lower case.
     pub ignored_names: Vec<Vec<u8>>,
-    /// Peers that may name another client in an EDNS option; Python writes their lines.
+    /// Resolvers whose Client Subnet option may choose the view; Python writes their lines.
     pub forwarders: Networks,
+    /// Routers that may name their clients.
+    pub routers: Networks,
     /// The views of the node.
     pub views: Views,
     /// The locations of addresses.
@@ -101,14 +106,16 @@ impl QueryLines {
             3 => "NXDOMAIN",
             _ => return None,
         };
-        if settings.ignored_clients.lists(client.address) || settings.ignores(parsed.qname()) {
+        let Forwarded { address, mac } = Forwarded::of(&parsed, client.address, &settings.routers);
+        let address = address.unwrap_or(client.address);
+        if settings.ignores_client(address, mac) || settings.ignores(parsed.qname()) {
             return Some(());
         }
         out.extend_from_slice(&self.head);
-        put_address(out, client.address)?;
+        put_address(out, address)?;
         put_number(out, "\",\"port\":", client.port.into());
         put(out, ",\"view\":");
-        match settings.views.view_of(client.address, &settings.geo).name.as_str() {
+        match settings.views.view_of(address, mac, &settings.geo).name.as_str() {
             "" => put(out, "null"),
             name => serde_json::to_writer(&mut *out, name).ok()?,
         }
@@ -133,6 +140,9 @@ impl QueryLines {
         put_flag(out, ",\"truncated\":", header[2] & TC != 0);
         put_number(out, ",\"query_octets\":", query.len());
         put_number(out, ",\"reply_octets\":", reply.len());
+        if let Some(mac) = mac {
+            write!(out, ",\"mac\":\"{mac}\"").ok()?;
+        }
         put(out, "}\n");
         self.count += 1;
         Some(())
@@ -140,6 +150,11 @@ impl QueryLines {
 }
 
 impl LineSettings {
+    fn ignores_client(&self, address: IpAddr, mac: Option<Mac>) -> bool {
+        self.ignored_clients.lists(address)
+            || mac.is_some_and(|mac| self.ignored_macs.contains(&mac))
+    }
+
     fn ignores(&self, qname: &[u8]) -> bool {
         if self.ignored_names.is_empty() {
             return false;

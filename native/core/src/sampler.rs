@@ -3,6 +3,11 @@
 
 use std::net::IpAddr;
 
+use crate::client::Client;
+use crate::query::Query;
+use crate::router_options::{Forwarded, Mac};
+use crate::settings::Settings;
+
 /// Queries that a sample holds at most.
 pub const SAMPLE_SIZE: usize = 512;
 
@@ -14,6 +19,8 @@ const NAME_OCTETS_MAX: usize = 255;
 pub struct Sampled {
     /// Who sent it.
     pub address: IpAddr,
+    /// The MAC address that a listed router has added.
+    pub mac: Option<Mac>,
     size: u8,
     octets: [u8; NAME_OCTETS_MAX],
 }
@@ -53,20 +60,22 @@ impl Sampler {
 
     /// Perhaps keep *query*.
     #[inline]
-    pub fn note(&mut self, query: &[u8], address: &IpAddr) {
+    pub fn note(&mut self, query: &[u8], client: &Client, settings: &Settings) {
         self.countdown -= 1;
         if self.countdown == 0 {
-            self.keep(query, address);
+            self.keep(query, client, settings);
         }
     }
 
     #[cold]
-    fn keep(&mut self, query: &[u8], address: &IpAddr) {
+    fn keep(&mut self, query: &[u8], client: &Client, settings: &Settings) {
+        let Forwarded { address, mac } = identify(query, client, settings).unwrap_or_default();
+        let address = address.unwrap_or(client.address);
         let question = query.get(HEADER_OCTETS..).unwrap_or_default();
         let size = question.len().min(NAME_OCTETS_MAX);
         let mut octets = [0; NAME_OCTETS_MAX];
         octets[..size].copy_from_slice(&question[..size]);
-        self.kept.push(Sampled { address: *address, size: size as u8, octets });
+        self.kept.push(Sampled { address, mac, size: size as u8, octets });
         if self.kept.len() == SAMPLE_SIZE {
             for pair in 0..SAMPLE_SIZE / 2 {
                 let chosen = 2 * pair + self.below(2) as usize;
@@ -95,6 +104,17 @@ impl Sampler {
         }
         (weight, self.kept.drain(..))
     }
+}
+
+/// Return the client that a listed router has named, if *octets* are a readable request.
+fn identify(octets: &[u8], client: &Client, settings: &Settings) -> Option<Forwarded> {
+    let routers = &settings.config.access.routers;
+    if routers.is_empty() || octets.len() < HEADER_OCTETS || octets[2] & 0x80 != 0 {
+        return None;
+    }
+    let query = Query::parse(octets, client.transport).ok()?;
+    let is_readable = !query.question.is_empty() || !settings.cookie_secrets.is_empty();
+    (is_readable && client.port != 0).then(|| Forwarded::of(&query, client.address, routers))
 }
 
 /// The samples of a worker.

@@ -1,5 +1,7 @@
 //! Room to compose answers in.
 
+use std::net::{IpAddr, Ipv4Addr};
+
 use crate::decision::{Facts, ERROR};
 use crate::lookup::Owners;
 use crate::message::Suffixes;
@@ -22,6 +24,8 @@ pub struct Scratch {
     pub(crate) is_outside: bool,
     /// The scope of the cached replies that its client may have.
     pub(crate) scope: u16,
+    /// The address that a listed router has named, or else the source address of the query.
+    pub(crate) real_address: IpAddr,
 }
 
 impl Default for Scratch {
@@ -37,6 +41,7 @@ impl Default for Scratch {
             is_to_resolve: false,
             is_outside: false,
             scope: 0,
+            real_address: Ipv4Addr::UNSPECIFIED.into(),
         }
     }
 }

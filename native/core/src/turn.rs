@@ -162,7 +162,7 @@ impl<'a> Turn<'a> {
     pub(crate) fn count_query(&mut self, query: &[u8], client: &Client) {
         self.tally.add(Counter::ReceivedOctets, query.len());
         self.tally.add(Counter::QueriesIpv6, usize::from(client.address.is_ipv6()));
-        self.samples.asked.note(query, &client.address);
+        self.samples.asked.note(query, client, self.settings);
     }
 
     /// What is sent over UDP where the first *size* octets of *room* answer *query*; None when
@@ -325,7 +325,7 @@ impl<'a> Turn<'a> {
         }
         if found.error().is_some_and(|code| BLOCKING_CODES.contains(&code)) {
             self.tally.add(Counter::RecursionBlocked, 1);
-            self.samples.blocked.note(query, &client.address);
+            self.samples.blocked.note(query, client, self.settings);
         }
         let opt = compose_opt(parsed, client, self.now.s, self.settings, found.error());
         let client_query = ClientQuery {

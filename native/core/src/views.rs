@@ -8,6 +8,7 @@ use serde::Deserialize;
 
 use crate::devices::Devices;
 use crate::geo::Geo;
+use crate::router_options::Mac;
 
 /// One of `views`, as far as the core reads it.
 #[derive(Default, Deserialize)]
@@ -61,6 +62,8 @@ pub struct Views {
     first_by_place: u8,
     /// The addresses of the devices that views list, sorted, each with the number of its view.
     by_device: Vec<(IpAddr, usize)>,
+    /// The MAC addresses of these devices, in the same form.
+    by_mac: Vec<(Mac, usize)>,
 }
 
 impl Views {
@@ -83,13 +86,24 @@ impl Views {
 
     /// Put the addresses of *devices* into the first view that lists them.
     pub fn assign(&mut self, devices: &Devices) {
-        self.by_device.clear();
+        self.by_device = self.index(devices, |text| text.parse().ok());
+        self.by_mac = self.index(devices, Mac::parse);
+    }
+
+    /// Return the identifiers that *parse* accepts, sorted, each with the number of its view.
+    fn index<T: Copy + Ord>(
+        &self,
+        devices: &Devices,
+        parse: fn(&str) -> Option<T>,
+    ) -> Vec<(T, usize)> {
+        let mut index = Vec::new();
         for view in &self.named {
-            let addresses = view.devices.iter().flat_map(|item| devices.addresses_of(item));
-            self.by_device.extend(addresses.map(|address| (address, view.number)));
+            let identifiers = view.devices.iter().flat_map(|item| devices.identifiers_of(item));
+            index.extend(identifiers.filter_map(|text| Some((parse(&text)?, view.number))));
         }
-        self.by_device.sort_unstable();
-        self.by_device.dedup_by_key(|each| each.0);
+        index.sort_unstable();
+        index.dedup_by_key(|each| each.0);
+        index
     }
 
     /// Say whether there is no view.
@@ -98,11 +112,14 @@ impl Views {
         self.named.is_empty()
     }
 
-    /// Return the view of the client at *address*.
+    /// Return the view of the client at *address*. Its *mac* takes precedence.
     #[inline]
-    pub fn view_of(&self, address: IpAddr, geo: &Geo) -> &View {
+    pub fn view_of(&self, address: IpAddr, mac: Option<Mac>, geo: &Geo) -> &View {
         if self.is_empty() {
             return &self.others;
+        }
+        if let Some(Ok(at)) = mac.map(|mac| self.by_mac.binary_search_by_key(&mac, |each| each.0)) {
+            return &self.named[self.by_mac[at].1];
         }
         let address = address.to_canonical();
         match self.by_device.binary_search_by_key(&address, |each| each.0) {
