@@ -31,16 +31,16 @@ def look_up_pending_servers(
     if depth >= limits.depth_max:
         state.step("too many delegations depend on other delegations")
         return False
-    while delegation.pending:
+    while pending := delegation.pending:
         looked_up = state.address_lookups.get(delegation.apex, 0)
         if looked_up >= limits.address_lookups_per_cut_max:
             state.step("the limit of name server lookups is reached")
             return False
         state.address_lookups[delegation.apex] = looked_up + 1
-        at = state.resolver.rng(16) % len(delegation.pending)
-        name = delegation.pending.pop(at)
+        at = state.resolver.rng(16) % len(pending)
+        delegation.pending = pending[:at] + pending[at + 1 :]
         known = len(delegation.servers)
-        yield from _look_up_addresses(state, delegation, name, depth)
+        yield from _look_up_addresses(state, delegation, pending[at], depth)
         if len(delegation.servers) > known:
             return True
     return False
@@ -76,7 +76,8 @@ def _look_up_addresses(
     if found:
         state.delegations.add_servers(delegation, found)
     else:
-        delegation.absent[name] = now_s + (ABSENT_S if is_certain else UNKNOWN_S)
+        until_s = now_s + (ABSENT_S if is_certain else UNKNOWN_S)
+        delegation.absent = {**delegation.absent, name: until_s}
 
 
 def servers_of(
@@ -112,10 +113,9 @@ def discard_external_glue(state: ResolutionState, delegation: Delegation) -> Non
     Called when no server answers at the glue addresses: the zones that are authoritative for the
     names may have newer addresses.
     """
-    apex = delegation.apex
-    doubtful = [name for name in delegation.glue if not is_subdomain(name, apex)]
-    for name in doubtful:
-        del delegation.glue[name]
+    glue = delegation.glue
+    doubtful = tuple(name for name in glue if not is_subdomain(name, delegation.apex))
+    delegation.glue = {name: servers for name, servers in glue.items() if name not in doubtful}
     delegation.pending += doubtful
     state.doubted.update(doubtful)
 
@@ -123,10 +123,9 @@ def discard_external_glue(state: ResolutionState, delegation: Delegation) -> Non
 def retry_absent(delegation: Delegation, now_s: float) -> None:
     """Queue the name servers that have no known address for another lookup, if their retry time has
     passed."""
-    due = [name for name, until_s in delegation.absent.items() if until_s <= now_s]
-    for name in due:
-        del delegation.absent[name]
-        delegation.pending.append(name)
+    absent = delegation.absent.items()
+    delegation.pending += tuple(name for name, until_s in absent if until_s <= now_s)
+    delegation.absent = {name: until_s for name, until_s in absent if until_s > now_s}
 
 
 def is_of_this_host(address: bytes) -> bool:

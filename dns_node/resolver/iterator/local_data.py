@@ -59,4 +59,4 @@ def _delegation(
     pending = [name for name in names if name not in known]
     state.step(f"our own zone delegates {name_text(name_servers.owner)}")
     expires_s = state.now_s + name_servers.rrset.ttl_s
-    return Delegation(name_servers.owner, names, servers, pending, expires_s)
+    return state.delegations.create(name_servers.owner, names, servers, pending, expires_s)

@@ -54,7 +54,7 @@ def prime(state: ResolutionState) -> Subtask[Delegation]:
             )
             return _store_root(state, rrset.rdatas, glue, state.now_s + rrset.ttl_s)
         break
-    root = Delegation(ROOT, hints.names, hints.servers, [], state.now_s + HINTS_S)
+    root = state.delegations.create(ROOT, hints.names, hints.servers, [], state.now_s + HINTS_S)
     state.delegations.put(root)
     return root
 
@@ -80,8 +80,8 @@ def _store_root(
             pending.append(name)
     expires_s = min(expires_s, state.now_s + cache.ttl_max_s)
     # Without any root server, no address could ever be looked up.
-    servers = list(dict.fromkeys(servers)) or hints.servers
-    root = Delegation(ROOT, names, servers, pending, expires_s)
+    servers = list(dict.fromkeys(servers) or hints.servers)
+    root = state.delegations.create(ROOT, names, servers, pending, expires_s)
     state.delegations.put(root)
     state.step(f"the root has {len(names)} servers")
     return root

@@ -127,7 +127,7 @@ def _descend(
             ask = ask_upstreams if delegation.is_forwarder else ask_zone
             classified = yield from ask(state, delegation, question, depth, avoided)
             if classified is None:
-                above = _parent_to_retry(state, delegation) if delegation is remembered else None
+                above = _parent_to_retry(state, delegation) if delegation == remembered else None
                 if above is None:
                     return None
                 delegation, known = above, above.apex
@@ -295,7 +295,7 @@ def store_referral(
         ds = Claim(ds_question(apex), 0, answer, proofs, above.apex, said_s=now_s)
         if resolver.validator is not None:
             resolver.validator.forget_bogus(apex, now_s)
-    delegation = Delegation(
+    delegation = state.delegations.create(
         apex,
         names,
         list(dict.fromkeys(servers)),

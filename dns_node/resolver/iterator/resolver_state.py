@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Callable
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from dns_node.dns.answer.access import Networks
 from dns_node.dns.answer.sections import Sections
@@ -45,10 +45,18 @@ class UpstreamCheck(NamedTuple):
 
 
 class ResolverState:
-    """The state shared by all resolutions of one worker. Times are Unix times in seconds."""
+    """The state shared by all resolutions of one worker. Times are Unix times in seconds.
+
+    With *native*, the module of the native core, the state is kept in the core's tables.
+    """
 
     def __init__(
-        self, settings: ResolverSettings, rng: RandomBits, is_own: IsOwn = lambda _server: False
+        self,
+        settings: ResolverSettings,
+        rng: RandomBits,
+        is_own: IsOwn = lambda _server: False,
+        *,
+        native: Any = None,
     ):
         self.settings = settings
         self.rng = rng
@@ -75,11 +83,11 @@ class ResolverState:
         self.overdue: set[tuple[Question, bool]] = set()
         """The (question, CD flag) pairs whose resolution is taking so long that further clients get
         a stale answer immediately (RFC 8767)."""
-        self.name_servers = NameServers()
+        self.name_servers: NameServers = native.NameServers() if native else NameServers()
         is_recursive = settings.mode is Mode.RECURSIVE or not settings.upstreams
         has_root = is_recursive or settings.falls_back
         self.outage = Outage(is_used=has_root)
-        self.delegations = Delegations()
+        self.delegations: Delegations = native.Delegations() if native else Delegations()
         self.fallback: Delegations | None = None
         """The delegations used to fall back to recursion when the forwarders fail, or None if
         fallback is disabled."""
@@ -101,7 +109,7 @@ class ResolverState:
                 server = Server(address, settings.server_port)
                 found.setdefault(name, []).append(self.name_servers.of(server))
         servers = [known for each in found.values() for known in each]
-        return Delegation(ROOT, tuple(found), servers, [], math.inf)
+        return self.delegations.create(ROOT, tuple(found), servers, [], math.inf)
 
     def _configure(self) -> None:
         settings = self.settings
@@ -113,7 +121,7 @@ class ResolverState:
             root.in_parallel = in_parallel
             self.delegations.configure(root)
             if settings.falls_back:
-                self.fallback = Delegations()
+                self.fallback = type(self.delegations)()
         for route in settings.routes:
             made = self._configured(
                 route.suffix,
@@ -145,6 +153,6 @@ class ResolverState:
         ]
         # If no server is usable, try them all; the configuration check warns about this.
         known = [self.name_servers.of(server) for server in usable or servers]
-        return Delegation(
+        return self.delegations.create(
             apex, (), known, [], math.inf, is_forwarder=is_forwarder, transport=transport
         )

@@ -186,7 +186,7 @@ def _forget_failures(state: ResolutionState, server_set: ServerSet) -> None:
     delegation = state.delegations.deepest(apex, state.now_s) or server_set.delegation
     delegation.note_answer()
     for known in delegation.servers:
-        known.lame_until_s = None
+        known.forget_lameness()
     if state.resolver.validator is not None:
         state.resolver.validator.forget_bogus(apex, state.now_s)
 
@@ -233,7 +233,7 @@ def _ask_any(
     for known in (
         _pick_root_servers(state) if server_set.is_root else delegation.servers[:SERVERS_MAX]
     ):
-        if known is avoided:
+        if known == avoided:
             continue
         attempt = first_attempt(
             known, state.now_s, kind, is_rd=is_rd, is_cd=is_cd, transport=delegation.transport

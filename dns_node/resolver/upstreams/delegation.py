@@ -5,10 +5,13 @@ are asked when the others do not help.  So a name that its parent has removed di
 parent's TTL expires (ghost domains).  A delegation never outlives the delegation of the zone that
 sent the referral (phoenix domains).  Glue is only used to reach the servers, never to answer a
 question.
+
+The native core has classes with the same interface. Its objects are handles that return copies of
+their collections. So compare delegations with ``==``, and replace a collection to change it.
 """
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from dns_node.resolver.question import Question
@@ -65,8 +68,8 @@ class Delegation:
         self,
         apex: WireName,
         names: tuple[WireName, ...],
-        servers: list[NameServer],
-        pending: list[WireName],
+        servers: Sequence[NameServer],
+        pending: Sequence[WireName],
         expires_s: float,
         *,
         ds: Claim | None = None,
@@ -76,16 +79,16 @@ class Delegation:
     ):
         self.apex = apex
         self.names = names
-        self.servers = servers
-        self.pending = pending
+        self.servers = tuple(servers)
+        self.pending = tuple(pending)
         self.expires_s = expires_s
         self.ds = ds
-        self.glue = glue or {}
+        self.glue: Mapping[WireName, Sequence[NameServer]] = glue or {}
         self.is_forwarder = is_forwarder
         self.transport = transport
         self.in_parallel = 1
         self.is_used = False
-        self.absent: dict[WireName, float] = {}
+        self.absent: Mapping[WireName, float] = {}
         self.failures = 0
         self.failed_until_s = 0.0
         self.load = ZoneLoad(FORWARDER_CLIENTS_MAX) if is_forwarder else ZoneLoad()
@@ -148,6 +151,9 @@ class Delegation:
 class Delegations:
     """The delegations learnt from referrals, and the configured ones, which never expire."""
 
+    create = Delegation
+    """Constructs a delegation of the class that this table holds, without storing it."""
+
     def __init__(self) -> None:
         self._learnt: dict[WireName, Delegation] = {}
         self._configured: dict[WireName, Delegation] = {}
@@ -164,10 +170,6 @@ class Delegations:
         """Add a configured *delegation*. It is used for its apex and the names below, and takes
         precedence over referrals to zones above its apex."""
         self._configured[delegation.apex] = delegation
-
-    def is_configured(self, apex: WireName) -> bool:
-        """Return whether the servers of *apex* are configured."""
-        return apex in self._configured
 
     def configured(self) -> tuple[Delegation, ...]:
         """Return the configured delegations."""
@@ -264,7 +266,8 @@ class Delegations:
         """Add *servers* to *delegation*, after the addresses of its name servers were looked up."""
         is_kept = self.is_learnt(delegation)
         cost = delegation.cost
-        delegation.servers.extend(server for server in servers if server not in delegation.servers)
+        new = [server for server in dict.fromkeys(servers) if server not in delegation.servers]
+        delegation.servers += tuple(new)
         if is_kept:
             self._cost += delegation.cost - cost
 
@@ -277,7 +280,7 @@ class Delegations:
         new = [name for name in dict.fromkeys(names) if name not in delegation.names]
         new = new[: max(0, names_max - len(delegation.names))]
         delegation.names += tuple(new)
-        delegation.pending += new
+        delegation.pending += tuple(new)
         if is_kept:
             self._cost += delegation.cost - cost
 

@@ -3,6 +3,9 @@
 There is one `NameServer` per address and port. Their number is limited, and the least recently used
 are evicted first. This data only decides which server to query, how, and with what timeout. It
 never affects which answers are trusted.
+
+The native core has classes with the same interface. Its objects are handles, so compare servers
+with ``==``, not with ``is``.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -206,6 +209,10 @@ class NameServer:
         lame = self.lame_until_s
         return lame is not None and lame.get(apex, 0.0) > now_s
 
+    def forget_lameness(self) -> None:
+        """Forget for which zones the server is lame."""
+        self.lame_until_s = None
+
     def is_paused(self, now_s: float, kind: int | None = None) -> bool:
         """Return whether the server is in backoff after repeated timeouts, either completely or for
         queries of *kind*."""
@@ -294,11 +301,7 @@ def choose(
     usable: list[NameServer] = []
     fewest = 1 << 30
     for candidate in candidates:
-        if (
-            candidate.paused_until_s > now_s
-            or (candidate.ignored is not None and candidate.is_paused(now_s, kind))
-            or (candidate.lame_until_s is not None and candidate.is_lame(apex, now_s))
-        ):
+        if candidate.is_paused(now_s, kind) or candidate.is_lame(apex, now_s):
             continue
         number = tries.get(candidate, 0)
         if candidate.family.last_until_s > now_s:
