@@ -1,0 +1,278 @@
+//! Answers questions from cached NSEC and NSEC3 records (RFC 8198).
+
+use std::collections::BTreeMap;
+use std::hash::RandomState;
+use std::ops::Bound::{Included, Unbounded};
+
+use hashlink::LinkedHashMap;
+
+use crate::name::is_at_or_below;
+use crate::nsec3::hash_label;
+use crate::resolver::budget::Budget;
+use crate::resolver::question::{
+    ancestors, parent, LookupResult, Name, OwnedRRset, Question, Security, NOERROR, NXDOMAIN,
+};
+use crate::resolver::settings::Limits;
+use crate::resolver::validator::denial::{self, Absence, Proof};
+use crate::resolver::validator::names::{canonical_key, wildcard_at};
+use crate::resolver::validator::nsec3_proofs::Nsec3Proofs;
+use crate::resolver::validator::proofs::{nsec3_of, nsec_of};
+use crate::rrtypes::{ANY, CNAME, DS, KEY, RRSIG, SOA};
+
+const RECORDS_OF_ZONE_MAX: usize = 4096;
+/// Maximum depth below the closest encloser. For deeper names, hashing costs more than a query.
+const LABELS_HASHED_MAX: usize = 8;
+const ITERATIONS_MAX: u16 = 10;
+
+/// A secure RRset with its expiry time.
+#[derive(Default, PartialEq)]
+struct Cached {
+    owned: OwnedRRset,
+    expires_s: f64,
+}
+
+impl Cached {
+    fn new(owned: &OwnedRRset, ttl_max_s: f64, now_s: f64) -> Self {
+        Cached { owned: owned.clone(), expires_s: now_s + ttl_max_s.min(owned.ttl_s.into()) }
+    }
+}
+
+/// The cached records of one zone. They are boxed because most zones fill a fraction of a tree node.
+#[derive(Default)]
+struct Zone {
+    soa: Cached,
+    /// NSEC records by canonical key, or NSEC3 records by hash.
+    proofs: BTreeMap<Box<[u8]>, Box<Cached>>,
+    /// The salt and iterations of the NSEC3 records; None for NSEC.
+    parameters: Option<(Vec<u8>, u16)>,
+    wildcards: BTreeMap<(Name, u16), Box<Cached>>,
+}
+
+/// The cached proofs of all zones. The least recently used zone is evicted first.
+pub struct AggressiveCache {
+    limits: Limits,
+    zones: LinkedHashMap<Name, Zone, RandomState>,
+    records: usize,
+    records_max: usize,
+}
+
+impl AggressiveCache {
+    /// Return an empty cache.
+    pub fn new(limits: Limits, records_max: usize) -> Self {
+        AggressiveCache { limits, zones: LinkedHashMap::default(), records: 0, records_max }
+    }
+
+    /// Return the number of cached records.
+    pub fn records(&self) -> usize {
+        self.records
+    }
+
+    /// Cache the SOA and proofs in *authority*, which must be secure and belong to the zone *apex*.
+    /// *wildcards* are the answers that were expanded from wildcards, each with the wildcard's name.
+    pub fn learn(
+        &mut self,
+        apex: &[u8],
+        authority: &[&OwnedRRset],
+        wildcards: &[(Name, OwnedRRset)],
+        now_s: f64,
+    ) {
+        let mut zone = self.pop(apex);
+        if let Some(soa) = authority.iter().find(|owned| owned.rrtype == SOA) {
+            let minimum = soa.rdatas.first().and_then(|rdata| rdata.last_chunk().copied());
+            let minimum_s = minimum.map_or(0, u32::from_be_bytes);
+            zone.get_or_insert_default().soa = Cached::new(soa, minimum_s.into(), now_s);
+        }
+        // Without the SOA, the TTL of negative answers is unknown.
+        let Some(mut zone) = zone else { return };
+        zone.add_proofs(apex, authority, now_s);
+        if authority.iter().all(|owned| owned.rrtype != SOA) {
+            for (wildcard, owned) in wildcards {
+                let cached = Cached::new(owned, f64::INFINITY, now_s);
+                zone.wildcards.insert((wildcard.clone(), owned.rrtype), cached.into());
+            }
+        }
+        if zone.size() > RECORDS_OF_ZONE_MAX {
+            zone.clear();
+        }
+        self.records += zone.size();
+        self.zones.insert(apex.to_vec(), zone);
+        while self.records > self.records_max {
+            self.records -= self.zones.pop_front().map_or(0, |(_, zone)| zone.size());
+        }
+    }
+
+    /// Return the answer that follows from the cached records of a zone at or below *route*.
+    pub fn synthesize(
+        &mut self,
+        question: &Question,
+        now_s: f64,
+        route: &[u8],
+    ) -> Option<LookupResult> {
+        if self.zones.is_empty() || matches!(question.qtype, ANY | RRSIG) {
+            return None;
+        }
+        let start = if question.qtype == DS { parent(&question.qname) } else { &question.qname };
+        let mut names = ancestors(start).take_while(|name| name.len() >= route.len());
+        let (apex, zone) = names.find_map(|name| Some((name, self.zones.get(name)?)))?;
+        if now_s >= zone.soa.expires_s {
+            self.pop(apex);
+            return None;
+        }
+        let found = match zone.parameters {
+            None => zone.by_nsec(apex, question, now_s)?,
+            Some(_) => zone.by_nsec3(apex, question, &Budget::new(self.limits), now_s)?,
+        };
+        self.zones.to_back(apex);
+        Some(found)
+    }
+
+    /// Remove the zones at and below *apex*, and those above, whose proofs may cover its names.
+    pub fn flush(&mut self, apex: &[u8]) {
+        self.zones.retain(|name, _| !is_at_or_below(name, apex) && !is_at_or_below(apex, name));
+        self.records = self.zones.values().map(Zone::size).sum();
+    }
+
+    /// Remove the expired zones among the *zones_max* least recently used; return their number.
+    pub fn sweep(&mut self, now_s: f64, zones_max: usize) -> usize {
+        let oldest = self.zones.iter().take(zones_max);
+        let expired = oldest.filter(|(_, zone)| now_s >= zone.soa.expires_s);
+        let names: Vec<_> = expired.map(|(name, _)| name.clone()).collect();
+        names.iter().filter_map(|name| self.pop(name)).count()
+    }
+
+    fn pop(&mut self, apex: &[u8]) -> Option<Zone> {
+        self.zones.remove(apex).inspect(|zone| self.records -= zone.size())
+    }
+}
+
+impl Zone {
+    fn size(&self) -> usize {
+        1 + self.proofs.len() + self.wildcards.len()
+    }
+
+    fn clear(&mut self) {
+        self.proofs.clear();
+        self.wildcards.clear();
+    }
+
+    fn add_proofs(&mut self, apex: &[u8], authority: &[&OwnedRRset], now_s: f64) {
+        let has_nsec = authority.iter().any(|owned| nsec_of(owned).is_some());
+        if has_nsec && authority.iter().any(|owned| nsec3_of(owned, apex).is_some()) {
+            return;
+        }
+        // No proof outlives the negative answers of its zone (RFC 9077).
+        let ttl_max_s = (self.soa.expires_s - now_s).max(0.0);
+        for owned in authority {
+            let (key, parameters) = match (nsec_of(owned), nsec3_of(owned, apex)) {
+                (Some(record), _) => (canonical_key(record.owner).into(), None),
+                (_, Some(record)) if record.iterations <= ITERATIONS_MAX && !record.is_opt_out => {
+                    (record.owner_hash.into(), Some((record.salt.to_vec(), record.iterations)))
+                }
+                _ => continue,
+            };
+            if self.parameters != parameters {
+                self.clear();
+                self.parameters = parameters;
+            }
+            self.proofs.insert(key, Cached::new(owned, ttl_max_s, now_s).into());
+        }
+    }
+
+    /// Return the record at *key* or the closest one before it, possibly expired. The last NSEC3
+    /// record covers the hashes before the first.
+    fn nearest(&self, key: &[u8]) -> Option<&Cached> {
+        let before = self.proofs.range::<[u8], _>((Unbounded, Included(key))).next_back();
+        let last = || self.parameters.as_ref().and(self.proofs.last_key_value());
+        Some(before.or_else(last)?.1)
+    }
+
+    fn by_nsec(&self, apex: &[u8], question: &Question, now_s: f64) -> Option<LookupResult> {
+        let (qname, qtype) = (&question.qname[..], question.qtype);
+        let nearest = self.nearest(&canonical_key(qname))?;
+        let record = nsec_of(&nearest.owned)?;
+        let mut used = vec![nearest];
+        if record.owner != qname && !denial::is_empty_non_terminal(&record, qname) {
+            if !denial::covers(&record, qname, apex) {
+                return None;
+            }
+            let wildcard = wildcard_at(denial::closest_encloser(&record, qname));
+            let wildcard_proof = self.nearest(&canonical_key(&wildcard))?;
+            if wildcard_proof.owned.owner == wildcard {
+                let types = nsec_of(&wildcard_proof.owned)?.types;
+                let rrtype =
+                    if types.has(qtype) || matches!(qtype, KEY | DS) { qtype } else { CNAME };
+                if types.has(rrtype) {
+                    let source = self.wildcards.get(&(wildcard, rrtype))?;
+                    return expanded(source, nearest, question, now_s);
+                }
+            }
+            used.push(wildcard_proof);
+        }
+        let records: Vec<_> = used.iter().filter_map(|cached| nsec_of(&cached.owned)).collect();
+        self.negative(denial::prove_absence(qname, qtype, apex, &records)?, &used, now_s)
+    }
+
+    fn by_nsec3(
+        &self,
+        apex: &[u8],
+        question: &Question,
+        budget: &Budget,
+        now_s: f64,
+    ) -> Option<LookupResult> {
+        let (salt, iterations) = self.parameters.as_ref()?;
+        let hash = |name: &[u8]| hash_label(&[name], salt, *iterations);
+        let names = ancestors(&question.qname).take_while(|name| name.len() >= apex.len());
+        let (mut used, mut next_closer) = (Vec::<&Cached>::new(), None::<[u8; 32]>);
+        for name in names.take(LABELS_HASHED_MAX + 1) {
+            let key = hash(name);
+            if let Some(encloser) = self.proofs.get(&key[..]) {
+                used.push(encloser);
+                if let Some(key) = next_closer {
+                    used.extend([self.nearest(&key)?, self.nearest(&hash(&wildcard_at(name)))?]);
+                }
+                break;
+            }
+            next_closer = Some(key);
+        }
+        let records = used.iter().filter_map(|cached| nsec3_of(&cached.owned, apex)).collect();
+        let proofs = Nsec3Proofs::new(apex, records, budget);
+        self.negative(proofs.prove_absence(&question.qname, question.qtype)?, &used, now_s)
+    }
+
+    fn negative(&self, proof: Proof, used: &[&Cached], now_s: f64) -> Option<LookupResult> {
+        let mut parts = vec![&self.soa];
+        for cached in used {
+            if !parts.contains(cached) {
+                parts.push(cached);
+            }
+        }
+        let rcode = if proof.absence == Absence::Name { NXDOMAIN } else { NOERROR };
+        Some(LookupResult { rcode, ..with_authority(&parts, now_s)? })
+    }
+}
+
+/// Return the answer to *question* from the wildcard RRset *source*.
+fn expanded(
+    source: &Cached,
+    proof: &Cached,
+    question: &Question,
+    now_s: f64,
+) -> Option<LookupResult> {
+    let mut result = with_authority(&[proof, source], now_s)?;
+    let owned = OwnedRRset { owner: question.qname.clone(), ..result.authority.pop()? };
+    let target = owned.rdatas.first().filter(|_| owned.rrtype != question.qtype).cloned();
+    Some(LookupResult { answer: vec![owned], target, ..result })
+}
+
+/// Return a result that holds *parts* and expires with the first of them, unless that has happened.
+fn with_authority(parts: &[&Cached], now_s: f64) -> Option<LookupResult> {
+    let ttl_s = parts.iter().map(|cached| (cached.expires_s - now_s) as u32).min()?;
+    let cap_ttl =
+        |owned: &OwnedRRset| OwnedRRset { ttl_s: owned.ttl_s.min(ttl_s), ..owned.clone() };
+    (ttl_s > 0).then(|| LookupResult {
+        authority: parts.iter().map(|cached| cap_ttl(&cached.owned)).collect(),
+        ttl_s,
+        security: Security::Secure,
+        ..Default::default()
+    })
+}

@@ -1,0 +1,99 @@
+//! The status of zones: whether they are signed, with which keys, and until when that is valid.
+
+use std::hash::RandomState;
+use std::rc::Rc;
+
+use hashlink::LinkedHashMap;
+
+use crate::name::is_at_or_below;
+use crate::resolver::question::{ExtendedError, Security};
+use crate::resolver::validator::keys::ZoneKey;
+
+/// The memory of an entry and of a key, besides their variable parts.
+const ENTRY_OCTETS: usize = 192;
+const KEY_OCTETS: usize = 48;
+
+/// The DNSSEC status of a zone.
+#[derive(Clone, Debug)]
+pub struct ZoneStatus {
+    /// The apex.
+    pub zone: Rc<[u8]>,
+    /// Whether the zone is signed, provably unsigned, or broken.
+    pub security: Security,
+    /// When the status expires.
+    pub expires_s: f64,
+    /// When the status was determined.
+    pub made_s: f64,
+    /// The validated signing keys of a secure zone.
+    pub keys: Box<[ZoneKey]>,
+    /// The reason for a status other than secure.
+    pub error: Option<Box<ExtendedError>>,
+    /// False if the parent zone proves that there is no zone cut at this name.
+    pub is_cut: bool,
+}
+
+impl ZoneStatus {
+    fn size_octets(&self) -> usize {
+        let keys: usize = self.keys.iter().map(|key| KEY_OCTETS + key.rdata().len()).sum();
+        let error = self.error.as_deref().map_or(0, |error| size_of_val(error) + error.text.len());
+        ENTRY_OCTETS + self.zone.len() + keys + error
+    }
+}
+
+/// The status of recently used zones. The least recently used is evicted first.
+pub struct ZoneStatusCache {
+    statuses: LinkedHashMap<Rc<[u8]>, Rc<ZoneStatus>, RandomState>,
+    size_octets: usize,
+    size_octets_max: usize,
+}
+
+impl ZoneStatusCache {
+    /// Return an empty cache.
+    pub fn new(size_octets_max: usize) -> Self {
+        ZoneStatusCache { statuses: LinkedHashMap::default(), size_octets: 0, size_octets_max }
+    }
+
+    /// Return the current status of *zone*, if it is known.
+    pub fn find(&mut self, zone: &[u8], now_s: f64) -> Option<Rc<ZoneStatus>> {
+        self.statuses.to_back(zone).filter(|status| now_s < status.expires_s).cloned()
+    }
+
+    /// Store the status of a zone.
+    pub fn put(&mut self, status: Rc<ZoneStatus>) {
+        self.forget(&status.zone);
+        self.size_octets += status.size_octets();
+        self.statuses.insert(status.zone.clone(), status);
+        while self.size_octets > self.size_octets_max {
+            self.pop_oldest();
+        }
+    }
+
+    /// Remove the status of *zone*.
+    pub fn forget(&mut self, zone: &[u8]) {
+        self.size_octets -= self.statuses.remove(zone).map_or(0, |status| status.size_octets());
+    }
+
+    /// Remove the zones at and below *apex*.
+    pub fn flush(&mut self, apex: &[u8]) {
+        self.statuses.retain(|zone, _| !is_at_or_below(zone, apex));
+        self.size_octets = self.statuses.values().map(|status| status.size_octets()).sum();
+    }
+
+    /// Check the first *entries_max* entries, remove the expired ones and move the others to the
+    /// end. Return the number removed.
+    pub fn sweep(&mut self, now_s: f64, entries_max: usize) -> usize {
+        let before = self.statuses.len();
+        for _ in 0..entries_max.min(before) {
+            let Some((zone, _)) = self.statuses.front() else { break };
+            let zone = zone.clone();
+            if self.find(&zone, now_s).is_none() {
+                self.forget(&zone);
+            }
+        }
+        before - self.statuses.len()
+    }
+
+    fn pop_oldest(&mut self) {
+        self.size_octets -= self.statuses.pop_front().map_or(0, |(_, status)| status.size_octets());
+    }
+}
