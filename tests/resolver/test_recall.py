@@ -19,7 +19,7 @@ def share(world, resolver):
 def teacher_of(world, **settings):
     """Return a resolver that tells the others."""
     resolver = world.resolver("192.0.2.1", **settings)
-    resolver.learnt = set()
+    resolver.cache.take_learnt()
     return resolver
 
 
@@ -56,7 +56,7 @@ def test_the_others_know_the_same_answer(name, rrtype, validates):
 def test_what_the_others_do_not_know_is_asked_as_usual_and_told():
     world = small_world()
     pupil = pupil_of(world)
-    pupil.learnt = set()
+    pupil.cache.take_learnt()
     assert world.play(pupil, question("www.example.")).addresses == ["203.0.113.1"]
     assert len(world.recalled) == 1
     share(world, pupil)

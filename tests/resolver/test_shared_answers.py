@@ -2,7 +2,7 @@
 
 import pytest
 
-from dns_node.resolver.cache.shared_answers import SharedAnswers
+from tests.resolver.rrset_cache.caches import new_block
 from tests.resolver.test_resolution import small_world
 from tests.resolver.world import Zone, question
 
@@ -11,13 +11,13 @@ MANY = [f"203.0.113.{number}" for number in range(100, 180)]
 
 
 class Node:
-    """Two workers that share a board, and the one server of example."""
+    """Two workers that share an answer table, and the one server of example."""
 
-    def __init__(self, slots=64):
-        self.world, self.octets = small_world(), memoryview(bytearray(256 * slots))
+    def __init__(self):
+        self.world, self.block = small_world(), new_block()
         self.first, self.second = (self.world.resolver("192.0.2.1") for _ in range(2))
         for resolver in (self.first, self.second):
-            resolver.shared_answers = SharedAnswers(self.octets, bytes(16), b"", 0.0)
+            resolver.cache.share_answers(self.block, b"", 0.0, needs_validated=False)
 
     def hear(self, resolver, ttl_s, addresses):
         """Have one worker resolve the name to *addresses*, and let that expire."""
@@ -54,11 +54,12 @@ def test_the_stale_answer_is_the_latest_of_any_worker(old, ttl_s, new, expected)
 
 @pytest.mark.parametrize("is_flushed", [False, True])
 def test_a_half_written_slot_and_one_from_before_a_flush_are_ignored(is_flushed):
-    node = Node(slots=1)
+    node = Node()
     node.hear(node.first, 60, ["203.0.113.1"])
     node.hear(node.second, 60, ["203.0.113.2"])
     if is_flushed:
-        node.first.shared_answers.since_s = node.world.now_s
+        node.first.cache.ignore_shared_before(node.world.now_s)
     else:
-        node.octets[24] ^= 1
+        table = node.block.shared_answers
+        table[bytes(table).index(bytes((203, 0, 113, 2)))] ^= 1
     assert node.stale() == ("NOERROR", ["203.0.113.1"])

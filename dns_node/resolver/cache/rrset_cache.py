@@ -19,6 +19,7 @@ import math
 from collections.abc import Iterable, Iterator
 from typing import Final
 
+from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.resolver.cache.credibility import Credibility
 from dns_node.resolver.cache.negative_answers import (
     PROOFS_SIZE_OCTETS_MAX,
@@ -47,6 +48,7 @@ from dns_node.resolver.cache.rrset_entry import (
     unpack,
     unpack_failure,
 )
+from dns_node.resolver.cache.shared_answers import SharedAnswers
 from dns_node.resolver.cache.stale_entries import (
     find_latest,
     find_superseded,
@@ -58,7 +60,7 @@ from dns_node.resolver.question import ExtendedError, OwnedRRset, Question, Secu
 from dns_node.resolver.settings import CacheSettings
 from dns_node.wire.names import ROOT, ancestors, is_subdomain
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import A
+from dns_node.wire.rrtypes import AAAA, CNAME, A
 
 RRSET_SIZE_OCTETS_MAX: Final = 65_536
 SECOND_CHANCES_MAX: Final = 32
@@ -92,6 +94,8 @@ class RRsetCache:
         self.settings = settings
         self.trusts_unproven_nxdomain = trusts_unproven_nxdomain
         self.hits = self.misses = self.evictions = 0
+        self._shared_answers: SharedAnswers | None = None
+        self._learnt: set[RRsetKey] | None = None
         self._clear()
 
     def _clear(self) -> None:
@@ -171,12 +175,6 @@ class RRsetCache:
         """Record that an uncacheable answer, such as one with a TTL of 0, was received for *key*.
         Older entries are then no longer served, not even as stale data."""
         self._put(tombstone(key, credibility | security << SECURITY_SHIFT, now_s), now_s)
-
-    def put_if_newer(self, entry: RRsetEntry) -> bool:
-        """Store *entry*, which came from another worker or the native core, unless the cache has
-        one at least as recent. Return whether it was stored."""
-        learnt_s = learnt_s_of(entry)
-        return not self.has_entry_since(entry.key, learnt_s) and self._put(entry, learnt_s)
 
     def _put(self, entry: RRsetEntry, now_s: float) -> bool:
         key, size_octets = entry.key, entry.size_octets
@@ -310,9 +308,13 @@ class RRsetCache:
         """Return the entry under *key* as it is: live, expired or a tombstone."""
         return self._entries.get(key)
 
+    def entries(self) -> Iterator[RRsetEntry]:
+        """Yield all entries as they are. The cache must not change during the iteration."""
+        return filter(None, self._slots)
+
     def has_entry_since(self, key: RRsetKey, since_s: float) -> bool:
         """Return whether the entry under *key* was learnt at *since_s* or later."""
-        entry = self._entries.get(key)
+        entry = self.entry(key)
         return entry is not None and learnt_s_of(entry) >= since_s
 
     def _stale(
@@ -384,16 +386,16 @@ class RRsetCache:
         """Remove everything about *owner* itself; return the number of entries."""
         return self._flush(
             entry
-            for key, entry in self._entries.items()
-            if key.startswith(owner) and entry.owner == owner
+            for entry in self.entries()
+            if entry.key.startswith(owner) and entry.owner == owner
         )
 
     def flush_subtree(self, apex: WireName) -> int:
         """Remove everything about *apex* and the names below it."""
         return self._flush(
             entry
-            for key, entry in self._entries.items()
-            if apex in key and is_subdomain(entry.owner, apex)
+            for entry in self.entries()
+            if apex in entry.key and is_subdomain(entry.owner, apex)
         )
 
     def flush_type(self, rrtype: int, owner: WireName | None = None) -> int:
@@ -401,8 +403,8 @@ class RRsetCache:
         suffix = rrtype.to_bytes(2, "big")
         return self._flush(
             entry
-            for key, entry in self._entries.items()
-            if key.endswith(suffix) and (owner is None or entry.owner == owner)
+            for entry in self.entries()
+            if entry.key.endswith(suffix) and (owner is None or entry.owner == owner)
         )
 
     def flush_all(self) -> int:
@@ -463,12 +465,56 @@ class RRsetCache:
         elif suffix == _DNAME_SUFFIX:
             self._dnames += number
 
+    # Sharing with other workers
+
+    def share_answers(
+        self, block: SharedBlock, group: bytes, since_s: float, *, needs_validated: bool
+    ) -> None:
+        """Start to use the answer table of a node with several workers (see `SharedAnswers`)."""
+        self._shared_answers = SharedAnswers(block, group, since_s, needs_validated=needs_validated)
+
+    def ignore_shared_before(self, since_s: float) -> None:
+        """Ignore the shared table's answers from before *since_s*, the time of a flush."""
+        if self._shared_answers is not None:
+            self._shared_answers.since_s = since_s
+
+    def read_shared_answers(self, question: Question, now_s: float) -> bool:
+        """Copy newer entries for *question* from the shared table. Return whether the cache
+        changed."""
+        if self._shared_answers is None:
+            return False
+        has_changed = False
+        # An address shows that the name exists and is not an alias, whatever type is asked for.
+        for rrtype in dict.fromkeys((question.qtype, CNAME, WHOLE_NAME, A, AAAA)):
+            key = key_of(question.qname, rrtype)
+            entry = self._shared_answers.find(key, self.entry(key), now_s)
+            if entry is not None and not self.has_entry_since(key, learnt_s := learnt_s_of(entry)):
+                has_changed |= self._put(entry, learnt_s)
+        return has_changed
+
+    def note_learnt(self, key: RRsetKey) -> None:
+        """Publish the entry under *key*, which was just received from servers: post it to the
+        shared table, and queue the key for `take_learnt`."""
+        if self._learnt is not None:
+            self._learnt.add(key)
+        if self._shared_answers is not None and (entry := self.entry(key)) is not None:
+            self._shared_answers.post(entry)
+
+    def take_learnt(self) -> set[RRsetKey]:
+        """Return the keys queued since the last call. The first call starts the queue."""
+        keys, self._learnt = self._learnt, set()
+        return keys or set()
+
+    def stop_publishing(self) -> None:
+        """Discard the queued keys, and queue no more until the next `take_learnt`."""
+        self._learnt = None
+
     # Export and import
 
     def dump(self, now_s: float, keys: Iterable[RRsetKey] | None = None) -> Iterator[RRsetEntry]:
         """Yield the unexpired RRsets and negative answers, all of them or only those for *keys*.
         The cache must not change during the iteration."""
-        for entry in self._entries.values() if keys is None else map(self._entries.get, keys):
+        for entry in self.entries() if keys is None else map(self.entry, keys):
             if entry and now_s < entry.expires_s and entry.packed and not entry.is_failure:
                 yield entry
 

@@ -14,9 +14,10 @@ from typing import Final
 from siphash24 import siphash24
 
 from dns_node.dns.answer.block_layout import ANSWER_SLOT_OCTETS
+from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.resolver.cache.rrset_entry import DUE, USED, RRsetEntry, RRsetKey, ttl_s_of, unpack
 from dns_node.resolver.cache.stale_entries import learnt_s_of, tombstone
-from dns_node.resolver.question import OwnedRRset
+from dns_node.resolver.question import OwnedRRset, Security
 
 _CHECK_OCTETS: Final = 8
 _HEAD: Final = struct.Struct("<dBB?")
@@ -24,20 +25,23 @@ _DATA_OCTETS_MAX: Final = ANSWER_SLOT_OCTETS - _CHECK_OCTETS - _HEAD.size
 
 
 class SharedAnswers:
-    """One worker's access to the shared table in *octets*.
+    """One worker's access to the shared table in *block*.
 
     It reads only what workers with the same *group* (`recall.group_of`) have posted since
-    *since_s*.  *hash_key* is the secret of the node.
+    *since_s*.  With *needs_validated*, it posts only validated answers.
     """
 
-    def __init__(self, octets: memoryview, hash_key: bytes, group: bytes, since_s: float):
-        self._octets, self._hash_key, self._group = octets, hash_key, group
+    def __init__(self, block: SharedBlock, group: bytes, since_s: float, *, needs_validated: bool):
+        self._octets, self._hash_key, self._group = block.shared_answers, block.hash_key, group
+        self._needs_validated = needs_validated
         self.since_s = since_s
         """When the cache of this worker was last flushed."""
 
     def post(self, entry: RRsetEntry) -> None:
         """Publish *entry*, an answer or a tombstone, to the other workers, unless the table has a
         newer one."""
+        if self._needs_validated and entry.security is Security.INDETERMINATE:
+            return
         slot, learnt_s, data = self._slot(entry.key), learnt_s_of(entry), entry.packed
         if _HEAD.unpack_from(slot, _CHECK_OCTETS)[0] > learnt_s and self._read(entry.key):
             return

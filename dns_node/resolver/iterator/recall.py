@@ -15,7 +15,7 @@ from dns_node.resolver.iterator.resolver_state import ResolverState
 from dns_node.resolver.question import Question, Recall, Security
 from dns_node.resolver.settings import ResolverSettings, digest_form
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import AAAA, CNAME, A
+from dns_node.wire.rrtypes import CNAME
 
 GROUP_OCTETS = 8
 
@@ -39,36 +39,22 @@ def note_learnt(resolver: ResolverState, keys: list[RRsetKey]) -> None:
     Workers of this node see them immediately through shared memory (`shared_answers`). The keys are
     also queued for `take_learnt`, which passes the entries to the shared cache in Redis.
     """
-    if resolver.learnt is not None:
-        resolver.learnt.update(keys)
-    if resolver.shared_answers is None:
-        return
-    for entry in filter(None, map(resolver.cache.entry, keys)):
-        if resolver.validator is None or entry.security is not Security.INDETERMINATE:
-            resolver.shared_answers.post(entry)
+    for key in keys:
+        resolver.cache.note_learnt(key)
 
 
 def read_shared_answers(resolver: ResolverState, question: Question, now_s: float) -> bool:
     """Copy newer entries for *question* from this node's shared table into the cache. Return
     whether the cache changed."""
-    shared_answers, cache, has_changed = resolver.shared_answers, resolver.cache, False
-    if shared_answers is None:
-        return False
-    # An address shows that the name exists and is not an alias, whatever type is asked for.
-    for rrtype in dict.fromkeys((question.qtype, CNAME, WHOLE_NAME, A, AAAA)):
-        key = key_of(question.qname, rrtype)
-        entry = shared_answers.find(key, cache.entry(key), now_s)
-        has_changed |= entry is not None and cache.put_if_newer(entry)
-    return has_changed
+    return resolver.cache.read_shared_answers(question, now_s)
 
 
 def take_learnt(resolver: ResolverState, now_s: float) -> list[RRsetEntry]:
     """Return the entries that *resolver* has received from servers since the last call, omitting
     those that can't be shared."""
-    keys, resolver.learnt = resolver.learnt, set()
     return [
         entry
-        for entry in resolver.cache.dump(now_s, keys or ())
+        for entry in resolver.cache.dump(now_s, resolver.cache.take_learnt())
         if _is_shareable(resolver, entry.owner, now_s, entry.security is not Security.INDETERMINATE)
     ]
 

@@ -12,7 +12,7 @@ const FORMAT: u64 = 1;
 const CELLS_AT: usize = 4096 / 8;
 const AREAS_AT: usize = CELLS_AT + CELLS;
 const AREA_SIZE: usize = 122_880 / 8;
-/// What follows the areas if there are several; only Python reads it.
+/// The shared answer table, which follows the areas if there are several.
 const BOARD_SIZE: usize = 32_768 * 256 / 8;
 const NOTICES_AT: usize = 64 / 8;
 const NOTICES: u64 = 64;
@@ -82,6 +82,12 @@ impl<'m> SharedBlock<'m> {
     #[inline]
     pub fn cells(&self) -> &'m [AtomicU64] {
         &self.numbers[CELLS_AT..AREAS_AT]
+    }
+
+    /// Return the shared answer table, or None if the node has only one worker.
+    pub fn answers(&self) -> Option<&'m [AtomicU64]> {
+        let start = self.numbers.len().checked_sub(BOARD_SIZE)?;
+        (start > AREAS_AT).then(|| &self.numbers[start..])
     }
 
     /// Write *notice* into this worker's ring, over the oldest.

@@ -1,12 +1,21 @@
 """RRset caches, and what is put into them."""
 
-import msgspec
+import mmap
+import os
+import weakref
 
+import msgspec
+import pytest
+
+from dns_node.dns.answer.block_layout import block_size_octets, compose_head
+from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.cache.native_rrset_cache import NativeRRsetCache
 from dns_node.resolver.cache.negative_answers import WHOLE_NAME, NegativeAnswer
 from dns_node.resolver.cache.rrset_cache import RRsetCache
 from dns_node.resolver.question import OwnedRRset, Question, Security
 from dns_node.resolver.settings import CacheSettings
+from tests.model.native import native
 from tests.resolver.wire import name, owned
 
 WWW, EXAMPLE, COM = name("www.example.com"), name("example.com"), name("com")
@@ -16,8 +25,28 @@ ADDRESS = owned("www.example.com", "A", "192.0.2.1")
 OTHER = owned("www.example.com", "A", "192.0.2.2")
 
 
-def cache_of(size_octets_max: int = 1 << 20, **settings) -> RRsetCache:
-    return RRsetCache(size_octets_max, CacheSettings(**settings))
+needs_native = pytest.mark.skipif(native is None, reason="the native core is not built")
+
+
+def python_cache(size_octets_max=1 << 20, *, trusts=True, **settings) -> RRsetCache:
+    return RRsetCache(size_octets_max, CacheSettings(**settings), trusts_unproven_nxdomain=trusts)
+
+
+def native_cache(size_octets_max=1 << 20, *, trusts=True, **settings) -> NativeRRsetCache:
+    return NativeRRsetCache(
+        native, size_octets_max, CacheSettings(**settings), trusts_unproven_nxdomain=trusts
+    )
+
+
+def new_block() -> SharedBlock:
+    """Return the shared memory block of a node with two workers."""
+    descriptor = os.memfd_create("block")
+    os.write(descriptor, compose_head(bytes(range(16))))
+    os.ftruncate(descriptor, block_size_octets(2))
+    block = SharedBlock(mmap.mmap(descriptor, 0))
+    block.descriptor = descriptor
+    weakref.finalize(block, os.close, descriptor)
+    return block
 
 
 def negative(
@@ -34,8 +63,7 @@ def owners_found(cache: RRsetCache, *owners: str, now_s: float = 1) -> list[str]
     return [owner for owner in owners if cache.find(name(owner), 1, now_s) is not None]
 
 
-def filled() -> RRsetCache:
-    cache = cache_of()
+def filled(cache: RRsetCache) -> RRsetCache:
     for owner in ("com", "example.com", "www.example.com", "a.www.example.com", "notexample.com"):
         cache.put(owned(owner, "A", "192.0.2.1"), Credibility.AUTHORITATIVE, 0)
         cache.put(owned(owner, "TXT", "text"), Credibility.AUTHORITATIVE, 0)

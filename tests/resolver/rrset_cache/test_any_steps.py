@@ -9,7 +9,7 @@ from dns_node.resolver.cache.rrset_entry import key_of
 from dns_node.resolver.question import OwnedRRset, Security
 from dns_node.wire.names import ancestors, is_subdomain
 from dns_node.wire.rrset import RRset
-from tests.resolver.rrset_cache.caches import SECURE, SOA, cache_of
+from tests.resolver.rrset_cache.caches import SECURE, SOA, native_cache, needs_native, python_cache
 from tests.resolver.wire import name
 
 OWNERS = ["com", "example.com", "www.example.com", "a.www.example.com", "mail.example.com", "b.com"]
@@ -26,9 +26,11 @@ class CacheLikeADict(RuleBasedStateMachine):
     """A cache with room enough for all beside a dict of (strength, heard, over, kept); *kept* is
     None where something newer has ended an entry."""
 
+    cache_of = staticmethod(python_cache)
+
     @initialize()
     def begin(self):
-        self.cache = cache_of(stale_max_s=STALE_MAX_S, ttl_max_s=100, negative_ttl_max_s=40)
+        self.cache = self.cache_of(stale_max_s=STALE_MAX_S, ttl_max_s=100, negative_ttl_max_s=40)
         self.model = {}
         self.now_s = 1000.0
 
@@ -133,13 +135,15 @@ class CacheLikeADict(RuleBasedStateMachine):
     @invariant()
     def it_counts_its_octets(self):
         if hasattr(self, "cache"):
-            entries = self.cache._entries.values()
+            entries = list(self.cache.entries())
             assert self.cache.size_octets == sum(entry.size_octets for entry in entries)
-            assert self.cache._nxdomains == sum(entry.hides for entry in entries)
-            assert self.cache._dnames == sum(entry.rrtype == 39 for entry in entries)
-            slots = [entry for entry in self.cache._slots if entry is not None]
-            assert sorted(map(id, slots)) == sorted(map(id, entries))
-            assert len(slots) + len(self.cache._free) == len(self.cache._slots)
+            assert len(self.cache) == len(entries)
+            assert all(self.cache.entry(entry.key) == entry for entry in entries)
+
+
+class NativeCacheLikeADict(CacheLikeADict):
+    cache_of = staticmethod(native_cache)
 
 
 TestCacheLikeADict = CacheLikeADict.TestCase
+TestNativeCacheLikeADict = needs_native(NativeCacheLikeADict.TestCase)

@@ -9,11 +9,11 @@ from hypothesis import strategies as st
 from dns_node.resolver.cache.cache_file import MAGIC, compose_blocks, parse_blocks
 from dns_node.resolver.cache.credibility import Credibility
 from dns_node.resolver.question import Security
-from tests.resolver.rrset_cache.caches import ADDRESS, WWW, cache_of, filled, negative, secure
+from tests.resolver.rrset_cache.caches import ADDRESS, WWW, filled, negative, secure
 from tests.resolver.wire import name, owned, question
 
 
-def test_a_cache_is_the_same_after_a_restart():
+def test_a_cache_is_the_same_after_a_restart(cache_of):
     cache = cache_of()
     cache.put(secure(ADDRESS), Credibility.AUTHORITATIVE, 1000)
     cache.put_negative(
@@ -31,7 +31,7 @@ def test_a_cache_is_the_same_after_a_restart():
     assert cache_of(600).load(parse_blocks(octets), 1030) == 0, "there is no room"
 
 
-def test_a_file_holds_many_blocks():
+def test_a_file_holds_many_blocks(cache_of):
     cache = cache_of(8 << 20)
     for number in range(2500):
         cache.put(owned(f"n{number}.example.com", "A", "192.0.2.1"), Credibility.ANSWER, 0)
@@ -43,8 +43,8 @@ def test_a_file_holds_many_blocks():
 
 
 @given(st.integers(0, 10_000), st.binary(min_size=1, max_size=3), st.integers(0, 10_000))
-def test_a_damaged_file_is_read_up_to_the_damage(at, octets, length):
-    cache = filled()
+def test_a_damaged_file_is_read_up_to_the_damage(cache_of, at, octets, length):
+    cache = filled(cache_of())
     whole = b"".join(compose_blocks(cache.dump(1)))
     at %= len(whole)
     damaged = (whole[:at] + octets + whole[at + len(octets) :])[: 1 + length % len(whole)]
@@ -62,7 +62,7 @@ def test_a_damaged_file_is_read_up_to_the_damage(at, octets, length):
 @example(WWW + b"\0\1", b"\x94\1\x3c\x91\xc4\4abcd\x90", 100.0, 0)
 @example(WWW + b"\0\2", b"\x94\1\x3c\x91\xc4\4abcd\x90", 100.0, 0)
 @example(b"\5www" + b"\0\1", b"\x94\1\x3c\x91\xc4\4abcd\x90", 100.0, 0)
-def test_entries_of_any_octets_are_taken_or_refused(key, packed, expires_s, state):
+def test_entries_of_any_octets_are_taken_or_refused(cache_of, key, packed, expires_s, state):
     payload = msgspec.msgpack.encode([(key, packed, expires_s, state)])
     head = len(payload).to_bytes(4, "big") + zlib.crc32(payload).to_bytes(4, "big")
     cache = cache_of()

@@ -13,15 +13,14 @@ from tests.resolver.rrset_cache.caches import (
     EXAMPLE,
     SOA,
     WWW,
-    cache_of,
     filled,
     owners_found,
 )
 from tests.resolver.wire import name, owned, question
 
 
-def test_a_name_a_subtree_a_type_or_all_is_forgotten():
-    cache = filled()
+def test_a_name_a_subtree_a_type_or_all_is_forgotten(cache_of):
+    cache = filled(cache_of())
     assert cache.flush_name(WWW) == 3 and len(cache) == 12
     assert cache.find(WWW, 1, 0) is None and cache.find(name("a.www.example.com"), 1, 0)
     assert cache.flush_subtree(EXAMPLE) == 6
@@ -34,7 +33,7 @@ def test_a_name_a_subtree_a_type_or_all_is_forgotten():
     assert (len(cache), cache.size_octets) == (0, 0)
 
 
-def test_sweeping_forgets_what_nobody_may_be_told_any_more():
+def test_sweeping_forgets_what_nobody_may_be_told_any_more(cache_of):
     cache = cache_of(stale_max_s=100)
     for number in range(10):
         address = owned(f"n{number}.example.com", "A", "192.0.2.1", ttl_s=10 + number)
@@ -47,7 +46,7 @@ def test_sweeping_forgets_what_nobody_may_be_told_any_more():
     assert cache.sweep(10_000, 1000) == 0
 
 
-def test_what_is_used_stays_when_room_is_needed():
+def test_what_is_used_stays_when_room_is_needed(cache_of):
     cache = cache_of(20_000)
     cache.put(ADDRESS, Credibility.AUTHORITATIVE, 0)
     for number in range(200):
@@ -56,7 +55,7 @@ def test_what_is_used_stays_when_room_is_needed():
     assert cache.size_octets <= 20_000 and cache.evictions > 100
 
 
-def test_one_entry_fills_at_most_a_quarter():
+def test_one_entry_fills_at_most_a_quarter(cache_of):
     cache = cache_of(8000)
     assert not cache.put(
         OwnedRRset(WWW, RRset(16, 60, (bytes(1700),))), Credibility.AUTHORITATIVE, 0
@@ -69,7 +68,7 @@ def test_one_entry_fills_at_most_a_quarter():
     st.lists(st.tuples(st.integers(0, 30), st.integers(0, 3), st.integers(0, 3000)), max_size=60),
 )
 @example(3000, [(at, 0, 100) for at in range(20)])
-def test_the_byte_bound_holds_always(size_octets_max, puts):
+def test_the_byte_bound_holds_always(cache_of, size_octets_max, puts):
     cache = cache_of(size_octets_max)
     for number, kind, size in puts:
         owner = bytes([1, 65 + number]) + EXAMPLE

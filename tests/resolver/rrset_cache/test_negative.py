@@ -2,7 +2,6 @@
 
 from dns_node.resolver.cache.credibility import Credibility
 from dns_node.resolver.cache.negative_answers import NegativeAnswer, ResolutionFailure
-from dns_node.resolver.cache.rrset_cache import RRsetCache
 from dns_node.resolver.question import ExtendedError, OwnedRRset, Question
 from dns_node.wire.rrset import RRset
 from tests.resolver.rrset_cache.caches import (
@@ -11,7 +10,6 @@ from tests.resolver.rrset_cache.caches import (
     SECURE,
     SOA,
     WWW,
-    cache_of,
     negative,
     owners_found,
 )
@@ -20,7 +18,7 @@ from tests.resolver.wire import name, owned, question
 # Absences
 
 
-def test_an_absence_is_found_with_what_is_left_of_its_time():
+def test_an_absence_is_found_with_what_is_left_of_its_time(cache_of):
     cache = cache_of()
     cache.put_negative(negative("www.example.com", 28), 60, Credibility.AUTHORITY, 0)
     found = cache.find(WWW, 28, 50)
@@ -29,14 +27,14 @@ def test_an_absence_is_found_with_what_is_left_of_its_time():
     assert cache.find(WWW, 1, 50) is None and cache.find(WWW, 28, 60) is None
 
 
-def test_an_absence_is_kept_for_so_long_only():
+def test_an_absence_is_kept_for_so_long_only(cache_of):
     cache = cache_of(negative_ttl_max_s=100)
     cache.put_negative(negative("www.example.com", 28), 86_400, Credibility.AUTHORITY, 0)
     assert cache.find(WWW, 28, 0).ttl_s == 100
     assert not cache.put_negative(negative("w.example.com", 28), 0, Credibility.AUTHORITY, 0)
 
 
-def test_rfc8020_nothing_is_below_a_name_that_does_not_exist():
+def test_rfc8020_nothing_is_below_a_name_that_does_not_exist(cache_of):
     cache = cache_of()
     cache.put_negative(negative("example.com"), 60, Credibility.AUTHORITY, 0)
     for owner in ("example.com", "www.example.com", "a.b.example.com"):
@@ -45,8 +43,8 @@ def test_rfc8020_nothing_is_below_a_name_that_does_not_exist():
     assert owners_found(cache, "com", "notexample.com", "example.net") == []
 
 
-def test_an_absence_that_is_not_proven_may_be_kept_from_hiding_names_below():
-    cache = RRsetCache(1 << 20, trusts_unproven_nxdomain=False)
+def test_an_absence_that_is_not_proven_may_be_kept_from_hiding_names_below(cache_of):
+    cache = cache_of(trusts=False)
     cache.put_negative(negative("example.com"), 60, Credibility.AUTHORITY, 0)
     assert owners_found(cache, "example.com", "www.example.com") == ["example.com"]
     cache.put_negative(negative("example.com", security=SECURE), 60, Credibility.AUTHORITY, 0)
@@ -56,7 +54,7 @@ def test_an_absence_that_is_not_proven_may_be_kept_from_hiding_names_below():
     ]
 
 
-def test_of_existence_and_absence_what_was_heard_last_counts():
+def test_of_existence_and_absence_what_was_heard_last_counts(cache_of):
     cache = cache_of()
     cache.put(ADDRESS, Credibility.AUTHORITATIVE, 0)
     cache.put_negative(negative("www.example.com"), 60, Credibility.AUTHORITY, 1)
@@ -68,7 +66,7 @@ def test_of_existence_and_absence_what_was_heard_last_counts():
     assert cache.find(WWW, 28, 73) is None, "a name with data exists, and so do those above it"
 
 
-def test_proofs_that_are_too_large_are_not_kept():
+def test_proofs_that_are_too_large_are_not_kept(cache_of):
     cache = cache_of()
     proof = OwnedRRset(EXAMPLE, RRset(47, 60, (bytes(3000),), (bytes(1500),)))
     large = NegativeAnswer(WWW, 1, (SOA, proof))
@@ -78,7 +76,7 @@ def test_proofs_that_are_too_large_are_not_kept():
 # Failures
 
 
-def test_rfc9520_a_failure_is_kept_between_1_second_and_5_minutes():
+def test_rfc9520_a_failure_is_kept_between_1_second_and_5_minutes(cache_of):
     cache = cache_of()
     asked, errors = question("www.example.com A"), (ExtendedError(22, "nobody answered"),)
     cache.put_failure(asked, 0, 100, errors)
@@ -93,7 +91,7 @@ def test_rfc9520_a_failure_is_kept_between_1_second_and_5_minutes():
     assert cache.find(WWW, 1, 100) is None
 
 
-def test_a_failure_of_validation_is_none_for_who_checks_itself():
+def test_a_failure_of_validation_is_none_for_who_checks_itself(cache_of):
     cache = cache_of()
     asked = question("www.example.com A")
     cache.put_failure(asked, 5, 0)

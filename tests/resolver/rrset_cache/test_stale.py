@@ -1,10 +1,10 @@
 """Stale data (RFC 8767), and what is due to be refreshed before it is stale."""
 
 from dns_node.resolver.cache.credibility import Credibility
-from tests.resolver.rrset_cache.caches import ADDRESS, WWW, cache_of, negative
+from tests.resolver.rrset_cache.caches import ADDRESS, WWW, negative
 
 
-def test_rfc8767_what_is_over_is_told_for_a_while_where_it_is_asked_for():
+def test_rfc8767_what_is_over_is_told_for_a_while_where_it_is_asked_for(cache_of):
     cache = cache_of(stale_max_s=1000, stale_ttl_s=30)
     cache.put(ADDRESS, Credibility.AUTHORITATIVE, 0)
     assert not cache.find(WWW, 1, 299, allows_stale=True).is_stale
@@ -14,7 +14,7 @@ def test_rfc8767_what_is_over_is_told_for_a_while_where_it_is_asked_for():
     assert cache.find(WWW, 1, 1300, allows_stale=True) is None
 
 
-def test_a_newer_absence_comes_before_stale_data_also_when_it_has_expired():
+def test_a_newer_absence_comes_before_stale_data_also_when_it_has_expired(cache_of):
     cache = cache_of()
     cache.put(ADDRESS, Credibility.AUTHORITATIVE, 0)
     cache.put_negative(negative("example.com"), 60, Credibility.AUTHORITY, 301)
@@ -23,14 +23,14 @@ def test_a_newer_absence_comes_before_stale_data_also_when_it_has_expired():
     assert cache.find(WWW, 1, 400, allows_stale=True).kept.is_nxdomain
 
 
-def test_a_stale_absence_is_told_too():
+def test_a_stale_absence_is_told_too(cache_of):
     cache = cache_of()
     cache.put_negative(negative("example.com"), 60, Credibility.AUTHORITY, 0)
     found = cache.find(WWW, 1, 100, allows_stale=True)
     assert found.is_stale and found.kept.is_nxdomain
 
 
-def test_what_is_used_again_at_the_end_of_its_life_is_due_once():
+def test_what_is_used_again_at_the_end_of_its_life_is_due_once(cache_of):
     cache = cache_of()
     cache.put(ADDRESS, Credibility.AUTHORITATIVE, 0)
     assert not cache.find(WWW, 1, 0).is_due

@@ -4,11 +4,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dns_node.resolver.cache.credibility import Credibility
-from tests.resolver.rrset_cache.caches import ADDRESS, EXAMPLE, WWW, cache_of, secure
+from tests.resolver.rrset_cache.caches import ADDRESS, EXAMPLE, WWW, secure
 from tests.resolver.wire import owned
 
 
-def test_an_rrset_is_found_for_as_long_as_its_ttl_and_its_ttl_falls():
+def test_an_rrset_is_found_for_as_long_as_its_ttl_and_its_ttl_falls(cache_of):
     cache = cache_of()
     assert cache.put(ADDRESS, Credibility.AUTHORITATIVE, 1000.0)
     found = cache.find(WWW, 1, 1000.9)
@@ -21,13 +21,13 @@ def test_an_rrset_is_found_for_as_long_as_its_ttl_and_its_ttl_falls():
     assert (cache.hits, cache.misses) == (3, 3)
 
 
-def test_a_clock_that_goes_back_makes_no_ttl_longer():
+def test_a_clock_that_goes_back_makes_no_ttl_longer(cache_of):
     cache = cache_of()
     cache.put(ADDRESS, Credibility.AUTHORITATIVE, 1000.0)
     assert cache.find(WWW, 1, 900.0).ttl_s == 300
 
 
-def test_ttls_are_between_the_bounds():
+def test_ttls_are_between_the_bounds(cache_of):
     cache = cache_of(ttl_min_s=10, ttl_max_s=100)
     cache.put(ADDRESS, Credibility.AUTHORITATIVE, 0)
     assert cache.find(WWW, 1, 0).ttl_s == 100
@@ -39,7 +39,7 @@ def test_ttls_are_between_the_bounds():
     )
 
 
-def test_a_ttl_of_0_is_not_kept_and_leaves_what_was_there():
+def test_a_ttl_of_0_is_not_kept_and_leaves_what_was_there(cache_of):
     cache = cache_of()
     cache.put(ADDRESS, Credibility.AUTHORITATIVE, 0)
     assert not cache.put(
@@ -48,7 +48,7 @@ def test_a_ttl_of_0_is_not_kept_and_leaves_what_was_there():
     assert cache.find(WWW, 1, 0).kept == ADDRESS
 
 
-def test_ghost_domains_what_a_child_says_of_its_servers_ends_when_the_parents_word_does():
+def test_ghost_domains_what_a_child_says_of_its_servers_ends_when_the_parents_word_does(cache_of):
     cache = cache_of()
     servers = owned("example.com", "NS", "ns1.example.com.", ttl_s=86_400)
     assert cache.put(servers, Credibility.AUTHORITATIVE, 100, until_s=400)
@@ -59,7 +59,7 @@ def test_ghost_domains_what_a_child_says_of_its_servers_ends_when_the_parents_wo
 
 
 @given(st.integers(1, 400), st.lists(st.integers(0, 500), max_size=10))
-def test_a_ttl_only_falls(ttl_s, times_s):
+def test_a_ttl_only_falls(cache_of, ttl_s, times_s):
     cache = cache_of()
     cache.put(owned("www.example.com", "A", "192.0.2.1", ttl_s=ttl_s), Credibility.AUTHORITATIVE, 0)
     last = ttl_s

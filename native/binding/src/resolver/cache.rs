@@ -1,8 +1,343 @@
-//! The binding of `resolver::cache`.
+//! The binding of `resolver::cache`, for `dns_node.resolver.cache.native_rrset_cache`.
 
+use std::cell::RefCell;
+use std::collections::HashSet;
+use std::os::fd::RawFd;
+use std::rc::Rc;
+use std::sync::atomic::AtomicU64;
+
+use dns_node_core::mapping::map_numbers;
+use dns_node_core::resolver::cache::rrset_cache::{self, Cached, Found};
+use dns_node_core::resolver::cache::rrset_entry::{compose_key, parse_key, Key, RRsetEntry, State};
+use dns_node_core::resolver::cache::shared_answers::SharedAnswers;
+use dns_node_core::resolver::cache::stale_entries::Search;
+use dns_node_core::resolver::question::{
+    ancestors, Credibility, LookupResult, Name, OwnedRRset, Question, Security,
+};
+use dns_node_core::shared_block::SharedBlock;
+use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 
+use crate::resolver::values::{construct, field, from_json, Object, Value};
+
+/// The key, data, expiry time and state of an entry.
+type Row = (Vec<u8>, Vec<u8>, f64, u8);
+/// An entry, its remaining TTL, and whether it is stale and due for prefetch.
+type Hit = (Row, u32, bool, bool);
+
+/// The RRset cache of one resolver. The methods are documented in the core.
+#[pyclass(unsendable)]
+pub struct RRsetCache {
+    /// The cache, which the native resolver also holds.
+    pub inner: Rc<RefCell<rrset_cache::RRsetCache>>,
+}
+
+#[pymethods]
+impl RRsetCache {
+    #[new]
+    fn new(
+        size_octets_max: usize,
+        settings: &[u8],
+        trusts_unproven_nxdomain: bool,
+    ) -> PyResult<Self> {
+        let settings = from_json(settings)?;
+        let cache =
+            rrset_cache::RRsetCache::new(size_octets_max, settings, trusts_unproven_nxdomain);
+        Ok(RRsetCache { inner: Rc::new(RefCell::new(cache)) })
+    }
+
+    fn count(&self) -> usize {
+        self.inner.borrow().entries().count()
+    }
+
+    fn slots(&self) -> usize {
+        self.inner.borrow().entries().slots().len()
+    }
+
+    fn size_octets(&self) -> usize {
+        self.inner.borrow().entries().size_octets()
+    }
+
+    fn hits(&self) -> u64 {
+        self.inner.borrow().hits
+    }
+
+    fn misses(&self) -> u64 {
+        self.inner.borrow().misses
+    }
+
+    fn evictions(&self) -> u64 {
+        self.inner.borrow().evictions
+    }
+
+    fn put(
+        &self,
+        owned: &Object<'_>,
+        credibility: usize,
+        now_s: f64,
+        until_s: f64,
+    ) -> PyResult<bool> {
+        let (owned, credibility) = (OwnedRRset::from_python(owned)?, to_credibility(credibility)?);
+        Ok(self.inner.borrow_mut().put(&owned, credibility, now_s, until_s))
+    }
+
+    fn put_negative(
+        &self,
+        negative: &Object<'_>,
+        ttl_s: u32,
+        credibility: usize,
+        now_s: f64,
+    ) -> PyResult<bool> {
+        let (owner, rrtype): (Name, u16) = (field!(negative, "owner"), field!(negative, "rrtype"));
+        let authority: Vec<OwnedRRset> = field!(negative, "authority");
+        let (security, credibility) = (field!(negative, "security"), to_credibility(credibility)?);
+        let mut cache = self.inner.borrow_mut();
+        Ok(cache.put_negative(&owner, rrtype, &authority, security, ttl_s, credibility, now_s))
+    }
+
+    fn put_failure(
+        &self,
+        question: &Object<'_>,
+        ttl_s: u32,
+        now_s: f64,
+        errors: &[u8],
+        is_cd: bool,
+    ) -> PyResult<bool> {
+        let question = Question::from_python(question)?;
+        Ok(self.inner.borrow_mut().put_failure(&question, ttl_s, now_s, errors, is_cd))
+    }
+
+    fn put_refresh_failure(
+        &self,
+        question: &Object<'_>,
+        now_s: f64,
+        errors: &[u8],
+        is_cd: bool,
+    ) -> PyResult<()> {
+        let question = Question::from_python(question)?;
+        self.inner.borrow_mut().put_refresh_failure(&question, now_s, errors, is_cd);
+        Ok(())
+    }
+
+    fn put_tombstone(
+        &self,
+        key: &[u8],
+        credibility: usize,
+        security: &Object<'_>,
+        now_s: f64,
+    ) -> PyResult<()> {
+        let ((owner, rrtype), credibility) = (to_key(key)?, to_credibility(credibility)?);
+        let security = Security::from_python(security)?;
+        self.inner.borrow_mut().put_tombstone(owner, rrtype, credibility, security, now_s);
+        Ok(())
+    }
+
+    fn find(
+        &self,
+        owner: &[u8],
+        rrtype: u16,
+        now_s: f64,
+        credibility_min: usize,
+        allows_stale: bool,
+        route: &[u8],
+    ) -> PyResult<Option<Hit>> {
+        let credibility_min = to_credibility(credibility_min)?;
+        let search = Search { owner, rrtype, now_s, route, credibility_min, allows_stale };
+        let found = self.inner.borrow_mut().find_entry(search);
+        Ok(found.map(|found| self.to_hit(found)))
+    }
+
+    fn find_alias(
+        &self,
+        owner: &[u8],
+        rrtype: u16,
+        now_s: f64,
+        allows_stale: bool,
+        route: &[u8],
+    ) -> Option<Hit> {
+        let search = Search { allows_stale, ..Search::new(owner, rrtype, now_s, route) };
+        let found = self.inner.borrow_mut().find_alias(search)?;
+        Some(self.to_hit(found))
+    }
+
+    fn find_failure(
+        &self,
+        question: &Object<'_>,
+        now_s: f64,
+        is_cd: bool,
+    ) -> PyResult<Option<Row>> {
+        let question = Question::from_python(question)?;
+        Ok(self.inner.borrow_mut().find_failure(&question, now_s, is_cd).map(to_row))
+    }
+
+    fn find_refresh_failure(
+        &self,
+        question: &Object<'_>,
+        now_s: f64,
+        is_cd: bool,
+        route: &[u8],
+    ) -> PyResult<Option<Row>> {
+        let question = Question::from_python(question)?;
+        Ok(self.inner.borrow().find_refresh_failure(&question, now_s, is_cd, route).map(to_row))
+    }
+
+    fn has_failure(&self, question: &Object<'_>, now_s: f64, is_cd: bool) -> PyResult<bool> {
+        let question = Question::from_python(question)?;
+        Ok(self.inner.borrow().has_failure(&question, now_s, is_cd))
+    }
+
+    fn look_up<'py>(
+        &self,
+        question: &Object<'py>,
+        now_s: f64,
+        needs_validated: bool,
+        route: &[u8],
+    ) -> PyResult<Option<Object<'py>>> {
+        let (py, question) = (question.py(), Question::from_python(question)?);
+        let result = self.inner.borrow_mut().look_up(&question, now_s, needs_validated, route);
+        result.map(|result| to_lookup_result(py, result)).transpose()
+    }
+
+    /// Return the fresh result, or else whether the cache has a result that only Python serves.
+    fn find_cached<'py>(
+        &self,
+        question: &Object<'py>,
+        now_s: f64,
+        needs_validated: bool,
+        route: &[u8],
+    ) -> PyResult<Object<'py>> {
+        let (py, question) = (question.py(), Question::from_python(question)?);
+        let cached = self.inner.borrow_mut().find_cached(&question, now_s, needs_validated, route);
+        match cached {
+            Cached::Fresh(result) => to_lookup_result(py, result),
+            other => (other == Cached::Stale).to_python(py),
+        }
+    }
+
+    fn entry(&self, key: &[u8]) -> Option<Row> {
+        self.inner.borrow().entries().get(parse_key(key)?).map(to_row)
+    }
+
+    /// Return the entries in *slots_max* slots, starting at *first_slot*.
+    fn entries(&self, first_slot: usize, slots_max: usize) -> Vec<Row> {
+        let cache = self.inner.borrow();
+        let slots = cache.entries().slots().iter().skip(first_slot).take(slots_max);
+        slots.flatten().map(to_row).collect()
+    }
+
+    fn load(&self, key: &[u8], packed: &[u8], expires_s: f64, state: u8, now_s: f64) -> bool {
+        let entry = parse_key(key)
+            .and_then(|key| RRsetEntry::parse(key, packed, State::from_bits(state)?, expires_s));
+        entry.is_some_and(|entry| self.inner.borrow_mut().load(entry, now_s))
+    }
+
+    fn flush_name(&self, owner: &[u8]) -> usize {
+        self.inner.borrow_mut().flush(|entry| entry.owner() == owner)
+    }
+
+    fn flush_subtree(&self, apex: &[u8]) -> usize {
+        self.inner.borrow_mut().flush(|entry| ancestors(entry.owner()).any(|name| name == apex))
+    }
+
+    fn flush_type(&self, rrtype: u16, owner: Option<&[u8]>) -> usize {
+        self.inner.borrow_mut().flush(|entry| {
+            entry.rrtype == rrtype && owner.is_none_or(|owner| entry.owner() == owner)
+        })
+    }
+
+    fn flush_all(&self) -> usize {
+        self.inner.borrow_mut().flush_all()
+    }
+
+    fn sweep(&self, now_s: f64, slots_max: usize) -> usize {
+        self.inner.borrow_mut().sweep(now_s, slots_max)
+    }
+
+    fn share_answers(
+        &self,
+        table: &AnswerTable,
+        group: Vec<u8>,
+        since_s: f64,
+        needs_validated: bool,
+    ) {
+        let AnswerTable { table, hash_key } = *table;
+        let shared = SharedAnswers { table, hash_key, group, since_s, needs_validated };
+        self.inner.borrow_mut().shared_answers = Some(shared);
+    }
+
+    fn ignore_shared_before(&self, since_s: f64) {
+        if let Some(shared) = &mut self.inner.borrow_mut().shared_answers {
+            shared.since_s = since_s;
+        }
+    }
+
+    fn read_shared_answers(&self, question: &Object<'_>, now_s: f64) -> PyResult<bool> {
+        let question = Question::from_python(question)?;
+        Ok(self.inner.borrow_mut().read_shared_answers(&question, now_s))
+    }
+
+    fn note_learnt(&self, key: &[u8]) -> PyResult<()> {
+        let (owner, rrtype) = to_key(key)?;
+        self.inner.borrow_mut().note_learnt(owner, rrtype);
+        Ok(())
+    }
+
+    fn take_learnt(&self) -> HashSet<Vec<u8>> {
+        let keys = self.inner.borrow_mut().learnt.replace(HashSet::new());
+        keys.iter().flatten().map(|(owner, rrtype)| compose_key((owner, *rrtype))).collect()
+    }
+
+    fn stop_publishing(&self) {
+        self.inner.borrow_mut().learnt = None;
+    }
+}
+
+impl RRsetCache {
+    fn to_hit(&self, found: Found) -> Hit {
+        let row = to_row(&self.inner.borrow().entries()[found.slot]);
+        (row, found.ttl_s, found.is_stale, found.is_due)
+    }
+}
+
+/// The answer table in the node's shared memory block. It stays mapped until the process ends.
+#[pyclass(frozen)]
+struct AnswerTable {
+    table: &'static [AtomicU64],
+    hash_key: [u8; 16],
+}
+
+#[pymethods]
+impl AnswerTable {
+    #[new]
+    fn new(descriptor: RawFd) -> PyResult<Self> {
+        let missing = || PyValueError::new_err("the shared memory block has no answer table");
+        let block = SharedBlock::new(map_numbers(descriptor)?, 0).ok_or_else(missing)?;
+        Ok(AnswerTable { table: block.answers().ok_or_else(missing)?, hash_key: *block.hash_key() })
+    }
+}
+
+fn to_row(entry: &RRsetEntry) -> Row {
+    (compose_key(entry.key()), entry.packed().to_vec(), entry.expires_s, entry.state.to_bits())
+}
+
+fn to_key(octets: &[u8]) -> PyResult<Key<'_>> {
+    parse_key(octets).ok_or_else(|| PyValueError::new_err("malformed cache key"))
+}
+
+fn to_credibility(number: usize) -> PyResult<Credibility> {
+    let credibility = Credibility::ALL.get(number).copied();
+    credibility.ok_or_else(|| PyValueError::new_err("unknown credibility"))
+}
+
+fn to_lookup_result(py: Python<'_>, result: LookupResult) -> PyResult<Object<'_>> {
+    let (answer, authority) = (result.answer.to_python(py)?, result.authority.to_python(py)?);
+    let security = result.security.to_python(py)?;
+    let fields = (result.rcode, answer, authority, result.target, result.ttl_s, security);
+    construct!(py, "dns_node.resolver.iterator.lookup_result", "LookupResult", fields)
+}
+
 /// Add the classes and functions of this file to *module*.
-pub fn register(_module: &Bound<'_, PyModule>) -> PyResult<()> {
-    Ok(())
+pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
+    module.add_class::<AnswerTable>()?;
+    module.add_class::<RRsetCache>()
 }

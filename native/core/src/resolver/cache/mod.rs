@@ -1,1 +1,8 @@
 //! The RRset cache, which Python uses through the binding (`dns_node.resolver.cache`).
+
+pub mod entry_table;
+pub mod packing;
+pub mod rrset_cache;
+pub mod rrset_entry;
+pub mod shared_answers;
+pub mod stale_entries;

@@ -1,0 +1,137 @@
+//! The MessagePack data of cache entries, octet for octet as `dns_node.resolver.cache.rrset_entry`
+//! writes it.
+
+use rmp::decode::{read_array_len, read_bin_len, read_int};
+use rmp::encode::{write_array_len, write_bin, write_uint, ByteBuf};
+
+use crate::resolver::question::{OwnedRRset, Security};
+
+const RRSET_FIELDS: usize = 6;
+const RRSET_FIELDS_MIN: usize = 3;
+const INITIAL_CAPACITY_OCTETS: usize = 512;
+
+/// Serialize *rrset* with the TTL *ttl_s*, without its owner and security status.
+pub fn pack_rrset(rrset: &OwnedRRset, ttl_s: u32) -> Vec<u8> {
+    let mut writer = Writer::new();
+    writer.rrset(rrset, ttl_s);
+    writer.0.into_vec()
+}
+
+/// Serialize a negative answer with the TTL *ttl_s*.
+pub fn pack_negative(authority: &[OwnedRRset], ttl_s: u32) -> Vec<u8> {
+    let mut writer = Writer::new();
+    writer.array(2);
+    writer.number(ttl_s);
+    writer.array(authority.len());
+    for rrset in authority {
+        writer.array(3);
+        writer.octets(&rrset.owner);
+        writer.rrset(rrset, rrset.ttl_s);
+        writer.number(rrset.security as u32);
+    }
+    writer.0.into_vec()
+}
+
+/// Decode the result of `pack_rrset`; return None if it is malformed.
+pub fn unpack_rrset(packed: &[u8], owner: &[u8], security: Security) -> Option<OwnedRRset> {
+    Some(OwnedRRset { security, ..Reader(packed).rrset(owner)? })
+}
+
+/// Return the TTL and the authority section of a negative answer, or None if it is malformed.
+pub fn unpack_negative(packed: &[u8]) -> Option<(u32, Vec<OwnedRRset>)> {
+    let mut reader = Reader(packed);
+    reader.array().filter(|&fields| fields == 2)?;
+    Some((reader.number()?, reader.list(Reader::authority_rrset)?))
+}
+
+/// An encoder. Writes to a `ByteBuf` can't fail, so their results are ignored.
+struct Writer(ByteBuf);
+
+impl Writer {
+    fn new() -> Self {
+        Writer(ByteBuf::with_capacity(INITIAL_CAPACITY_OCTETS))
+    }
+
+    fn array(&mut self, items: usize) {
+        let _ = write_array_len(&mut self.0, items as u32);
+    }
+
+    fn number(&mut self, number: u32) {
+        let _ = write_uint(&mut self.0, number.into());
+    }
+
+    fn octets(&mut self, octets: &[u8]) {
+        let _ = write_bin(&mut self.0, octets);
+    }
+
+    fn rdatas(&mut self, rdatas: &[Vec<u8>]) {
+        self.array(rdatas.len());
+        rdatas.iter().for_each(|rdata| self.octets(rdata));
+    }
+
+    fn rrset(&mut self, rrset: &OwnedRRset, ttl_s: u32) {
+        self.array(RRSET_FIELDS);
+        self.number(rrset.rrtype.into());
+        self.number(ttl_s);
+        self.rdatas(&rrset.rdatas);
+        self.rdatas(&rrset.signatures);
+        self.octets(b""); // The resolver does not preserve the case of owner names.
+        self.rdatas(&rrset.spelled_rdatas);
+    }
+}
+
+/// A decoder, which holds the octets not yet read.
+struct Reader<'a>(&'a [u8]);
+
+impl<'a> Reader<'a> {
+    fn array(&mut self) -> Option<usize> {
+        read_array_len(&mut self.0).ok().map(|items| items as usize)
+    }
+
+    fn number(&mut self) -> Option<u32> {
+        read_int(&mut self.0).ok()
+    }
+
+    fn octets(&mut self) -> Option<&'a [u8]> {
+        let size = read_bin_len(&mut self.0).ok()?;
+        let (octets, rest) = self.0.split_at_checked(size as usize)?;
+        self.0 = rest;
+        Some(octets)
+    }
+
+    fn list<T>(&mut self, read: impl Fn(&mut Self) -> Option<T>) -> Option<Vec<T>> {
+        (0..self.array()?).map(|_| read(self)).collect()
+    }
+
+    fn rdatas(&mut self) -> Option<Vec<Vec<u8>>> {
+        self.list(|reader| reader.octets().map(<[u8]>::to_vec))
+    }
+
+    fn rrset(&mut self, owner: &[u8]) -> Option<OwnedRRset> {
+        let fields = self.array().filter(|n| (RRSET_FIELDS_MIN..=RRSET_FIELDS).contains(n))?;
+        let mut rrset = OwnedRRset {
+            owner: owner.to_vec(),
+            rrtype: self.number()?.try_into().ok()?,
+            ttl_s: self.number()?,
+            rdatas: self.rdatas()?,
+            ..OwnedRRset::default()
+        };
+        if fields > 3 {
+            rrset.signatures = self.rdatas()?;
+        }
+        if fields > 4 {
+            self.octets()?;
+        }
+        if fields > 5 {
+            rrset.spelled_rdatas = self.rdatas()?;
+        }
+        Some(rrset)
+    }
+
+    fn authority_rrset(&mut self) -> Option<OwnedRRset> {
+        self.array().filter(|&fields| fields == 3)?;
+        let owner = self.octets()?;
+        let rrset = self.rrset(owner)?;
+        Some(OwnedRRset { security: *Security::ALL.get(self.number()? as usize)?, ..rrset })
+    }
+}
