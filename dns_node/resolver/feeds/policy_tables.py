@@ -7,7 +7,6 @@ workers share its pages.
 import contextlib
 import hashlib
 import logging
-import mmap
 import os
 import re
 from collections.abc import Callable, Collection
@@ -121,8 +120,7 @@ def zone_row(zone: "PolicyZone", hits: dict[str, int]) -> dict[str, Any]:
 
 def open_table(path: Path) -> Table:
     """Map the table at *path* into memory. Raises OSError and ValueError."""
-    with path.open("rb") as file:
-        return Table(mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ))
+    return Table(os.open(path, os.O_RDONLY))
 
 
 def _map(path: Path) -> Table:

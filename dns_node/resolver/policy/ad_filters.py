@@ -19,7 +19,7 @@ from dns_node.resolver.policy.filters import (
     parse_network,
 )
 from dns_node.resolver.policy.list_rules import BLOCK, EXEMPT, LeftOut, key_of_address, keys_for
-from dns_node.resolver.policy.name_patterns import PatternError
+from dns_node.resolver.policy.pattern_syntax import PatternError
 from dns_node.resolver.policy.pi_hole_lines import is_pi_hole_line, read_pi_hole_line
 from dns_node.resolver.policy.rpz_rules import Action, RuleKey, SkippedRules, Trigger, rule_text
 from dns_node.resolver.policy.wide_rules import TOO_WIDE, is_key_too_wide, is_top_level_domain

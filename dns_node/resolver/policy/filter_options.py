@@ -5,7 +5,7 @@ import re
 from typing import Final
 
 from dns_node.resolver.policy.list_rules import BLOCK, TTL_S, LeftOut, is_sink_address, keys_for
-from dns_node.resolver.policy.name_patterns import NamePatterns, PatternError
+from dns_node.resolver.policy.pattern_syntax import PatternError, translate
 from dns_node.resolver.policy.rpz_rules import Action, ActionKind, RuleKey, Trigger
 from dns_node.wire.names import ROOT, ParseError, parse_name
 from dns_node.wire.rdata import parse_rdata, parse_type
@@ -24,7 +24,7 @@ def keys_of_expression(text: str, *, is_inverted: bool = False) -> tuple[RuleKey
     if _ADDRESSES.fullmatch(text):
         raise LeftOut("regular expressions for IP addresses are not supported")
     try:
-        NamePatterns((text,))
+        translate(text)
         if not is_inverted and (domain := _ONE_DOMAIN.fullmatch(text)):
             return keys_for(parse_name(domain[2].replace("\\", "")), has_below=domain[1] != "^")
     except (ParseError, PatternError) as error:

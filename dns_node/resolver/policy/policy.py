@@ -133,13 +133,14 @@ class Policy:
         expiry: Expiry | None = None,
     ):
         has_dns64 = bool(settings.dns64_prefixes)
+        self.settings = settings
         self.zones = zones
         self.safe_search = safe_search
         self.expiry = expiry
         self.version = 0
-        self._special: SpecialNames | None = None
+        self.special: SpecialNames | None = None
         if settings.has_special_names:
-            self._special = SpecialNames(
+            self.special = SpecialNames(
                 without=settings.without_special_names,
                 routes=settings.routes,
                 has_dns64=has_dns64,
@@ -147,12 +148,12 @@ class Policy:
         self._dns64: Dns64 | None = None
         if has_dns64:
             self._dns64 = Dns64(settings.dns64_prefixes)
-        self._rebinding: RebindingProtection | None = None
+        self.rebinding: RebindingProtection | None = None
         if settings.private_networks:
             # A route for the root covers every name: it does not mark any as private.
             routes = tuple(suffix for suffix in settings.routes if suffix != ROOT)
             allowed = (*settings.private_names, *routes)
-            self._rebinding = RebindingProtection(settings.private_networks, allowed)
+            self.rebinding = RebindingProtection(settings.private_networks, allowed)
         self._rpz = Rpz(zones, find_name_servers, breaks_dnssec=settings.rpz_breaks_dnssec)
         self._safe_search_rpz = Rpz(
             filter(None, [safe_search]), no_name_servers, breaks_dnssec=settings.rpz_breaks_dnssec
@@ -183,23 +184,23 @@ class Policy:
 
         Questions for ANY, and for names at or below `local_suffixes`, need the check in any case.
         """
-        return not (self.zones or self.safe_search or self.expiry or self._dns64 or self._rebinding)
+        return not (self.zones or self.safe_search or self.expiry or self._dns64 or self.rebinding)
 
     @property
     def local_suffixes(self) -> tuple[WireName, ...]:
         """The special-use domains, such as ``localhost``, for which policy answers most questions
         without resolving them."""
-        return () if self._special is None else self._special.suffixes
+        return () if self.special is None else self.special.suffixes
 
     def find_special(self, question: Question) -> WireName | None:
         """Return the special-use domain that covers *question* if policy answers it locally,
         otherwise None."""
-        return None if self._special is None else self._special.find_apex(question)
+        return None if self.special is None else self.special.find_apex(question)
 
     def _steps(self, request: PolicyRequest) -> Steps:
         parts: Generator[Question, Decision, Decision]
-        if self._special is not None:
-            outcome = self._special.answer(request.question)
+        if self.special is not None:
+            outcome = self.special.answer(request.question)
             if outcome is not None and not self._is_for_dns64(request):
                 return Answered(outcome)
         if request.question.qtype == ANY:
@@ -225,8 +226,8 @@ class Policy:
     def _resolve_subquery(self, request: PolicyRequest) -> Steps:
         """Answer a question that DNS64 or the ANY handling asks on behalf of the client, applying
         special-use names, policy zones and rebinding protection."""
-        if self._special is not None:
-            outcome = self._special.answer(request.question)
+        if self.special is not None:
+            outcome = self.special.answer(request.question)
             if outcome is not None:
                 return Answered(outcome)
         return (yield from self._filtered(request))
@@ -261,7 +262,7 @@ class Policy:
         if not request.is_do and is_compact_nxdomain(decision.outcome):
             outcome = msgspec.structs.replace(decision.outcome, rcode=NXDOMAIN)
             return msgspec.structs.replace(decision, outcome=outcome)
-        if self._rebinding is None:
+        if self.rebinding is None:
             return decision
-        outcome = self._rebinding.protect(decision.outcome)
+        outcome = self.rebinding.protect(decision.outcome)
         return decision if outcome is decision.outcome else Answered(outcome, decision.is_shared)

@@ -47,7 +47,7 @@ class RebindingProtection:
             key = (network.max_prefixlen // 8, shift)
             prefixes.setdefault(key, set()).add(int(network.network_address) >> shift)
         self._prefixes = tuple((*key, frozenset(found)) for key, found in prefixes.items())
-        self._allowed = frozenset(allowed)
+        self.allowed = frozenset(allowed)
 
     def is_inside(self, address: bytes) -> bool:
         """Return whether an address of 4 or 16 octets is in one of the networks."""
@@ -100,7 +100,7 @@ class RebindingProtection:
 
     def _is_allowed(self, owned: OwnedRRset) -> bool:
         # Skip a DNAME: the synthesized CNAME after it carries the name to check.
-        return owned.rrset.rrtype == DNAME or not self._allowed.isdisjoint(ancestors(owned.owner))
+        return owned.rrset.rrtype == DNAME or not self.allowed.isdisjoint(ancestors(owned.owner))
 
     def _has_private_address(self, rrset: RRset, rdata: bytes) -> bool:
         addresses = (rdata,) if rrset.rrtype in (A, AAAA) else _hints(rdata)

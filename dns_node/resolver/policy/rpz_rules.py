@@ -13,7 +13,7 @@ from typing import Final
 
 import msgspec
 
-from dns_node.resolver.policy.name_patterns import NamePatterns, PatternError
+from dns_node.resolver.policy.pattern_syntax import PatternError, translate
 from dns_node.wire.names import (
     NAME_OCTETS_MAX,
     ROOT,
@@ -251,7 +251,7 @@ def read_pattern(node: Mapping[int, RRset]) -> tuple[RuleKey, Action]:
         kind = TARGETS.get(parse_name(target[0].decode()) if target else ROOT)
         if kind is None or len(target) > 1:
             raise RuleError("the pattern may only be followed by one action, such as rpz-passthru")
-        NamePatterns((text.decode(),))
+        translate(text.decode())
     except UnicodeDecodeError:
         raise RuleError("the pattern is not UTF-8") from None
     except (PatternError, ParseError) as error:

@@ -11,9 +11,10 @@ Filters are entered under the names or patterns that they match, after the octet
 These entries have a list of `Filter` in place of an action.
 """
 
-import logging
 import mmap
+import os
 import struct
+import weakref
 import zlib
 from functools import cached_property
 from typing import Final
@@ -21,9 +22,9 @@ from typing import Final
 import msgspec
 
 from dns_node.resolver.policy.filters import Filter
-from dns_node.resolver.policy.name_patterns import NamePatterns, TooCostlyError
+from dns_node.resolver.policy.pattern_syntax import Expression, PatternSet, translate
 from dns_node.resolver.policy.rpz_rules import Action, RuleKey, Trigger
-from dns_node.wire.names import labels, name_text
+from dns_node.wire.names import labels
 from dns_node.wire.rrset import RRset, WireName
 
 MAGIC: Final = b"dns-node policy zone 1\n\0"
@@ -38,14 +39,9 @@ INVERTED: Final = FILTERS + b"!"
 U32: Final = struct.Struct("<I")
 PAIR: Final = struct.Struct("<II")
 
-_log = logging.getLogger("dns_node.policy")
-
 
 class RuleTableError(ValueError):
     """The octets are not a table of rules, or were written by another version."""
-
-
-Octets = bytes | mmap.mmap
 
 
 class Header(msgspec.Struct, frozen=True, gc=False):
@@ -85,10 +81,20 @@ def lengths_key(trigger: int, octets: int) -> str:
 
 
 class Table:
-    """Looks up rules in the binary table *octets*. Raises RuleTableError if the octets are not a
-    valid table."""
+    """Looks up rules in a binary table. Raises OSError, and ValueError if the table is invalid.
 
-    def __init__(self, octets: Octets):
+    *source* is the table itself, or the descriptor of its file, which the table then owns. The file
+    stays open so that the native core can map the same version, even after it has been replaced.
+    """
+
+    def __init__(self, source: bytes | int):
+        self.source = source
+        octets: bytes | mmap.mmap
+        if isinstance(source, int):
+            weakref.finalize(self, os.close, source)
+            octets = mmap.mmap(source, 0, access=mmap.ACCESS_READ)
+        else:
+            octets = source
         start = len(MAGIC)
         if octets[:start] != MAGIC or len(octets) < start + 8:
             raise RuleTableError("not a table of rules, or one of another version")
@@ -119,7 +125,6 @@ class Table:
         self._pattern_keys = self.header.patterns + self.header.filter_patterns
         self.has_patterns = bool(self._pattern_keys)
         self._inverted = {at for at, key in enumerate(self._pattern_keys) if key[:2] == INVERTED}
-        self._has_warned = False
 
     def __len__(self) -> int:
         return sum(self.header.counts.values())
@@ -152,24 +157,19 @@ class Table:
             slot = slot + 1 & self._mask
 
     def find_patterns(self, name: WireName) -> list[RuleKey]:
-        """Return the keys of the pattern rules and filters whose expressions match *name*; none if
-        finding them would hold up other queries."""
-        try:
-            found = self.patterns.find_all(b".".join(labels(name)).decode("latin-1"))
-        except TooCostlyError:
-            if not self._has_warned:
-                self._has_warned = True
-                _log.warning(
-                    "the regular expressions of %s take too long for some names, and are not "
-                    "applied to them", name_text(self.header.apex),
-                )  # fmt: skip
-            return []
+        """Return the keys of the pattern rules and filters whose expressions match *name*."""
+        found = self.patterns.find_all(b".".join(labels(name)))
         return [self._pattern_keys[at] for at in sorted(found ^ self._inverted)]
 
     @cached_property
-    def patterns(self) -> NamePatterns:
+    def expressions(self) -> list[Expression]:
+        """The translated regular expressions. Raises PatternError."""
+        return [translate(key.removeprefix(FILTERS)[1:].decode()) for key in self._pattern_keys]
+
+    @cached_property
+    def patterns(self) -> PatternSet:
         """The compiled regular expressions. Raises PatternError."""
-        return NamePatterns([key.removeprefix(FILTERS)[1:].decode() for key in self._pattern_keys])
+        return PatternSet(self.expressions)
 
     def _value(self, offset: int) -> bytes:
         at = self._actions_at + offset

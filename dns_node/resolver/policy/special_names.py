@@ -75,7 +75,7 @@ class _Zone:
     """One locally served zone. *data* holds the records by owner name. *below* holds the records
     for every other name in the zone, or is None if other names don't exist."""
 
-    __slots__ = ("_below", "_data", "_soa", "apex", "has_parent")
+    __slots__ = ("apex", "below", "data", "has_parent", "soa")
 
     def __init__(
         self,
@@ -86,9 +86,9 @@ class _Zone:
         has_parent: bool = True,
         soa_owner: WireName | None = None,
     ):
-        self.apex, self._data, self._below, self.has_parent = apex, data, below, has_parent
+        self.apex, self.data, self.below, self.has_parent = apex, data, below, has_parent
         soa_owner = apex if soa_owner is None else soa_owner
-        self._soa = OwnedRRset(soa_owner, soa_of(soa_owner), Security.INSECURE)
+        self.soa = OwnedRRset(soa_owner, soa_of(soa_owner), Security.INSECURE)
 
     def answer(self, question: Question) -> Outcome | None:
         """Return the answer to a question at or below the apex. Return None for the DS of the apex
@@ -96,7 +96,7 @@ class _Zone:
         qname, qtype = question.qname, question.qtype
         if qtype == DS and qname == self.apex and self.has_parent:
             return None
-        node = self._data.get(qname, self._below)
+        node = self.data.get(qname, self.below)
         if node is None:
             return self._negative(NXDOMAIN)
         rdatas = node.get(qtype)
@@ -108,7 +108,7 @@ class _Zone:
         return Outcome(NOERROR, (owned,), (), Security.INSECURE, TTL_S)
 
     def _negative(self, rcode: int) -> Outcome:
-        return Outcome(rcode, (), (self._soa,), Security.INSECURE, TTL_S)
+        return Outcome(rcode, (), (self.soa,), Security.INSECURE, TTL_S)
 
 
 class SpecialNames:
@@ -128,17 +128,17 @@ class SpecialNames:
         has_dns64: bool = False,
     ):
         zones = _zones(has_dns64)
-        self._zones: dict[WireName, _Zone | None] = dict(zones)
+        self.zones: dict[WireName, _Zone | None] = dict(zones)
         without, routes = tuple(without), tuple(routes)
         for suffix in (*without, *routes):
             if any(apex in zones for apex in ancestors(suffix)):
-                self._zones[suffix] = None
+                self.zones[suffix] = None
         reverse = [each for each in routes if not _REVERSE_TREES.isdisjoint(ancestors(each))]
         for apex in zones:
             above = without if apex in _LOOPBACK_ZONES else (*without, *reverse)
             if any(is_subdomain(apex, suffix) for suffix in above):
-                self._zones[apex] = None
-        self.suffixes: tuple[WireName, ...] = tuple(self._zones)
+                self.zones[apex] = None
+        self.suffixes: tuple[WireName, ...] = tuple(self.zones)
 
     def answer(self, question: Question) -> Outcome | None:
         """Return the answer to *question*, None for names that are not special."""
@@ -151,7 +151,7 @@ class SpecialNames:
         return zone.apex if zone and zone.answer(question) else None
 
     def _find(self, qname: WireName) -> _Zone | None:
-        zones = self._zones
+        zones = self.zones
         for name in ancestors(qname):
             if name in zones:
                 return zones[name]

@@ -20,7 +20,7 @@ import msgspec
 from dns_node.resolver.policy.ad_filters import read_filter
 from dns_node.resolver.policy.filters import Filter
 from dns_node.resolver.policy.list_rules import LeftOut
-from dns_node.resolver.policy.name_patterns import NamePatterns
+from dns_node.resolver.policy.pattern_syntax import translate
 from dns_node.resolver.policy.rpz_rules import Action, RuleKey, SkippedRules, Trigger, rule_text
 from dns_node.resolver.policy.rpz_table import (
     EDITION,
@@ -154,7 +154,7 @@ class TableWriter:
             return
         if len(self._patterns) >= PATTERNS_MAX:
             raise LeftOut(f"the limit of {PATTERNS_MAX} patterns is reached")
-        states = NamePatterns([key.removeprefix(FILTERS)[1:].decode()]).size
+        states = translate(key.removeprefix(FILTERS)[1:].decode()).size
         if self._pattern_states + states > PATTERN_STATES_MAX:
             raise LeftOut("the limit for the size of all patterns is reached")
         self._pattern_states += states

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from publicsuffixlist import PSLFILE, PublicSuffixList, encode_idn
 
-from dns_node.resolver.policy.name_patterns import NamePatterns, PatternError, TooCostlyError
+from dns_node.resolver.policy.pattern_syntax import PatternSet, translate
 from dns_node.resolver.policy.rpz_rules import RuleKey, Trigger
 from dns_node.wire.names import ROOT, labels, parse_name
 from dns_node.wire.rrset import WireName
@@ -98,11 +98,8 @@ def is_pattern_too_wide(pattern: str, *, is_inverted: bool = False) -> bool:
     """Return whether the regular expression *pattern* is so broad that it matches made-up names
     which no list would block. With *is_inverted*, the rule is for the names that it does not match.
     Raises PatternError."""
-    found = NamePatterns((pattern,))
-    try:
-        return any(bool(found.find_all(name)) != is_inverted for name in _CANARY_NAMES)
-    except TooCostlyError:
-        raise PatternError("the pattern is too complex") from None
+    found = PatternSet([translate(pattern)])
+    return any(bool(found.find_all(name.encode())) != is_inverted for name in _CANARY_NAMES)
 
 
 def is_top_level_domain(label: str) -> bool:

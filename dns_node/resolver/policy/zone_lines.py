@@ -11,7 +11,7 @@ from typing import Final
 from dns_node.resolver.policy.ad_filters import read_filter
 from dns_node.resolver.policy.filters import FilterLine
 from dns_node.resolver.policy.list_rules import BLOCK, TTL_S, Found, LeftOut
-from dns_node.resolver.policy.name_patterns import PatternError
+from dns_node.resolver.policy.pattern_syntax import PatternError
 from dns_node.resolver.policy.rpz_rules import (
     RuleError,
     RuleKey,

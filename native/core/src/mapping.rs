@@ -1,4 +1,4 @@
-//! Memory that processes share: a descriptor of the supervisor's, mapped for as long as we run.
+//! Memory that processes share: the memory files of the supervisor, and rule tables.
 #![allow(unsafe_code)]
 
 use std::io;
@@ -6,6 +6,8 @@ use std::os::fd::RawFd;
 use std::ptr;
 use std::slice;
 use std::sync::atomic::AtomicU64;
+
+use memmap2::Mmap;
 
 /// Map the whole of the memory file *descriptor*, readable and writable, to the end of the process.
 pub fn map_numbers(descriptor: RawFd) -> io::Result<&'static [AtomicU64]> {
@@ -32,4 +34,10 @@ pub fn map_numbers(descriptor: RawFd) -> io::Result<&'static [AtomicU64]> {
     // never made shorter (only its maker has the name of it, and never does).  Other processes
     // change it at any time, which is what atomic numbers are for.
     Ok(unsafe { slice::from_raw_parts(start.cast::<AtomicU64>(), size / 8) })
+}
+
+/// Map the file of a rule table for reading. The mapping outlives *descriptor*.
+pub fn map_rule_table(descriptor: RawFd) -> io::Result<Mmap> {
+    // SAFETY: the feed process never changes a table; it writes a new file and renames it.
+    unsafe { Mmap::map(descriptor) }
 }

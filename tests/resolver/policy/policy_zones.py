@@ -5,7 +5,7 @@ import io
 from dns_node.dns.answer.respond import Client
 from dns_node.resolver.policy.decision import Answered, PolicyRequest, Resolve, ZoneServers
 from dns_node.resolver.policy.list_text import read_pieces
-from dns_node.resolver.policy.name_lists import ListRules
+from dns_node.resolver.policy.name_lists import ListRules, make_soa
 from dns_node.resolver.policy.policy import Policy
 from dns_node.resolver.policy.rpz_match import PolicyZone
 from dns_node.resolver.policy.rpz_rules import SkippedRules, read_rules
@@ -20,6 +20,24 @@ APEX = parse_name("rpz.example.")
 CLIENT = Client("192.0.2.99", 5353)
 BAD = "www.bad.example."
 REAL = {"www.bad.example. A": positive(f"{BAD} 300 A 192.0.2.1")}
+PATTERN_EXAMPLES = [
+    ("^a{,2}b", b"aab", b"aaab"),
+    ("^a{3,1}$", b"aaa", b"aa"),
+    ("^a*+a$", b"aa", b"ab"),
+    ("^a{2}{2}$", b"aaaa", b"aa"),
+    ("(a{40}){40}|b", b"b", b"a"),
+    ("[a&&b]", b"&", b"c"),
+    ("[a[b]]", b"[]", b"b"),
+    ("[]~~]", b"~", b"a"),
+    (r"(?i)A\_[B-D]}", b"a_c}", b"a_e}"),
+    ("[^[:upper:]]", b"1", b"a"),
+    (r"a\s|b\S", b"b ", b"a "),
+    ("^a.b$", b"a\nb", b"a-b\n"),
+    ("^É.$|я", b"\xe9\xff", b"\xc9\xff"),
+    ("^*^^a(|b)$$", b"a", b"ba"),
+    ("a" + "*" * 250 + "b", b"b", b"a"),
+]
+"""Expressions on which libraries disagree, each with a label that it matches and another."""
 
 
 def nodes_of(*records, apex=APEX):
@@ -54,6 +72,12 @@ def zone_of(*records, apex="rpz.example.", **options):
     soa = owned(f"{apex} 900 SOA ns.example. h.example. 7 2 3 4 60").rrset
     table = Table(make_table(name, soa, rules_of(*records, apex=name).items()))
     return PolicyZone(name, table, **options)
+
+
+def list_zone(*rules, apex="list.example.", **options):
+    """A policy zone made from these lines of a block list."""
+    name, found = parse_name(apex), read_list("\n".join(rules), SkippedRules())
+    return PolicyZone(name, Table(make_table(name, make_soa(1), found.items())), **options)
 
 
 def play(policy, asked, outcomes=None, *, client=CLIENT, is_do=False, is_cd=False):

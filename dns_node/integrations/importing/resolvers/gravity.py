@@ -21,7 +21,7 @@ from dns_node.integrations.importing.resolvers.other_resolver import (
 )
 from dns_node.integrations.importing.resolvers.teleporter import Tables
 from dns_node.resolver.policy.list_rules import BLOCK, EXEMPT
-from dns_node.resolver.policy.name_patterns import NamePatterns, PatternError
+from dns_node.resolver.policy.pattern_syntax import PatternError, translate
 from dns_node.resolver.policy.pi_hole_lines import is_pi_hole_line
 from dns_node.resolver.policy.rpz_rules import Trigger
 from dns_node.wire.names import parse_name
@@ -142,7 +142,7 @@ class _Gravity:
             self._found.leave("Domains", f"{text} has no effect: its options are unknown.")
         else:
             try:
-                NamePatterns((text,))
+                translate(text)
             except PatternError as error:
                 self._found.leave("Domains", f"{text} has no effect: {error}.")
                 return

@@ -1,1 +1,14 @@
 //! Block lists and other rules for questions and answers (`dns_node.resolver.policy`).
+
+pub mod check;
+mod compact_denial;
+mod decision;
+mod dns64;
+mod filters;
+mod network;
+mod rebinding;
+mod rpz;
+mod rpz_match;
+mod rpz_rules;
+pub mod rpz_table;
+mod special_names;
