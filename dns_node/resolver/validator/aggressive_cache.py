@@ -9,6 +9,7 @@ Only records from SECURE answers are cached, each no longer than negative answer
 
 from bisect import bisect_right, insort
 from collections.abc import Iterable, Iterator
+from itertools import islice
 from typing import Final
 
 import msgspec
@@ -257,7 +258,7 @@ class AggressiveCache:
         """Check the *zones_max* least recently used zones and remove the expired ones; return the
         number removed."""
         removed = 0
-        for name in list(self._zones)[:zones_max]:
+        for name in list(islice(self._zones, zones_max)):
             if now_s >= self._zones[name].soa_expires_s:
                 self._pop(name)
                 removed += 1

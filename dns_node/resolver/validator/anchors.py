@@ -12,7 +12,7 @@ This module sends no queries. `Anchors.due` returns the zones whose keys must be
 import math
 from collections.abc import Iterable, Sequence
 from enum import Enum
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 
@@ -76,15 +76,22 @@ class _Zone:
 
 class Anchors:
     """The trust anchors of a validator, from *configured* DS and DNSKEY records (owner, type,
-    rdata)."""
+    rdata). Every change is passed on to *core*, the native validator, if there is one."""
 
-    def __init__(self, configured: Iterable[tuple[WireName, int, bytes]]):
+    def __init__(self, configured: Iterable[tuple[WireName, int, bytes]], core: Any = None):
+        self._core = core
         self._zones: dict[WireName, _Zone] = {}
         for owner, rrtype, rdata in configured:
             zone = self._zones.setdefault(owner, _Zone())
             anchor = parse_ds(rdata) if rrtype == DS else digest_of(owner, rdata)
             if anchor not in zone.configured:
                 zone.configured.append(anchor)
+        self._update_core(self._zones)
+
+    def _update_core(self, zones: Iterable[WireName]) -> None:
+        if self._core is not None:
+            for zone in zones:
+                self._core.set_anchors(zone, self.ds_records(zone))
 
     def closest(self, name: WireName) -> WireName | None:
         """Return the closest zone with a trust anchor at or above *name*."""
@@ -129,6 +136,7 @@ class Anchors:
             zone = self._zones.get(row.zone)
             if zone is not None and len(zone.rows) < KEYS_MAX:
                 zone.rows[row.dnskey] = row
+        self._update_core(self._zones)
 
     def due(self, now_s: float) -> tuple[WireName, ...]:
         """Return the zones whose DNSKEY RRset has to be refreshed (section 2.3)."""
@@ -168,6 +176,7 @@ class Anchors:
         for rdata, row in list(anchored.rows.items()):
             if rdata not in seen:
                 self._on_key_missing(anchored, row, now_s)
+        self._update_core([zone])
         return anchored.rows != before
 
     def _on_key_present(
@@ -215,19 +224,28 @@ class Anchors:
 
 
 class NegativeAnchors:
-    """Names at and below which nothing is validated (RFC 7646), each until it expires."""
+    """Names at and below which nothing is validated (RFC 7646), each until it expires. Every change
+    is passed on to *core*, the native validator, if there is one."""
 
-    def __init__(self, names: Iterable[WireName] = ()):
+    def __init__(self, names: Iterable[WireName] = (), core: Any = None):
+        self._core = core
         self._until_s: dict[WireName, float | None] = dict.fromkeys(names)
+        self._update_core()
+
+    def _update_core(self) -> None:
+        if self._core is not None:
+            self._core.set_negative_anchors(self._until_s)
 
     def add(self, name: WireName, until_s: float | None = None) -> None:
         """Turn validation off at and below *name* until *until_s*, None for ever."""
         self._until_s[name] = until_s
+        self._update_core()
 
     def remove(self, name: WireName) -> bool:
         """Remove the negative anchor at *name*; return whether there was one."""
         present = name in self._until_s
         self._until_s.pop(name, None)
+        self._update_core()
         return present
 
     def current(self, now_s: float) -> tuple[tuple[WireName, float | None], ...]:

@@ -5,7 +5,7 @@ one zone at a time, until it meets a zone whose status is known.  Below a zone t
 DS, everything is insecure.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 import msgspec
 
@@ -69,6 +69,15 @@ class ValidatorState(msgspec.Struct):
     zone_statuses: ZoneStatusCache
     failure_ttl_s: float
     anchors_changed: bool = False
+
+    def observe(self, dnskeys: OwnedRRset, revoked: Sequence[ZoneKey], now_s: float) -> None:
+        """Update the trust anchors from the RRset *dnskeys*, which was verified with one of them at
+        *now_s*. *revoked* are the keys whose revocation was verified too."""
+        zone, keys = dnskeys.owner, [ZoneKey(rdata) for rdata in dnskeys.rrset.rdatas]
+        signature = parse_signature(dnskeys.rrset.signatures[0])
+        left_s = (signature.expiration - int(now_s)) & 0xFFFFFFFF
+        ttl_s = signature.original_ttl_s
+        self.anchors_changed |= self.anchors.observe(zone, keys, revoked, ttl_s, left_s, now_s)
 
 
 class ChainOfTrust:
@@ -378,11 +387,7 @@ class ChainOfTrust:
             and self.state.anchors.is_anchor(zone, key)
             and check_rrset(owned, zone, [key], self.budget, self.now_s).owned is not None
         ]
-        signature = parse_signature(checked.rrset.signatures[0])
-        left_s = (signature.expiration - int(self.now_s)) & 0xFFFFFFFF
-        ttl_s = signature.original_ttl_s
-        has_changed = self.state.anchors.observe(zone, keys, revoked, ttl_s, left_s, self.now_s)
-        self.state.anchors_changed |= has_changed
+        self.state.observe(checked, revoked, self.now_s)
 
     # The resulting status.
 

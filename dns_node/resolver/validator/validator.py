@@ -2,23 +2,30 @@
 
 import math
 from collections.abc import Generator, Iterable
+from functools import lru_cache
+from typing import Any, Final
+
+import msgspec
 
 from dns_node.dns.dnssec.keys import Algorithms, ZoneKey
 from dns_node.dns.dnssec.records import DsRecord
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.question import Question, Security
 from dns_node.resolver.settings import ResolverSettings
-from dns_node.resolver.validator.aggressive_cache import AggressiveCache
+from dns_node.resolver.validator.aggressive_cache import RECORDS_MAX, AggressiveCache
 from dns_node.resolver.validator.anchors import ROOT_ANCHORS, Anchors, NegativeAnchors, Row
 from dns_node.resolver.validator.chain_of_trust import ChainOfTrust, ValidatorState
 from dns_node.resolver.validator.claim import Claim, SynthesizedAnswer, ValidationResult, Wanted
 from dns_node.resolver.validator.claim_validation import ClaimValidation
-from dns_node.resolver.validator.zone_status import ZoneStatus, ZoneStatusCache
+from dns_node.resolver.validator.zone_status import SIZE_OCTETS_MAX, ZoneStatus, ZoneStatusCache
 from dns_node.wire.names import ROOT, ancestors, name_text
 from dns_node.wire.rrset import WireName
 
 Validation = Generator[Wanted, Claim | None, ValidationResult]
 """A running validation: a generator that follows the protocol described in `validator.claim`."""
+
+_LOADED_KEYS_MAX: Final = 1024
+"""Maximum number of keys from the core's zone statuses that Python keeps ready for use."""
 
 
 class Validator:
@@ -27,20 +34,42 @@ class Validator:
 
     Times are Unix times. If ``settings.validates`` is false, every result is INDETERMINATE and no
     records are requested.
+
+    With the module *native*, statuses and proofs are kept in the core's validator, `self.native`.
     """
 
-    def __init__(self, settings: ResolverSettings):
+    def __init__(self, settings: ResolverSettings, native: Any = None):
         self.settings = settings
-        self.negative_anchors = NegativeAnchors(settings.negative_anchors)
-        self.anchors = Anchors(settings.trust_anchors or ROOT_ANCHORS)
+        self.native: Any = None
+        if native is None or not settings.validates:
+            zone_statuses = ZoneStatusCache()
+            self._aggressive_cache = AggressiveCache(settings.limits)
+        else:
+            encoded = msgspec.json.encode(settings)
+            self.native = native.Validator(encoded, SIZE_OCTETS_MAX, RECORDS_MAX)
+            zone_statuses = self.native.zone_statuses(lru_cache(_LOADED_KEYS_MAX)(ZoneKey))
+            self._aggressive_cache = self.native.aggressive_cache()
+        self.negative_anchors = NegativeAnchors(settings.negative_anchors, self.native)
         self._state = ValidatorState(
             Algorithms.chosen(settings.accepts_sha1),
-            self.anchors,
+            Anchors(settings.trust_anchors or ROOT_ANCHORS, self.native),
             self.negative_anchors,
-            ZoneStatusCache(),
+            zone_statuses,
             settings.cache.failure_ttl_s,
         )
-        self._aggressive_cache = AggressiveCache(settings.limits)
+
+    @property
+    def anchors(self) -> Anchors:
+        """The current trust anchors."""
+        self._apply_observations()
+        return self._state.anchors
+
+    def _apply_observations(self) -> None:
+        """Update the trust anchors from the DNSKEY RRsets that the core has verified. These contain
+        no revoked keys, because the core leaves revocations to Python."""
+        if self.native is not None:
+            for dnskeys, seen_s in self.native.take_observations():
+                self._state.observe(dnskeys, (), seen_s)
 
     def validate(self, claim: Claim, budget: Budget, now_s: float) -> Validation:
         """Validate the response *claim*. This generator yields a request for each DS or DNSKEY
@@ -49,6 +78,7 @@ class Validator:
             return ValidationResult(
                 Security.INDETERMINATE, claim.answer, claim.authority, rcode=claim.rcode
             )
+        self._apply_observations()
         chain = ChainOfTrust(self._state, budget, now_s)
         validation = ClaimValidation(chain, claim)
         validated = yield from validation.result()
@@ -146,13 +176,15 @@ class Validator:
 
     def anchor_rows(self) -> tuple[Row, ...]:
         """Return the state of the trust anchors that has to survive a restart."""
+        rows = self.anchors.rows()
         self._state.anchors_changed = False
-        return self.anchors.rows()
+        return rows
 
     @property
     def has_changed_anchors(self) -> bool:
         """Whether the persistent trust anchor state has changed since the last call of
         `anchor_rows`."""
+        self._apply_observations()
         return self._state.anchors_changed
 
     def load_anchor_rows(self, rows: Iterable[Row]) -> None:

@@ -1,5 +1,7 @@
 """The status of zones: whether they are signed, with which keys, and until when that is valid."""
 
+from collections import OrderedDict
+from itertools import islice
 from typing import Final
 
 import msgspec
@@ -14,7 +16,12 @@ INSECURE_TTL_S_MAX: Final = 3600
 FAILURE_TTL_S_MAX: Final = 300
 """Failures are cached for at least one second and at most five minutes (RFC 9520 section 3.2)."""
 
-ENTRIES_MAX: Final = 4096
+SIZE_OCTETS_MAX: Final = 16 << 20
+"""Maximum memory for the zone statuses of one validator."""
+
+_ENTRY_OCTETS: Final = 256
+_KEY_OCTETS: Final = 2048
+"""Estimated memory of a loaded public key and its cache of verified signatures."""
 
 
 class ZoneStatus(msgspec.Struct, frozen=True, gc=False):
@@ -35,53 +42,51 @@ class ZoneStatus(msgspec.Struct, frozen=True, gc=False):
     error: ExtendedError | None = None
     is_cut: bool = True
 
+    @property
+    def size_octets(self) -> int:
+        """The estimated memory of this status in the cache."""
+        keys = sum(_KEY_OCTETS + len(key.rdata) for key in self.keys)
+        return _ENTRY_OCTETS + len(self.zone) + keys + (len(self.error.text) if self.error else 0)
+
 
 class ZoneStatusCache:
     """The status of recently used zones; the least recently used is evicted first."""
 
-    def __init__(self, entries_max: int = ENTRIES_MAX):
-        self._entries_max = entries_max
-        self._held: dict[WireName, ZoneStatus] = {}
-
-    def __len__(self) -> int:
-        return len(self._held)
+    def __init__(self, size_octets_max: int = SIZE_OCTETS_MAX):
+        self._size_octets, self._size_octets_max = 0, size_octets_max
+        self._held: OrderedDict[WireName, ZoneStatus] = OrderedDict()
 
     def find(self, zone: WireName, now_s: float) -> ZoneStatus | None:
         """Return the current status of *zone*, None when it is unknown."""
         status = self._held.get(zone)
         if status is None or now_s >= status.expires_s:
             return None
-        # Moved to the end: the least recently used come first.
-        self._held[zone] = self._held.pop(zone)
+        self._held.move_to_end(zone)
         return status
 
     def put(self, status: ZoneStatus) -> None:
         """Store the status of a zone."""
-        self._held.pop(status.zone, None)
+        self.forget(status.zone)
         self._held[status.zone] = status
-        while len(self._held) > self._entries_max:
-            del self._held[next(iter(self._held))]
+        self._size_octets += status.size_octets
+        while self._size_octets > self._size_octets_max:
+            self.forget(next(iter(self._held)))
 
     def forget(self, zone: WireName) -> None:
         """Remove the status of *zone*."""
-        self._held.pop(zone, None)
+        if (status := self._held.pop(zone, None)) is not None:
+            self._size_octets -= status.size_octets
 
-    def flush(self, apex: WireName | None) -> int:
-        """Remove the zones at and below *apex*, or all zones if *apex* is None; return their
-        number."""
-        gone = [zone for zone in self._held if apex is None or is_subdomain(zone, apex)]
-        for zone in gone:
-            del self._held[zone]
-        return len(gone)
+    def flush(self, apex: WireName | None) -> None:
+        """Remove the zones at and below *apex*, or all zones if *apex* is None."""
+        for zone in [zone for zone in self._held if apex is None or is_subdomain(zone, apex)]:
+            self.forget(zone)
 
     def sweep(self, now_s: float, entries_max: int) -> int:
         """Check the first *entries_max* entries, remove the expired ones and move the others to the
         end. Return the number removed."""
-        gone = 0
-        for zone in list(self._held)[:entries_max]:
-            status = self._held.pop(zone)
-            if now_s < status.expires_s:
-                self._held[zone] = status
-            else:
-                gone += 1
-        return gone
+        before = len(self._held)
+        for zone in list(islice(self._held, entries_max)):
+            if self.find(zone, now_s) is None:
+                self.forget(zone)
+        return before - len(self._held)

@@ -7,11 +7,12 @@ from hypothesis import strategies as st
 from dns_node.resolver.question import Security
 from dns_node.resolver.settings import Limits
 from dns_node.resolver.validator.aggressive_cache import RECORDS_OF_ZONE_MAX, AggressiveCache
-from dns_node.wire.names import parse_name
+from dns_node.wire.names import ROOT, parse_name
 from dns_node.wire.rrtypes import DS, NS, TXT, A
 from tests.examples import examples
 from tests.resolver.signed_zone import SignedZone, UnsignedZone
 from tests.resolver.signing import NOW_S, question
+from tests.resolver.validator.compared import PATHS, aggressive_cache
 from tests.resolver.validator.test_denial import OWNER, truth, zones
 from tests.resolver.validator.world import World
 
@@ -148,15 +149,16 @@ def test_it_can_be_switched_off():
     assert synthesis(world, "nx.example.") is None
 
 
-def test_what_is_kept_is_bounded():
-    absences = AggressiveCache(Limits(), records_max=50)
+@pytest.mark.parametrize("is_native", PATHS)
+def test_what_is_kept_is_bounded(is_native):
+    absences = aggressive_cache(is_native, 50)
     for number in range(40):
         zone = SignedZone(f"z{number}.", "b A 192.0.2.1", has_signatures=False)
         claim = zone.claim(f"nx.z{number}.", A)
         absences.learn(zone.zone_name, claim.authority, (), NOW_S)
         assert len(absences) <= 50
-    assert absences.synthesize(question("nx.z39.", "A"), NOW_S) is not None
-    assert absences.synthesize(question("nx.z0.", "A"), NOW_S) is None
+    assert absences.synthesize(question("nx.z39.", "A"), NOW_S, ROOT) is not None
+    assert absences.synthesize(question("nx.z0.", "A"), NOW_S, ROOT) is None
     absences.flush(None)
     assert len(absences) == 0
     assert RECORDS_OF_ZONE_MAX < 10_000

@@ -6,9 +6,9 @@ from dns_node.resolver.budget import Budget
 from dns_node.resolver.question import Outcome, Question, Security
 from dns_node.resolver.settings import Limits, ResolverSettings
 from dns_node.resolver.validator.claim import Claim
-from dns_node.resolver.validator.validator import Validator
 from tests.resolver.signed_zone import SignedZone, UnsignedZone
 from tests.resolver.signing import NOW_S, question
+from tests.resolver.validator.compared import new_validator
 from tests.resolver.validator.hosts import world_of
 
 LINES = """
@@ -45,7 +45,7 @@ class Downstream:
         self.resolver = self.world.resolver(
             "192.0.2.1", validates=True, trust_anchors=anchors, minimises_qname=False
         )
-        self.validator = Validator(ResolverSettings(trust_anchors=anchors))
+        self.validator = new_validator(ResolverSettings(trust_anchors=anchors))
 
     def ask(self, asked: Question, **options: object) -> Outcome:
         return self.world.play(self.resolver, asked, **options).outcome

@@ -13,10 +13,10 @@ from dns_node.resolver.budget import Budget
 from dns_node.resolver.question import OwnedRRset, Security
 from dns_node.resolver.settings import Limits, ResolverSettings
 from dns_node.resolver.validator.claim import Claim, ValidationResult
-from dns_node.resolver.validator.validator import Validator
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
 from tests.resolver.signing import NOW_S, nsec3_hash, question, wire
+from tests.resolver.validator.compared import new_validator
 
 RECORDS = Path(__file__).parent / "records"
 APEX = parse_name("example.")
@@ -59,7 +59,7 @@ class Example:
             (APEX, 48, rdata) for rdata in self.rrsets[APEX, 48].rdatas if rdata[:2] == b"\1\1"
         ]
         settings = ResolverSettings(trust_anchors=tuple(anchors), accepts_sha1=True)
-        self.validator = Validator(settings)
+        self.validator = new_validator(settings)
 
     def owned(self, owner: str, rrtype: str, at: str | None = None) -> OwnedRRset:
         number = int(dns.rdatatype.from_text(rrtype))

@@ -1,14 +1,17 @@
 """What is known of zones and their keys: for how long, and when servers are asked for it again."""
 
 import msgspec
+import pytest
 
+from dns_node.dns.dnssec.keys import ZoneKey
 from dns_node.resolver.question import Question, Security
 from dns_node.resolver.validator.claim import Claim
-from dns_node.resolver.validator.zone_status import ZoneStatus, ZoneStatusCache
+from dns_node.resolver.validator.zone_status import ZoneStatus
 from dns_node.wire.edns_codes import DNSKEY_MISSING
 from dns_node.wire.rrtypes import DNSKEY, DS
 from tests.resolver.signed_zone import SignedZone
 from tests.resolver.signing import NOW_S, key, question
+from tests.resolver.validator.compared import PATHS, zone_status_cache
 from tests.resolver.validator.forgeries import unsigned
 from tests.resolver.validator.world import World, tree
 
@@ -85,15 +88,29 @@ def test_keys_are_known_no_longer_than_the_ds_that_vouches_for_them():
     assert ("example.", DS, False) in world.asked
 
 
-def test_what_is_known_of_zones_is_bounded():
-    store = ZoneStatusCache(entries_max=10)
-    for number in range(100):
-        store.put(ZoneStatus(bytes((1, number)) + b"\0", Security.INSECURE, NOW_S + number, NOW_S))
-        assert store.find(b"\1\0\0", NOW_S - 1) is not None, "what is used stays"
-        assert len(store) <= 10
-    assert store.sweep(NOW_S + 95, 100) == 6
-    assert len(store) == 4
-    assert store.flush(None) == 4
+@pytest.mark.parametrize("is_native", PATHS)
+@pytest.mark.parametrize(("key_octets", "kept_min", "kept_max"), [(0, 70, 110), (4000, 3, 5)])
+def test_zone_statuses_are_bounded_by_size(is_native, key_octets, kept_min, kept_max):
+    cache = zone_status_cache(is_native, 20_000)
+    keys = (ZoneKey(bytes(key_octets)),) if key_octets else ()
+    zones = [b"\3%03d\0" % number for number in range(200)]
+    for _ in range(2):
+        for zone in zones:
+            status = ZoneStatus(zone, Security.SECURE, NOW_S + 1, NOW_S, keys)
+            cache.put(status)
+            cache.put(status)
+            assert cache.find(zones[0], NOW_S) is not None, "a status that is in use stays"
+        assert kept_min <= sum(cache.find(zone, NOW_S) is not None for zone in zones) <= kept_max
+        cache.flush(None)
+        assert cache.find(zones[0], NOW_S) is None
+
+
+@pytest.mark.parametrize("is_native", PATHS)
+def test_a_sweep_continues_where_the_last_one_stopped(is_native):
+    cache = zone_status_cache(is_native, 20_000)
+    for number in range(9):
+        cache.put(ZoneStatus(b"\1%d\0" % number, Security.INSECURE, NOW_S + 4 - number, NOW_S))
+    assert [cache.sweep(NOW_S, 3) for _ in range(4)] == [0, 2, 3, 0]
 
 
 def settled_until_s(validator, zone, now_s):

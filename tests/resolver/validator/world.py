@@ -6,11 +6,11 @@ from dns_node.resolver.budget import Budget
 from dns_node.resolver.question import Question, Security
 from dns_node.resolver.settings import Limits, ResolverSettings
 from dns_node.resolver.validator.claim import Claim, ValidationResult, Wanted
-from dns_node.resolver.validator.validator import Validator
 from dns_node.wire.names import is_subdomain, name_text, parent
 from dns_node.wire.rrtypes import DS
 from tests.resolver.signed_zone import SignedZone, UnsignedZone
 from tests.resolver.signing import NOW_S, question
+from tests.resolver.validator.compared import new_validator
 
 Lie = Callable[[Claim], Claim | None]
 
@@ -36,7 +36,7 @@ class World:
         self.zones = list(zones)
         settings.setdefault("trust_anchors", zones[0].anchors())
         self.settings = ResolverSettings(**settings)
-        self.validator = Validator(self.settings)
+        self.validator = new_validator(self.settings)
         self.now_s = NOW_S
         self.lies: dict[Question, Claim | Lie | None] = {}
         self.asked: list[tuple[str, int, bool]] = []
