@@ -1,4 +1,4 @@
-"""DNS over TCP (RFC 7766), with pipelining and with limits on memory, idle time and queries."""
+"""DNS over TCP (RFC 7766), with pipelining and with limits on memory and idle time."""
 
 import time
 from collections import OrderedDict
@@ -59,7 +59,6 @@ class TcpConnection(Protocol):
 
     def __init__(self) -> None:
         self._buffer = bytearray()
-        self._queries = 0
         self._pending = 0
         self._relayed: RelayedReply | None = None
         self._peer = ""
@@ -239,8 +238,7 @@ class TcpConnection(Protocol):
         answering = self.factory.answering
         done, end = 0, "punt"
         while end == "punt" and self._may_answer:
-            left = self.factory.queries_max - self._queries
-            batch_max = min(NATIVE_QUERIES_PER_BATCH_MAX - done, left)
+            batch_max = NATIVE_QUERIES_PER_BATCH_MAX - done
             if batch_max <= 0:
                 return done, True
             consumed, queries, replies, end = answering.serve_stream(
@@ -248,20 +246,18 @@ class TcpConnection(Protocol):
             )
             del self._buffer[:consumed]
             done += queries
-            self._queries += queries
             if replies:
                 write_now(self.transport, replies)
             if end == "punt" and self._answer_in_python(1, began_s):
                 answering.counters.add(_QUERIES_TCP)
                 done += 1
-        if end == "drop" or self._queries >= self.factory.queries_max:
+        if end == "drop":
             self.finish()
         return done, end in ("share", "lost")
 
     def _answer(self, query: bytes) -> int:
         """Answer one query. Return 1 if the reply was written at once, and 0 if it is deferred or
         there is none."""
-        self._queries += 1
         reply = self.factory.answering.answer(query, self._client, self._local)
         if reply is None:
             # No DNS client sends this; over TCP silence would only hold the connection.
@@ -278,8 +274,6 @@ class TcpConnection(Protocol):
             self._pending += 1
             send = partial(self._send_later, time.perf_counter())
             self.factory.answering.reply_later(reply, query, self._local, send)
-        if self._queries >= self.factory.queries_max:
-            self.finish()
         return made
 
     def _send_later(self, began_s: float, reply: bytes | None) -> None:
@@ -407,9 +401,6 @@ class TcpFactory(Factory):
 
     protocol = TcpConnection  # type: ignore[assignment]
     kind: Transport = TCP
-    queries_max = 1000
-    """Maximum number of queries per connection; it is then closed, and the client opens a new
-    one."""
     noisy = False
 
     def __init__(self, answering: Answering, clock: Any, shared: Any = None):

@@ -236,4 +236,3 @@ class Connections(TcpFactory):
 
     protocol = _DnsOverTls
     kind = TLS
-    queries_max = 100_000  # a handshake costs as much as hundreds of answers

@@ -69,11 +69,12 @@ def test_an_answer_that_is_cut_over_udp_is_whole_over_tcp(worker):
         assert len(dns.message.from_wire(octets).answer[0]) == 6
 
 
-def test_a_connection_is_closed_after_1000_queries_which_are_all_answered(worker):
+def test_a_connection_takes_any_number_of_queries(worker):
+    batch = b"".join(query(number) for number in range(30))
     with worker.connect() as connection:
-        connection.sendall(b"".join(query(number) for number in range(1100)))
-        found = numbers(receive_messages(connection))
-        assert found == list(range(1000))
+        for _ in range(100):
+            connection.sendall(batch)
+            assert numbers(receive_messages(connection, 30)) == list(range(30))
 
 
 def test_a_response_or_a_message_without_a_header_ends_the_connection(worker):
