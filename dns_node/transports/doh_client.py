@@ -61,6 +61,9 @@ class DohClient(ABC):
     """Turns queries into POST requests for *path* at *authority*, and responses into results.
     Queries wait in a queue while the connection can't take them. Redirects are not followed."""
 
+    is_serial = False
+    """Whether the connection carries only one request at a time."""
+
     def __init__(self, authority: str, path: str):
         self._authority, self._path = authority.encode(), path.encode()
         self._queue: deque[bytes] = deque()
@@ -142,7 +145,7 @@ class _Http2Client(DohClient):
 
 
 class _Http1Client(DohClient):
-    """Sends one request at a time."""
+    is_serial = True
 
     def __init__(self, authority: str, path: str):
         super().__init__(authority, path)
@@ -182,11 +185,11 @@ class _Http1Client(DohClient):
             self._http.start_next_cycle()
 
 
-def make_client(protocol: bytes | None, host: str, port: int, path: str) -> DohClient:
+def make_client(protocol: str | None, host: str, port: int, path: str) -> DohClient:
     """Return a client for the URL with *host*, *port* and *path*. *protocol* is the result of the
     connection's ALPN negotiation."""
     authority = (f"[{host}]" if ":" in host else host) + f":{port}" * (port != HTTPS.default_port)
-    return (_Http2Client if protocol == b"h2" else _Http1Client)(authority, path)
+    return (_Http2Client if protocol == "h2" else _Http1Client)(authority, path)
 
 
 def _headers(query: bytes) -> list[tuple[bytes, bytes]]:

@@ -7,25 +7,26 @@ A connection may also die unnoticed, as when a router gets a new address or drop
 a connection on which a reply is overdue is marked *silent*: it accepts no new queries, and if it
 has worked before, its queries are also sent over a new connection. The server may only be slow, so
 the silent connection stays open while queries wait, and the first reply wins.
+
+HTTP/1.1 is *serial*: a connection carries one query at a time. A server that offers nothing else
+gets more connections, and further queries wait in a backlog for the first one that becomes free.
 """
 
 import contextlib
+import socket
+import ssl
 from collections.abc import Callable
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
-from OpenSSL import SSL
-from twisted.internet.interfaces import IHandshakeListener, IOpenSSLClientConnectionCreator
 from twisted.internet.protocol import ClientFactory, Protocol
-from twisted.internet.ssl import optionsForClientTLS, platformTrust
-from twisted.protocols.tls import TLSMemoryBIOFactory
-from zope.interface import implementer
 
-from dns_node.resolver.failure_causes import BAD_CERTIFICATE
 from dns_node.resolver.question import Fault, Server, UrlServer
 from dns_node.resolver.upstreams.faults import OverloadError, QueryError
 from dns_node.resolver.upstreams.message import is_reply
+from dns_node.resolver.upstreams.tls_client import TlsClient, make_context
 from dns_node.transports.framing import frame, take_message
-from dns_node.wire.transport import HTTPS, QUIC, TCP, UDP, Transport
+from dns_node.wire.transport import HTTPS, QUIC, TCP, TLS, UDP, Transport
 
 if TYPE_CHECKING:
     from dns_node.resolver.upstreams.doq_client import DoqClient
@@ -36,11 +37,23 @@ CONNECTIONS_MAX: Final = 256
 
 CONNECTIONS_PER_SERVER_MAX: Final = 4
 
+SERIAL_CONNECTIONS_MAX: Final = 32
+"""Maximum number of connections to a server that offers only HTTP/1.1."""
+
+BACKLOG_MAX: Final = 400
+"""Maximum number of queries that wait for a connection to such a server."""
+
 INQUIRIES_MAX: Final = 100
 """Maximum number of outstanding queries per connection."""
 
 REPLIES_MAX: Final = 1000
 """Number of replies after which a connection is retired."""
+
+TLS_REPLIES_MAX: Final = 50_000
+"""The same limit for DNS over TLS, where a handshake costs as much as hundreds of queries."""
+
+ABANDONED_MAX: Final = 1000
+"""Number of cancelled queries without a reply after which a connection is retired."""
 
 IDLE_S: Final = 5.0
 """Idle timeout for TCP connections (RFC 7766 section 6.2.3)."""
@@ -60,10 +73,14 @@ FIRST_SILENT_S: Final = 2.0
 CONNECT_S: Final = 5.0
 """Connect timeout when queries are retried over a new connection."""
 
+ACK_DELAY_S: Final = 0.003
+"""Longest delay of an ACK while more replies are due. The kernel would wait 40 ms for a query to
+carry the ACK, and a server with Nagle's algorithm holds its other replies back until then."""
+
 NEAR_MISSES_MAX: Final = 16
 """Number of unsolicited messages after which a connection is closed."""
 
-ALPN_DOT: Final = b"dot"
+_TOO_MANY: Final = "too many connections to servers"
 
 OnReply = Callable[[bytes], None]
 OnFailure = Callable[[Exception], None]
@@ -81,7 +98,38 @@ class StreamQuery:
         self.on_failure = on_failure
         self.near_misses = 0
         self.is_retried = False
-        self.connections: list[_Connection] = []
+        self.connections: list[_Connection | _Pool] = []
+        """The connections that carry the query, and the pool while it is in the backlog."""
+
+
+class _Timer:
+    """A timer that is cheap to stop and start for each query: the reactor's call is only postponed,
+    and does nothing if the timer is not running by then."""
+
+    def __init__(self, clock: Any, on_expiry: Callable[[], None]):
+        self._clock, self._on_expiry = clock, on_expiry
+        self._call: Any = None
+        self.is_running = False
+        """Set this to False to stop the timer."""
+
+    def start(self, delay_s: float) -> None:
+        """Expire after *delay_s*, instead of at any time that was set before."""
+        self.is_running = True
+        if self._call is None:
+            self._call = self._clock.callLater(delay_s, self._expire)
+        else:
+            self._call.reset(delay_s)
+
+    def cancel(self) -> None:
+        """Stop the timer and remove its call from the reactor."""
+        if self._call is not None:
+            self._call.cancel()
+        self._call, self.is_running = None, False
+
+    def _expire(self) -> None:
+        was_running, self._call, self.is_running = self.is_running, None, False
+        if was_running:
+            self._on_expiry()
 
 
 class _Connection(Protocol):
@@ -90,55 +138,81 @@ class _Connection(Protocol):
 
     transport: Any
 
-    def __init__(self, streams: "Streams", key: _Key):
-        self.streams = streams
-        self.key = key
+    def __init__(self, pool: "_Pool"):
+        self.pool, self.streams, self.key = pool, pool.streams, pool.key
         self.waiting: dict[bytes, StreamQuery] = {}
         self.is_open = self.is_over = self.is_silent = False
         self.replies = 0
         self.connector: Any = None
+        server, transport = self.key
+        self._replies_max = TLS_REPLIES_MAX if transport is TLS else REPLIES_MAX
+        self._idle_s = TLS_IDLE_S if transport.alpn or server.transport_for(UDP) is TCP else IDLE_S
+        self._tls: TlsClient | None = None
+        self._is_ready = False
+        """Whether the handshakes are done, so that queries can be written."""
         self._near_misses = 0
         self._abandoned: set[bytes] = set()
         """The IDs of cancelled queries, whose replies may still arrive."""
+        self._unsent: list[bytes] = []
         self._buffer = bytearray()
-        self._idle_timer: Any = None
-        self._silence_timer: Any = None
+        self._call_later = self.streams.clock.callLater
+        self._idle_timer = _Timer(self.streams.clock, lambda: self.fail(ConnectionError("idle")))
+        self._silence_timer = _Timer(self.streams.clock, self._on_silence)
+        self._ack_timer = _Timer(self.streams.clock, self._acknowledge)
         self._silent_after_s = FIRST_SILENT_S
         self._waiting_since_s = 0.0
 
-    @property
     def has_capacity(self) -> bool:
-        """Whether the connection accepts another query."""
-        return not self._is_retired and len(self.waiting) < INQUIRIES_MAX
+        """Return whether the connection accepts another query."""
+        return len(self.waiting) < INQUIRIES_MAX and not self._is_retired()
 
-    @property
     def _is_retired(self) -> bool:
-        return self.is_over or self.is_silent or self.replies + len(self._abandoned) >= REPLIES_MAX
+        is_used_up = self.replies >= self._replies_max or len(self._abandoned) >= ABANDONED_MAX
+        return is_used_up or self.is_over or self.is_silent
 
     def put(self, inquiry: StreamQuery) -> None:
-        """Send a query, or queue it until the connection is established."""
+        """Send a query together with the others of this reactor iteration, or as soon as the
+        connection is established."""
         inquiry.connections.append(self)
         self.waiting[inquiry.query[:2]] = inquiry
-        self._idle_timer = _cancel(self._idle_timer)
-        if self._silence_timer is None:
-            self._expect_reply()
-        if self.is_open:
-            self._write([inquiry.query])
+        self._idle_timer.is_running = False
+        if not self._silence_timer.is_running:
+            self._waiting_since_s = self.streams.clock.seconds()
+            self._silence_timer.start(self._silent_after_s)
+        if self._is_ready:
+            if not self._unsent:
+                self._call_later(0, self._flush)
+            self._unsent.append(inquiry.query)
 
     def connect(self, timeout_s: float) -> None:
         """Begin to connect. Raises OSError if that is impossible."""
         server, transport = self.key
-        clock = self.streams.clock
-        factory: Any = _Factory(self)
         if transport.alpn:
-            tls = self.streams.tls_to(server.tls_name, transport)
-            factory = TLSMemoryBIOFactory(tls, True, factory, clock)
-        connector = clock.connectTCP(server.address, server.port, factory, timeout_s)
+            self._tls = TlsClient(self.pool.tls_context, server.tls_name)
+        clock = self.streams.clock
+        connector = clock.connectTCP(server.address, server.port, _Factory(self), timeout_s)
         if not self.is_over:
             self.connector = connector
 
+    def _on_ready(self) -> None:
+        """Send the queries that have waited for the handshakes."""
+        self._is_ready = True
+        if not self.waiting:
+            self._silence_timer.is_running = False
+        self._write([one.query for one in self.waiting.values()])
+
+    def _flush(self) -> None:
+        queries, self._unsent = self._unsent, []
+        if not self.is_over:
+            self._write(queries)
+
     def _write(self, queries: list[bytes]) -> None:
-        self.transport.write(b"".join(map(frame, queries)))
+        self._send_octets(b"".join(map(frame, queries)))
+
+    def _send_octets(self, octets: bytes) -> None:
+        if octets:
+            self._ack_timer.is_running = False
+            self.transport.write(octets if self._tls is None else self._tls.encrypt(octets))
 
     def _close(self) -> None:
         if self.is_open and self.is_silent:
@@ -151,26 +225,52 @@ class _Connection(Protocol):
         """Cancel a query. The dead-connection timer keeps running, since a reply is still due."""
         inquiry.connections.remove(self)
         del self.waiting[inquiry.query[:2]]
-        if self.is_open:
+        if self._is_ready:
             self._abandoned.add(inquiry.query[:2])
         self._check_idle()
 
     def connectionMade(self) -> None:  # noqa: N802
-        """Send the queued queries once TCP is connected; the TLS handshake may still be in
-        progress."""
+        """Begin the TLS handshake, or without TLS send the queued queries."""
         self.is_open = True
         if self.is_over:
             self.transport.abortConnection()
             return
         if hasattr(self.transport, "setTcpNoDelay"):
             self.transport.setTcpNoDelay(True)
-        self._write([one.query for one in self.waiting.values()])
+        if self._tls is None:
+            self._on_ready()
+        else:
+            self.dataReceived(b"")
 
     def dataReceived(self, data: bytes) -> None:  # noqa: N802
-        """Buffer *data* from the server, and process each complete reply."""
+        """Process *data* from the server."""
+        if self._tls is None:
+            self._read(data)
+        elif not self.is_over:
+            self._decrypt(self._tls, data)
+        if self.waiting and not (self._unsent or self._ack_timer.is_running):
+            self._ack_timer.start(ACK_DELAY_S)
+
+    def _acknowledge(self) -> None:
+        if self.waiting and hasattr(self.transport, "getHandle"):
+            self.transport.getHandle().setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)
+
+    def _decrypt(self, tls: TlsClient, octets: bytes) -> None:
+        plaintext, to_send = tls.receive(octets)
+        if to_send:
+            self.transport.write(to_send)
+        if not self._is_ready and tls.is_established:
+            self._on_ready()
+        if plaintext:
+            self._read(plaintext)
+        if tls.end is not None:
+            self.connectionLost(tls.end)
+
+    def _read(self, data: bytes) -> None:
+        """Buffer the plaintext *data*, and process each complete reply."""
         buffer = self._buffer
         buffer += data
-        while not self.is_over and (octets := take_message(buffer)) is not None:
+        while buffer and not self.is_over and (octets := take_message(buffer)) is not None:
             self._take(octets)
 
     def connectionLost(self, reason: Any = None) -> None:  # noqa: N802
@@ -184,9 +284,10 @@ class _Connection(Protocol):
         if self.is_over:
             return
         self.is_over = True
-        self._idle_timer = _cancel(self._idle_timer)
-        self._silence_timer = _cancel(self._silence_timer)
-        self.streams.discard(self)
+        self._idle_timer.cancel()
+        self._silence_timer.cancel()
+        self._ack_timer.cancel()
+        self.pool.discard(self)
         self._close()
         while self.waiting:  # A callback may cancel other queries.
             inquiry = self.waiting.pop(next(iter(self.waiting)))
@@ -194,6 +295,8 @@ class _Connection(Protocol):
             self._send_again(inquiry)
             if not inquiry.connections:
                 inquiry.on_failure(reason)
+        self.pool.send_backlog()
+        self.streams.discard_if_empty(self.pool)
 
     def _send_again(self, inquiry: StreamQuery) -> None:
         if self.replies and not inquiry.is_retried:
@@ -207,7 +310,8 @@ class _Connection(Protocol):
             inquiry.connections.remove(self)
             del self.waiting[message_id]
             self._note_reply()
-            self.streams.forget(inquiry)
+            if inquiry.connections:
+                self.streams.forget(inquiry)
             inquiry.on_reply(octets)
         elif message_id in self._abandoned:
             self._abandoned.remove(message_id)
@@ -242,64 +346,64 @@ class _Connection(Protocol):
             inquiry.on_failure(result)
 
     def _note_reply(self) -> None:
-        took_s = self.streams.clock.seconds() - self._waiting_since_s
-        self._silent_after_s = min(max(2 * took_s, SILENT_MIN_S), SILENT_MAX_S)
+        now_s = self.streams.clock.seconds()
+        wait_s = 2 * (now_s - self._waiting_since_s)
+        self._silent_after_s = SILENT_MIN_S if wait_s < SILENT_MIN_S else min(wait_s, SILENT_MAX_S)
         self.replies += 1
         self.is_silent = False
-        self._silence_timer = _cancel(self._silence_timer)
         if self.waiting:
-            self._expect_reply()
-        self._check_idle()
-
-    def _expect_reply(self) -> None:
-        clock = self.streams.clock
-        self._waiting_since_s = clock.seconds()
-        self._silence_timer = clock.callLater(self._silent_after_s, self._on_silence)
+            self._waiting_since_s = now_s
+            self._silence_timer.start(self._silent_after_s)
+        else:
+            self._silence_timer.is_running = False
+            self._check_idle()
 
     def _on_silence(self) -> None:
-        self._silence_timer, self.is_silent = None, True
+        self.is_silent = True
         for inquiry in list(self.waiting.values()):
             if self in inquiry.connections:
                 self._send_again(inquiry)
         self._check_idle()
+        self.pool.send_backlog()
 
     def _check_idle(self) -> None:
         """If no query is outstanding, start the idle timer, or close the connection if it can't be
         reused."""
         if self.waiting or self.is_over:
             return
-        if self._is_retired or not self.is_open:
+        if self._is_retired() or not self.is_open:
             self.fail(ConnectionError("not needed any more"))
-        elif self._idle_timer is None:
-            server, transport = self.key
-            is_kept = transport.alpn or server.transport_for(UDP) is TCP
-            idle_s = TLS_IDLE_S if is_kept else IDLE_S
-            self._idle_timer = self.streams.clock.callLater(
-                idle_s, self.fail, ConnectionError("idle")
-            )
+        elif not self._idle_timer.is_running:
+            self._idle_timer.start(self._idle_s)
 
 
-@implementer(IHandshakeListener)
 class _HttpsConnection(_Connection):
     """A connection for DNS over HTTPS. Queries wait until the handshake has chosen the version of
     HTTP."""
 
-    def __init__(self, streams: "Streams", key: _Key):
-        super().__init__(streams, key)
-        self._http: DohClient | None = None
-        self._unsent: list[bytes] = []
+    _http: "DohClient | None" = None
 
-    def handshakeCompleted(self) -> None:  # noqa: N802
-        """Send the queued queries."""
+    def has_capacity(self) -> bool:
+        """Return whether the connection accepts another query."""
+        http = self._http
+        is_busy = (http or self.pool).is_serial and (self.waiting or self._abandoned)
+        return not (is_busy or (http and http.is_closed)) and super().has_capacity()
+
+    def _on_ready(self) -> None:
         from dns_node.transports.doh_client import make_client  # Slow to load, and rarely needed.
 
         server, _ = self.key
-        assert isinstance(server, UrlServer)
-        protocol = self.transport.negotiatedProtocol
-        self._http = make_client(protocol, server.tls_name, server.port, server.path)
-        self._write(self._unsent)
+        assert isinstance(server, UrlServer) and self._tls is not None
+        self._http = make_client(self._tls.protocol, server.tls_name, server.port, server.path)
+        self.pool.is_serial = self._http.is_serial
+        if self._http.is_serial:
+            for inquiry in list(self.waiting.values())[1:]:
+                self.abandon(inquiry)
+                self.pool.hold(inquiry)
+        super()._on_ready()
+        self.pool.send_backlog()
 
-    def dataReceived(self, data: bytes) -> None:  # noqa: N802
+    def _read(self, data: bytes) -> None:
         """Process the responses in *data*, and send the requests that waited for them."""
         if self._http is None or self.is_over:
             return
@@ -310,11 +414,12 @@ class _HttpsConnection(_Connection):
             self.fail(QueryError(Fault.CONNECTION_LOST, "the server closed the connection"))
         else:
             self._write([])
+            self.pool.send_backlog()
 
     def connectionLost(self, reason: Any = None) -> None:  # noqa: N802
         """Process a response that ends with the connection, as those without a length do."""
         self.is_open = False
-        if self._http is not None:
+        if self._http is not None and not self.is_over:
             self._end_requests(self._http.receive(b""))
         super().connectionLost(reason)
 
@@ -326,10 +431,8 @@ class _HttpsConnection(_Connection):
                 self._end_request(query, result)
 
     def _write(self, queries: list[bytes]) -> None:
-        if self._http is None:
-            self._unsent += queries
-        elif not self.is_over:
-            self.transport.write(self._http.send(queries))
+        if self._http is not None and not self.is_over:
+            self._send_octets(self._http.send(queries))
 
 
 class _QuicConnection(_Connection):
@@ -343,7 +446,7 @@ class _QuicConnection(_Connection):
         from dns_node.resolver.upstreams.doq_client import DoqClient  # Slow to load.
 
         self._quic = DoqClient(self.streams.clock, self.key[0], self._end_request, self.fail)
-        self.is_open = True
+        self.is_open = self._is_ready = True
 
     def _write(self, queries: list[bytes]) -> None:
         for query in queries:
@@ -354,13 +457,6 @@ class _QuicConnection(_Connection):
 
 
 _CONNECTIONS: Final = {HTTPS: _HttpsConnection, QUIC: _QuicConnection}
-
-
-def _cancel(timer: Any) -> Any:
-    """Cancel *timer* if it is running; return None, to be stored in its place."""
-    if timer is not None and timer.active():
-        timer.cancel()
-    return None
 
 
 class _Factory(ClientFactory):
@@ -377,31 +473,104 @@ class _Factory(ClientFactory):
         self._connection.fail(reason.value)
 
 
-@implementer(IOpenSSLClientConnectionCreator)
-class _Opportunistic:
-    """Opportunistic TLS, which encrypts without authenticating the server (RFC 8310 section 5)."""
+class _Pool:
+    """The connections to one server over one transport, and the queries that wait for one."""
 
-    def __init__(self) -> None:
-        self._context = SSL.Context(SSL.TLS_CLIENT_METHOD)
-        self._context.set_min_proto_version(SSL.TLS1_2_VERSION)
-        self._context.set_alpn_protos([ALPN_DOT])
+    def __init__(self, streams: "Streams", key: _Key):
+        self.streams, self.key = streams, key
+        self.connections: list[_Connection] = []
+        self.is_serial = False
+        """Whether the server has chosen HTTP/1.1 in the last handshake."""
+        self._backlog: list[StreamQuery] = []
 
-    def clientConnectionForTLS(self, tlsProtocol: object) -> SSL.Connection:  # noqa: N802, N803
-        return SSL.Connection(self._context, None)
+    @cached_property
+    def tls_context(self) -> ssl.SSLContext:
+        """The TLS settings that the connections share."""
+        server, transport = self.key
+        return make_context(transport, is_authenticated=bool(server.tls_name))
+
+    def put(self, inquiry: StreamQuery, timeout_s: float, *, needs_new: bool = False) -> None:
+        """Send *inquiry*, or add it to the backlog. Raises OSError if neither is possible."""
+        if not self._backlog and (connection := self._find(inquiry, timeout_s, needs_new)):
+            connection.put(inquiry)
+        elif self.is_serial and len(self._backlog) < BACKLOG_MAX:
+            self.hold(inquiry)
+        else:
+            raise OverloadError(_TOO_MANY)
+
+    def hold(self, inquiry: StreamQuery) -> None:
+        """Add *inquiry* to the backlog."""
+        inquiry.connections.append(self)
+        self._backlog.append(inquiry)
+
+    def abandon(self, inquiry: StreamQuery) -> None:
+        """Remove *inquiry* from the backlog."""
+        inquiry.connections.remove(self)
+        self._backlog.remove(inquiry)
+
+    def send_backlog(self) -> None:
+        """Send as many queries of the backlog as the connections can take, the oldest first."""
+        try:
+            while self._backlog and (connection := self._find(self._backlog[0], CONNECT_S, False)):
+                self.abandon(inquiry := self._backlog[0])
+                connection.put(inquiry)
+        except OSError as error:
+            self._fail_backlog(error)
+
+    def discard(self, connection: _Connection) -> None:
+        """Remove a closed *connection*."""
+        if connection in self.connections:
+            self.connections.remove(connection)
+
+    def close(self, reason: Exception) -> None:
+        """Close all connections, and fail all queries with *reason*."""
+        self._fail_backlog(reason)
+        for connection in list(self.connections):
+            connection.replies = 0  # Prevents retries.
+            connection.fail(reason)
+
+    def _fail_backlog(self, reason: Exception) -> None:
+        for inquiry in list(self._backlog):
+            if self in inquiry.connections:  # A callback may cancel other queries.
+                self.abandon(inquiry)
+                if not inquiry.connections:
+                    inquiry.on_failure(reason)
+
+    def _find(self, inquiry: StreamQuery, timeout_s: float, needs_new: bool) -> _Connection | None:
+        # The newest connection is the least likely to be dead.
+        for connection in reversed(self.connections):
+            is_fit = connection.has_capacity() and not (needs_new and connection.replies)
+            if is_fit and inquiry.query[:2] not in connection.waiting:
+                return connection
+        return self._open(timeout_s)
+
+    def _open(self, timeout_s: float) -> _Connection | None:
+        """Return a new connection, or None at a limit. Raises OSError if connecting is impossible,
+        or if the pool is at a limit and has no connection to wait for."""
+        # Silent connections must not keep new ones out; they end with their last query.
+        in_use = sum(not each.is_silent for each in self.connections)
+        in_use_max = SERIAL_CONNECTIONS_MAX if self.is_serial else CONNECTIONS_PER_SERVER_MAX
+        if in_use >= in_use_max or len(self.streams) >= CONNECTIONS_MAX:
+            if not self.connections:
+                raise OverloadError(_TOO_MANY)
+            return None
+        connection = _CONNECTIONS.get(self.key[1], _Connection)(self)
+        connection.connect(timeout_s)
+        if not connection.is_over:
+            self.connections.append(connection)
+        return connection
 
 
 class Streams:
-    """One worker's pool of outgoing connections. *clock* is the reactor."""
+    """One worker's outgoing connections. *clock* is the reactor."""
 
     def __init__(self, clock: Any):
         self.clock = clock
-        self._by_server: dict[_Key, list[_Connection]] = {}
-        self._number = 0
-        self._opportunistic: _Opportunistic | None = None
+        self._pools: dict[_Key, _Pool] = {}
 
     def __len__(self) -> int:
         """Return the number of connections."""
-        return self._number
+        return sum(len(pool.connections) for pool in self._pools.values())
 
     def send(
         self,
@@ -418,7 +587,7 @@ class Streams:
         Raises OSError if no connection can be opened.
         """
         inquiry = StreamQuery(query, on_reply, on_failure)
-        self._find((server, transport), query[:2], timeout_s).put(inquiry)
+        self._put((server, transport), inquiry, timeout_s)
         return inquiry
 
     def forget(self, inquiry: StreamQuery) -> None:
@@ -430,57 +599,23 @@ class Streams:
         """Retry a query over a new connection, if the limits allow one. Existing connections to the
         server are avoided because they may be dead too."""
         with contextlib.suppress(OSError):
-            self._find(key, inquiry.query[:2], CONNECT_S, needs_new=True).put(inquiry)
+            self._put(key, inquiry, CONNECT_S, needs_new=True)
 
-    def discard(self, connection: _Connection) -> None:
-        """Remove a closed *connection* from the pool."""
-        connections = self._by_server.get(connection.key, [])
-        if connection in connections:
-            connections.remove(connection)
-            self._number -= 1
-        if not connections:
-            self._by_server.pop(connection.key, None)
+    def discard_if_empty(self, pool: _Pool) -> None:
+        """Forget *pool* if it has no connection left."""
+        if not pool.connections and self._pools.get(pool.key) is pool:
+            del self._pools[pool.key]
 
     def close(self) -> None:
         """Close all connections and fail their outstanding queries."""
-        for connections in list(self._by_server.values()):
-            for connection in list(connections):
-                connection.replies = 0
-                connection.fail(ConnectionError("the worker is shutting down"))
+        for pool in list(self._pools.values()):
+            pool.close(ConnectionError("the worker is shutting down"))
 
-    def _find(
-        self, key: _Key, message_id: bytes, timeout_s: float, *, needs_new: bool = False
-    ) -> _Connection:
-        # The newest connection is the least likely to be dead.
-        for connection in reversed(self._by_server.get(key, ())):
-            is_fit = connection.has_capacity and not (needs_new and connection.replies)
-            if is_fit and message_id not in connection.waiting:
-                return connection
-        return self._open(key, timeout_s)
-
-    def _open(self, key: _Key, timeout_s: float) -> _Connection:
-        # Silent connections must not keep new ones out; they end with their last query.
-        in_use = sum(not each.is_silent for each in self._by_server.get(key, ()))
-        if in_use >= CONNECTIONS_PER_SERVER_MAX or self._number >= CONNECTIONS_MAX:
-            raise OverloadError("too many connections to servers")
-        connection = _CONNECTIONS.get(key[1], _Connection)(self, key)
-        connection.connect(timeout_s)
-        if not connection.is_over:
-            self._by_server.setdefault(key, []).append(connection)
-            self._number += 1
-        return connection
-
-    def tls_to(self, name: str, transport: Transport) -> Any:
-        """Return the TLS options for a server whose certificate must be valid for *name*; with '',
-        any certificate is accepted. Raises OSError if no certificate can have that name."""
-        if name:
-            trust = platformTrust()  # type: ignore[no-untyped-call]
-            protocols = [each.encode() for each in transport.alpn]
-            try:
-                return optionsForClientTLS(name, trustRoot=trust, acceptableProtocols=protocols)
-            except ValueError:
-                why = f"{BAD_CERTIFICATE}: no certificate can be valid for {name}"
-                raise QueryError(Fault.BAD_CERTIFICATE, why) from None
-        if self._opportunistic is None:
-            self._opportunistic = _Opportunistic()
-        return self._opportunistic
+    def _put(
+        self, key: _Key, inquiry: StreamQuery, timeout_s: float, *, needs_new: bool = False
+    ) -> None:
+        known = self._pools.get(key)
+        pool = known or _Pool(self, key)
+        pool.put(inquiry, timeout_s, needs_new=needs_new)
+        if known is None and pool.connections:
+            self._pools[key] = pool

@@ -8,41 +8,91 @@ import pytest
 from twisted.internet.address import IPv4Address
 from twisted.internet.testing import MemoryReactorClock, StringTransport
 
-from dns_node.resolver.question import Server
+from dns_node.resolver.question import Fault, Server, UrlServer
+from dns_node.resolver.upstreams.faults import OverloadError, classify
 from dns_node.resolver.upstreams.streams import (
+    BACKLOG_MAX,
     FIRST_SILENT_S,
     IDLE_S,
     NEAR_MISSES_MAX,
     REPLIES_MAX,
+    SERIAL_CONNECTIONS_MAX,
     SILENT_MIN_S,
     TLS_IDLE_S,
     Streams,
 )
 from dns_node.transports.framing import frame, take_message
-from dns_node.wire.transport import TCP, TLS
+from dns_node.wire.transport import HTTPS, TCP, TLS
 from tests.resolver.pipeline.certificates import write_certificate
 
 SERVER = Server("192.0.2.1")
+NAME = "dns.example"
+DOH_SERVER = UrlServer("192.0.2.1", 443, NAME, url=f"https://{NAME}/", scheme="https", path="/")
+
+
+def reply_to(query):
+    return dns.message.make_response(dns.message.from_wire(query)).to_wire()
 
 
 class Peer:
     """The server's end of one connection."""
 
-    def __init__(self, factory):
+    def __init__(self, factory, clock):
+        self.clock = clock
         self.protocol = factory.buildProtocol(IPv4Address("TCP", SERVER.address, SERVER.port))
         self.transport = StringTransport()
         self.protocol.makeConnection(self.transport)
 
+    def read(self):
+        """Return the octets that have arrived since the last call."""
+        self.clock.advance(0)
+        octets = self.transport.value()
+        self.transport.clear()
+        return octets
+
+    def write(self, octets):
+        self.protocol.dataReceived(octets)
+
     def replies(self):
         """Return the framed replies to the queries that have arrived since the last call."""
-        buffer, made = bytearray(self.transport.value()), b""
-        self.transport.clear()
+        buffer, made = bytearray(self.read()), b""
         while (query := take_message(buffer)) is not None:
-            made += frame(dns.message.make_response(dns.message.from_wire(query)).to_wire())
+            made += frame(reply_to(query))
         return made
 
     def answer(self):
-        self.protocol.dataReceived(self.replies())
+        self.write(self.replies())
+
+
+class TlsPeer(Peer):
+    """The server's end of a connection with TLS, after the handshake."""
+
+    def __init__(self, factory, clock, context):
+        super().__init__(factory, clock)
+        self.incoming, self.outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+        self.tls = context.wrap_bio(self.incoming, self.outgoing, server_side=True)
+        self.read()
+
+    def read(self):
+        """Return the plaintext of the next record."""
+        self.incoming.write(super().read())
+        plaintext = b""
+        with contextlib.suppress(ssl.SSLError):
+            plaintext = self.tls.read(16_384)
+        self.write(b"")
+        return plaintext
+
+    def write(self, octets):
+        if octets:
+            self.tls.write(octets)
+        while part := self.outgoing.read(50):
+            super().write(part)
+
+    def answer_http(self, fields=b""):
+        if request := self.read():
+            body = reply_to(request.partition(b"\r\n\r\n")[2])
+            head = b"HTTP/1.1 200 OK\r\nContent-Type: application/dns-message\r\n" + fields
+            self.write(head + b"Content-Length: %d\r\n\r\n" % len(body) + body)
 
 
 class Client:
@@ -52,16 +102,22 @@ class Client:
         self.peers, self.answered, self.failed = [], [], []
         self._number = 0
 
-    def ask(self, *, transport=TCP):
+    def ask(self, *, transport=TCP, server=SERVER):
         self._number += 1
         query = dns.message.make_query("www.example.", "A", id=self._number).to_wire()
         return self.streams.send(
-            SERVER, transport, query, 3, self.answered.append, self.failed.append
+            server, transport, query, 3, self.answered.append, self.failed.append
         )
 
-    def accept(self):
-        """Accept the connections that were begun; return the newest."""
-        self.peers += [Peer(each[2]) for each in self.clock.tcpClients[len(self.peers) :]]
+    def ask_https(self, count):
+        return [self.ask(transport=HTTPS, server=DOH_SERVER) for _ in range(count)]
+
+    def accept(self, context=None):
+        """Accept the connections that were begun, with TLS if there is a *context*; return the
+        newest."""
+        while len(self.peers) < len(self.clock.tcpClients):
+            given = self.clock.tcpClients[len(self.peers)][2], self.clock
+            self.peers.append(TlsPeer(*given, context) if context else Peer(*given))
         return self.peers[-1]
 
     def warm_up(self):
@@ -74,6 +130,16 @@ class Client:
 @pytest.fixture()
 def client():
     return Client()
+
+
+@pytest.fixture()
+def context(tmp_path, monkeypatch):
+    """The TLS settings of a server without HTTP/2 that has a trusted certificate for NAME."""
+    write_certificate(path := tmp_path / "both.pem", NAME)
+    monkeypatch.setenv("SSL_CERT_FILE", str(path))
+    made = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    made.load_cert_chain(path)
+    return made
 
 
 @pytest.mark.parametrize("octets", [0, 1, 10], ids=["nothing", "half a length", "half a reply"])
@@ -156,23 +222,78 @@ def test_connections_that_have_had_their_share_of_queries_make_room(client):
     assert len(client.answered) == 5 * REPLIES_MAX
 
 
-def test_an_idle_tls_connection_is_kept_for_longer(client, tmp_path):
-    write_certificate(path := tmp_path / "both.pem", "dns.example")
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(path)
-    incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
-    server = context.wrap_bio(incoming, outgoing, server_side=True)
+def test_the_queries_of_one_iteration_share_a_tls_record(client, context):
+    for _ in range(2):
+        for _ in range(20):
+            client.ask(transport=TLS)
+        client.accept(context).answer()
+    assert len(client.answered) == 40 and len(client.peers) == 1
+
+
+@pytest.mark.parametrize("name", ["other.example", f"www.{NAME}", "192.0.2.1"])
+def test_a_server_with_a_certificate_for_another_name_gets_no_query(client, context, name):
+    client.ask(transport=TLS, server=Server("192.0.2.1", 853, name))
+    assert not client.accept(context).read()
+    assert [classify(error)[0] for error in client.failed] == [Fault.BAD_CERTIFICATE]
+
+
+def test_the_faults_of_tls_are_told_apart(client, context):
+    context.verify_mode = ssl.CERT_REQUIRED
     client.ask(transport=TLS)
-    peer = client.accept()
-    for _ in range(3):
-        client.clock.advance(0)
-        incoming.write(peer.transport.value())
-        peer.transport.clear()
-        with contextlib.suppress(ssl.SSLWantReadError):
-            query = dns.message.from_wire(server.read()[2:])
-            server.write(frame(dns.message.make_response(query).to_wire()))
-        if outgoing.pending:
-            peer.protocol.dataReceived(outgoing.read())
+    client.accept(context).read()
+    client.ask(transport=TLS)
+    client.accept().write(b"HTTP/1.1 400 Bad Request\r\n\r\n")
+    faults = [classify(error)[0] for error in client.failed]
+    assert faults == [Fault.CLIENT_CERTIFICATE_REQUIRED, Fault.TLS_ERROR]
+
+
+def test_a_query_is_sent_again_after_close_notify(client, context):
+    client.ask(transport=TLS)
+    (peer := client.accept(context)).answer()
+    client.ask(transport=TLS)
+    with contextlib.suppress(ssl.SSLWantReadError):
+        peer.tls.unwrap()
+    peer.write(b"")
+    client.accept(context).answer()
+    assert len(client.answered) == 2 and not client.failed
+
+
+@pytest.mark.parametrize("fields", [b"", b"Connection: close\r\n"], ids=["kept open", "closed"])
+def test_queries_over_http1_do_not_wait_for_a_slow_one(client, context, fields):
+    client.ask_https(150)
+    for round_trips in range(1, 6):
+        client.accept(context)
+        assert len(client.streams) <= SERIAL_CONNECTIONS_MAX
+        for peer in client.peers[1:]:
+            peer.answer_http(fields)
+        assert len(client.answered) == min(149, round_trips * (SERIAL_CONNECTIONS_MAX - 1))
+    assert len(set(client.answered)) == 149 and not client.failed
+
+
+def test_a_query_over_http1_does_not_wait_for_a_cancelled_one(client, context):
+    (cancelled,) = client.ask_https(1)
+    client.accept(context).read()
+    client.streams.forget(cancelled)
+    client.ask_https(1)
+    client.accept(context).answer_http()
+    assert len(client.answered) == 1
+
+
+def test_the_backlog_is_bounded_and_fails_at_shutdown(client, context):
+    client.ask_https(SERIAL_CONNECTIONS_MAX)
+    client.accept(context)
+    backlog = client.ask_https(BACKLOG_MAX)
+    with pytest.raises(OverloadError):
+        client.ask_https(1)
+    client.streams.forget(backlog[5])
+    client.streams.close()
+    assert len(client.failed) == SERIAL_CONNECTIONS_MAX + BACKLOG_MAX - 1
+    assert not len(client.streams) and not client.clock.getDelayedCalls()
+
+
+def test_an_idle_tls_connection_is_kept_for_longer(client, context):
+    client.ask(transport=TLS)
+    client.accept(context).answer()
     client.clock.advance(TLS_IDLE_S - 1)
     assert client.answered and len(client.streams) == 1
     client.clock.advance(1)
