@@ -51,6 +51,7 @@ PACKAGES = {
     "kea-dhcp-ddns": "kea-dhcp-ddns-server",
     "kea-dhcp4": "kea-dhcp4-server",
     "keepalived": "keepalived",
+    "kresd": "knot-resolver",
     "kzonecheck": "knot-dnssecutils",
     "kzonesign": "knot-dnssecutils",
     "ldns-verify-zone": "ldnsutils",
@@ -153,6 +154,9 @@ def _program(name: str, advice: str) -> Condition:
 
 CONDITIONS = {
     "acme.sh": _program("acme.sh", "install acme.sh"),
+    "cc": Condition(
+        "install gcc and libc6-dev", lambda: bool(shutil.which("cc")), package="gcc libc6-dev"
+    ),
     "docker-compose": Condition(
         "install Docker Compose 2 as docker-compose",
         lambda: _works("sh", "-c", "docker-compose --help | grep -q dry-run"),

@@ -1,14 +1,23 @@
-"""scripts/bench: every benchmark can be imported, and takes the options that the manual gives."""
+"""scripts/bench: the benchmarks take the options that the manual gives, and count correctly."""
 
 import os
 import re
+import subprocess
+import sys
+from collections import Counter
 from pathlib import Path
 
 import pytest
 
 from scripts.benchmarks import quic_load, zones
 from scripts.benchmarks.__main__ import BENCHMARKS, main
+from scripts.benchmarks.browsing import tables
+from scripts.benchmarks.browsing.clients import Rcodes
+from scripts.benchmarks.browsing.resolvers import PEERS
+from scripts.benchmarks.browsing.runs import TrafficRun
+from scripts.benchmarks.commands.browsing import PROGRAMS
 from scripts.benchmarks.commands.encrypted import start_own
+from scripts.benchmarks.machine import HOME
 
 MANUAL = (Path(__file__).parent.parent / "docs" / "performance.md").read_text()
 EXAMPLES = re.findall(r"`\./scripts/bench ([a-z-]+)([^`]*)`", MANUAL)
@@ -40,3 +49,65 @@ def test_the_quic_client_counts_only_right_replies(tmp_path):
         own.server.stop()
     assert good.done > 0 and good.lost == 0
     assert bad.done == 0 and bad.lost > 0
+
+
+def rows_of(markdown, label):
+    """Return the other cells of the table rows whose first cell contains *label*."""
+    rows = [[cell.strip() for cell in line.split("|")[1:-1]] for line in markdown.splitlines()]
+    return [row[1:] for row in rows if row and label in row[0]]
+
+
+def number(cell):
+    return float(re.match(r"-?[\d.]+", cell.replace(",", ""))[0])
+
+
+@pytest.mark.parametrize(
+    ("rcodes", "is_accepted"),
+    [
+        (Rcodes(900, 100), True),
+        (Rcodes(899, 100, failed=1), True),
+        (Rcodes(898, 100, failed=2), False),
+        (Rcodes(901, 99), False),
+        (Rcodes(899, 101), False),
+    ],
+)
+def test_browsing_accepts_rare_failures_but_no_wrong_response_code(rcodes, is_accepted):
+    assert rcodes.matches(Rcodes(900, 100)) == is_accepted
+
+
+def test_browsing_accepts_failures_of_the_queries_that_can_meet_a_dead_server():
+    assert Rcodes(87, 10, failed=3).matches(Rcodes(90, 10), slow_count=3)
+    assert not Rcodes(87, 10, failed=3).matches(Rcodes(90, 10), slow_count=2)
+
+
+def test_browsing_reports_ratios_within_rounds_and_fallbacks_as_shares_of_misses():
+    counters = Counter(
+        {"questions_total": 200, "native_total": 190, 'fallbacks_total{reason="lame"}': 4}
+    )
+    rounds = [
+        {
+            "dns-node": TrafficRun(ours, 1, 1, counters),
+            "unbound": TrafficRun(theirs, 1, 1, Counter()),
+        }
+        for ours, theirs in [(10, 30), (20, 10), (40, 80)]
+    ]
+    times, ratios, *_, fallbacks = rows_of(tables.traffic({"forward": rounds}), "forward")
+    assert list(map(number, times + ratios)) == [20, 30, 2]
+    assert fallbacks == ["200", "5.0%", "lame 2.00%"]
+
+
+@pytest.mark.slow
+@pytest.mark.needs("root", "netns", *PROGRAMS, *PEERS)
+def test_a_small_browsing_run_gets_the_right_response_codes_from_all_resolvers():
+    setups = {"forward+list": 4, "tls+list": 3, "views+log": 3}
+    # Timeouts at dead name servers would make the result depend on the machine's load.
+    options = "--rounds 1 --sites 30 --queries 300 --blocked 100 --signed 0.2 --broken 0"
+    words = [sys.executable, "-m", "scripts.benchmarks", "browsing", *setups, "cache"]
+    done = subprocess.run([*words, *options.split()], cwd=HOME, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    for setup, resolver_count in setups.items():
+        times, _, _, upstream, fallbacks, *_ = rows_of(done.stdout, setup)
+        assert all(number(cell) > 0 for cell in times[:resolver_count] + upstream[:resolver_count])
+        assert 0 < number(fallbacks[0]) <= 300
+    assert all(number(cell) >= 100 for cell in rows_of(done.stdout, "views+log")[-1][:3])
+    assert [number(cell) > 0 for cell in rows_of(done.stdout, "99th")[0]] == [True, True]

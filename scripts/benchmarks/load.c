@@ -2,6 +2,7 @@
  *
  *   load -d FILE -p PORT [-s ADDRESS] [-l SECONDS] [-w WARM_UP_MS] [-q WINDOW] [-c SOCKETS]
  *        [-r QUERIES_PER_SECOND] [-o FIRST_LINE] [-n QUERIES] [-t TIMEOUT_MS] [-g] [-e] [-T]
+ *        [-b FIRST_SOURCE] [-i]
  *
  * FILE has one "name TYPE" a line.  Without -r the loop is closed: WINDOW queries are outstanding
  * over SOCKETS connected sockets at all times, which shows what the server can do.  With -r it is
@@ -14,8 +15,10 @@
  *
  *   -g  bursts leave as one UDP_SEGMENT datagram (a cheaper sender; questions of one length)
  *   -e  with an EDNS OPT record           -T  over TCP, pipelined
+ *   -b  the sockets send from consecutive addresses, beginning with this one
+ *   -i  sleep while idle, so that servers can use the same processor (UDP only)
  *
- * It spins and never sleeps: it needs a processor of its own.  A reply counts when its id is
+ * Without -i it spins, and needs a processor of its own.  A reply counts when its id is
  * outstanding; it is "wrong" when its question is not the one that was asked.
  */
 #define _GNU_SOURCE
@@ -32,6 +35,7 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -62,9 +66,9 @@ static unsigned char *blob;         /* all the queries, one after the other */
 static struct query *queries;
 static size_t query_count, next_query;
 static struct counts counts;
-static struct sockaddr_in server = {.sin_family = AF_INET};
+static struct sockaddr_in server = {.sin_family = AF_INET}, source = {.sin_family = AF_INET};
 static uint64_t all_received, questions_left = UINT64_MAX, all_asked_ns, replies_by_then;
-static int slots_per_path = 32, is_gso, has_edns, wants_dnssec, is_stream;
+static int slots_per_path = 32, is_gso, has_edns, wants_dnssec, is_stream, may_sleep;
 
 static void give_up(const char *what) { perror(what); exit(2); }
 
@@ -77,7 +81,7 @@ static uint64_t now_ns(void) {
 static int type_number(const char *text, size_t length) {
     static const struct { const char *text; int number; } known[] = {
         {"A", 1}, {"NS", 2}, {"CNAME", 5}, {"SOA", 6}, {"PTR", 12}, {"MX", 15}, {"TXT", 16},
-        {"AAAA", 28}, {"SRV", 33}, {"DS", 43}, {"DNSKEY", 48}, {"ANY", 255}};
+        {"AAAA", 28}, {"SRV", 33}, {"DS", 43}, {"DNSKEY", 48}, {"HTTPS", 65}, {"ANY", 255}};
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
         if (strlen(known[i].text) == length && !strncasecmp(known[i].text, text, length))
             return known[i].number;
@@ -141,6 +145,10 @@ static void connect_path(struct path *path) {
     path->fd = socket(AF_INET, is_stream ? SOCK_STREAM : SOCK_DGRAM, 0);
     setsockopt(path->fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof size);
     setsockopt(path->fd, SOL_SOCKET, SO_SNDBUF, &size, sizeof size);
+    if (source.sin_addr.s_addr) {
+        if (bind(path->fd, (void *)&source, sizeof source)) give_up("bind");
+        source.sin_addr.s_addr = htonl(ntohl(source.sin_addr.s_addr) + 1);
+    }
     if (connect(path->fd, (void *)&server, sizeof server)) give_up("connect");
     fcntl(path->fd, F_SETFL, O_NONBLOCK);
     if (is_stream) setsockopt(path->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
@@ -331,6 +339,14 @@ static int is_any_outstanding(struct path *paths, int path_count) {
     return 0;
 }
 
+/* Sleep until a reply arrives, or until `until_ns`, which is less than a second away. */
+static void wait_for_reply(struct path *paths, int path_count, uint64_t until_ns) {
+    struct pollfd sockets[path_count];
+    for (int i = 0; i < path_count; i++) sockets[i] = (struct pollfd){paths[i].fd, POLLIN, 0};
+    uint64_t at_ns = now_ns();
+    if (at_ns < until_ns) ppoll(sockets, path_count, &(struct timespec){0, until_ns - at_ns}, 0);
+}
+
 /* Ask until the time is over; return the seconds that were counted (those after the warm-up). */
 static double run(struct path *paths, int path_count, double seconds, double warm_up_s,
                   double rate, uint64_t timeout_ns) {
@@ -339,6 +355,7 @@ static double run(struct path *paths, int path_count, double seconds, double war
     uint64_t began_ns = now_ns(), at_ns = began_ns, counted_ns = 0, scan_ns = began_ns, all_sent = 0;
     uint64_t end_ns = began_ns + (uint64_t)((seconds + warm_up_s) * 1e9);
     int at_least = slots_per_path / 2 < 16 ? slots_per_path / 2 : 16, turn = 0;
+    if (may_sleep) at_least = 1;    /* slow replies must not hold back the free slots */
     double gap_ns = rate ? 1e9 / rate : 0;
     int is_counted = questions_left != UINT64_MAX;
     if (is_counted) counted_ns = began_ns;
@@ -355,6 +372,10 @@ static double run(struct path *paths, int path_count, double seconds, double war
             all_received = counts.received;
             memset(&counts, 0, sizeof counts);
             counted_ns = at_ns;
+        }
+        if (may_sleep) {
+            uint64_t due_ns = rate && questions_left ? began_ns + all_sent * gap_ns : scan_ns;
+            wait_for_reply(paths, path_count, due_ns < scan_ns ? due_ns : scan_ns);
         }
         for (int i = 0; i < path_count; i++) {
             receive(&paths[i]);
@@ -384,7 +405,7 @@ int main(int argc, char **argv) {
     const char *address = "127.0.0.1", *file = 0;
     int port = 53, window = 160, path_count = 5, option;
     double seconds = 1, timeout_ms = 1000, warm_up_ms = 300, rate = 0;
-    while ((option = getopt(argc, argv, "s:p:d:l:q:c:t:w:r:o:n:geDT")) != -1) switch (option) {
+    while ((option = getopt(argc, argv, "s:p:d:l:q:c:t:w:r:o:n:b:igeDT")) != -1) switch (option) {
         case 's': address = optarg; break;
         case 'p': port = atoi(optarg); break;
         case 'd': file = optarg; break;
@@ -396,6 +417,8 @@ int main(int argc, char **argv) {
         case 'r': rate = atof(optarg); break;
         case 'o': next_query = strtoull(optarg, 0, 10); break;
         case 'n': questions_left = strtoull(optarg, 0, 10); break;
+        case 'b': if (inet_pton(AF_INET, optarg, &source.sin_addr) != 1) return 2; break;
+        case 'i': may_sleep = 1; prctl(PR_SET_TIMERSLACK, 1); break;
         case 'g': is_gso = 1; break;
         case 'e': has_edns = 1; break;
         case 'D': has_edns = wants_dnssec = 1; break;

@@ -92,6 +92,24 @@ def memory(processes: list[int]) -> Memory:
     return Memory(own / 1024, store / 1024)
 
 
+def resident_octets(processes: list[int]) -> int:
+    """Return the sum of the RSS of *processes*. Unlike PSS, other programs don't change it."""
+    pages = 0
+    for pid in processes:
+        with contextlib.suppress(OSError):
+            pages += int(Path(f"/proc/{pid}/statm").read_text().split()[1])
+    return pages * os.sysconf("SC_PAGE_SIZE")
+
+
+def is_running(process: int) -> bool:
+    """Return whether *process* exists, other than as a zombie whose threads have all ended."""
+    try:
+        status = Path(f"/proc/{process}/status").read_text()
+    except OSError:
+        return False
+    return not ("State:\tZ" in status and "Threads:\t1\n" in status)
+
+
 def title(process: int) -> str:
     """Return the process's name, "" when it has ended."""
     try:

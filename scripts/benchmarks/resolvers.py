@@ -1,6 +1,6 @@
-"""The resolvers of the benchmark, ours among them: one worker each, no validation, one stub zone.
+"""dns-node and Unbound for `scripts/bench hit-rate`: one worker each, without validation.
 
-All of them ask the same local authoritative server for the names of one zone, and have room for all
+Both ask the same local authoritative server for the names of one zone, and have room for all
 that the benchmark asks; limits per client are raised, since there is one client.
 """
 
@@ -8,23 +8,14 @@ import json
 import re
 import subprocess
 import sys
-from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
 from metrics.node_control import NodeControl
 from scripts.benchmarks import machine
 from scripts.benchmarks.machine import HOME
-from scripts.benchmarks.server import Server, StartError, make_directory, write_file
+from scripts.benchmarks.server import Server, make_directory, write_file
 from scripts.benchmarks.zones import BenchZone
-
-PACKAGES = {
-    "unbound": ("unbound", "unbound", "unbound -V"),
-    "kresd": ("knot-resolver", "kresd", "kresd --version"),
-    "pdns-recursor": ("pdns-recursor", "pdns_recursor", "pdns_recursor --version"),
-    "bind": ("bind9", "named", "named -v"),
-}
-"""By peer: Debian package, program, how it tells its version."""
 
 CACHE_MIB = 1024
 
@@ -38,28 +29,15 @@ class Counts(NamedTuple):
 
 def start(
     name: str, zone: BenchZone, upstream: Server, directory: Path, processors: str,
-    prefetch: bool | None = None,
+    prefetch: bool,
 ) -> Server:  # fmt: skip
-    """Start the resolver *name*, which asks *upstream* for *zone*; raises StartError.
-
-    *prefetch* replaces the default of dns-node or Unbound.
-    """
+    """Start the resolver *name*, which asks *upstream* for *zone*; raises StartError."""
     place = make_directory(directory / f"resolver-{name}{'-prefetch' if prefetch else ''}")
     server = Server(name, machine.free_port(), processors, place)
-    more = () if prefetch is None else (prefetch,)
-    words = WORDS[name](zone, upstream.port, place, server.port, *more)
+    configure = _unbound if name == "unbound" else _dns_node
+    words = configure(zone, upstream.port, place, server.port, prefetch)
     server.start(words, f"n0000005.{zone.origin}", {"PYTHONPATH": str(HOME)})
     return server
-
-
-def workers(server: Server) -> list[int]:
-    """Return the processes of *server* that resolve: all, but of dns-node its worker."""
-    if server.name != "dns-node":
-        return server.processes()
-    found = [pid for pid in server.processes() if machine.title(pid).startswith("dns-worker")]
-    if not found:
-        raise StartError("dns-node has no worker")
-    return found
 
 
 def count(server: Server) -> Counts:
@@ -77,9 +55,7 @@ def count(server: Server) -> Counts:
     return Counts(found["hits"], found["upstream"])
 
 
-def _dns_node(
-    zone: BenchZone, upstream: int, place: Path, port: int, prefetch: bool = True
-) -> list[str]:
+def _dns_node(zone: BenchZone, upstream: int, place: Path, port: int, prefetch: bool) -> list[str]:
     config = {
         "nodes": {"0": {"raft_loc": f"127.0.0.1:{machine.free_port()}",
                         "query_loc": f"127.0.0.1:{port}"}},
@@ -99,9 +75,7 @@ def _dns_node(
     return [sys.executable, "-P", "-m", "dns_node", "-n", "0", "-c", path, "-s"]
 
 
-def _unbound(
-    zone: BenchZone, upstream: int, place: Path, port: int, prefetch: bool = False
-) -> list[str]:
+def _unbound(zone: BenchZone, upstream: int, place: Path, port: int, prefetch: bool) -> list[str]:
     text = f"""server:
   interface: 127.0.0.1@{port}
   num-threads: 1
@@ -131,67 +105,3 @@ stub-zone:
   stub-addr: 127.0.0.1@{upstream}
 """
     return ["unbound", "-d", "-c", write_file(place / "unbound.conf", text)]
-
-
-def _kresd(zone: BenchZone, upstream: int, place: Path, port: int) -> list[str]:
-    unloaded = ("ta_update", "ta_signal_query", "priming", "detect_time_skew", "edns_keepalive")
-    text = "\n".join([
-        f"net.listen('127.0.0.1', {port}, {{ kind = 'dns' }})",
-        "trust_anchors.remove('.')",
-        *(f"modules.unload('{name}')" for name in unloaded),
-        f"policy.add(policy.suffix(policy.STUB('127.0.0.1@{upstream}'), "
-        f"{{todname('{zone.origin}.')}}))",
-        f"cache.open({CACHE_MIB}*MB, 'lmdb://{place}')",
-        "",
-    ])  # fmt: skip
-    return ["kresd", "-n", "-c", write_file(place / "kresd.conf", text), str(place)]
-
-
-def _pdns_recursor(zone: BenchZone, upstream: int, place: Path, port: int) -> list[str]:
-    text = f"""local-address=127.0.0.1
-local-port={port}
-socket-dir={place}
-threads=1
-pdns-distributes-queries=no
-reuseport=no
-daemon=no
-disable-syslog=yes
-quiet=yes
-loglevel=3
-dnssec=off
-dont-query=
-forward-zones={zone.origin}=127.0.0.1:{upstream}
-max-mthreads=4096
-max-cache-entries=2000000
-max-packetcache-entries=2000000
-security-poll-suffix=
-webserver=no
-"""
-    write_file(place / "recursor.conf", text)
-    return ["pdns_recursor", f"--config-dir={place}"]
-
-
-def _bind(zone: BenchZone, upstream: int, place: Path, port: int) -> list[str]:
-    text = f"""options {{
-  directory "{place}"; pid-file none; session-keyfile none;
-  listen-on port {port} {{ 127.0.0.1; }}; listen-on-v6 {{ none; }};
-  recursion yes; allow-recursion {{ any; }}; dnssec-validation no; minimal-responses yes;
-  recursive-clients 10000; max-clients-per-query 0; empty-zones-enable no;
-  max-cache-size {CACHE_MIB}m;
-}};
-controls {{ }};
-zone "{zone.origin}" {{
-  type forward; forward only; forwarders {{ 127.0.0.1 port {upstream}; }};
-}};
-"""
-    # A static-stub zone can't name a port; a forwarder is asked alike, but with RD.
-    return ["named", "-g", "-n", "1", "-c", write_file(place / "named.conf", text)]
-
-
-WORDS: dict[str, Callable[..., list[str]]] = {
-    "dns-node": _dns_node,
-    "unbound": _unbound,
-    "kresd": _kresd,
-    "pdns-recursor": _pdns_recursor,
-    "bind": _bind,
-}

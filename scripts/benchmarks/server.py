@@ -131,7 +131,7 @@ class Server:
             self._process.wait(10)
         # A descendant may outlive its parent for a moment; the port must be free again.
         deadline_s = time.monotonic() + 10
-        while any(Path(f"/proc/{pid}").exists() for pid in family):
+        while any(map(machine.is_running, family)):
             if time.monotonic() > deadline_s:
                 break
             time.sleep(0.002)

@@ -43,16 +43,14 @@ class Trace:
     questions: list[int]
 
     def write_zone(self, directory: Path) -> BenchZone:
-        """Return the zone, with shortened TTLs; its "hot" questions stay cached for hours."""
-        path, hot = directory / f"{ORIGIN}.zone", directory / "hot-trace.txt"
+        """Return the zone, with shortened TTLs."""
+        path = directory / f"{ORIGIN}.zone"
         with open(path, "w") as file:
             file.write(f"$ORIGIN {ORIGIN}.\n$TTL 86400\n@ SOA ns1 host 1 7200 3600 1209600 300\n")
             file.write("@ NS ns1\nns1 A 127.0.0.1\n")
             for number, ttl_s in enumerate(self.ttls_s):
                 file.write(f"n{number:07d} {ttl_s // SPEED} A 192.0.2.1\n")
-        lasting = [number for number, ttl_s in enumerate(self.ttls_s) if ttl_s == max(TTL_SHARES)]
-        hot.write_text("".join(f"n{number:07d}.{ORIGIN} A\n" for number in lasting[:1000]))
-        return BenchZone(ORIGIN, len(self.ttls_s), path, {"hot": hot})
+        return BenchZone(ORIGIN, len(self.ttls_s), path, {})
 
     def ideal_hit_rate(self, first: int, prefetch_share: float) -> float:
         """Return the share of the questions from the *first* on that a cache answers which begins

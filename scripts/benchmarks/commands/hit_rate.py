@@ -1,10 +1,14 @@
-"""Plays the trace to several resolvers at once, and compares their hit rates."""
+"""The hit rate of the cache, with and without prefetching, beside Unbound and an ideal cache."""
 
+import argparse
 import contextlib
+import itertools
+import os
 import socket
+import sys
 import time
 
-from scripts.benchmarks import report, resolvers
+from scripts.benchmarks import machine, peers, report, resolvers, zipf_trace
 from scripts.benchmarks.server import Server
 from scripts.benchmarks.zipf_trace import (
     NAMES,
@@ -14,6 +18,7 @@ from scripts.benchmarks.zipf_trace import (
     Trace,
     steady_hit_rate,
 )
+from tests import needs
 
 DURATION_S = 600
 """Of the trace, in its own time.  The first half fills the caches, the second is counted."""
@@ -24,6 +29,28 @@ _BURST_MAX = 100
 """Questions of one turn; more could overflow a resolver's socket after a stall."""
 
 _SUFFIX = b"".join(bytes([len(label)]) + label.encode() for label in ORIGIN.split("."))
+
+
+def main(parser: argparse.ArgumentParser, arguments: list[str]) -> None:
+    """Run the command line."""
+    parser.add_argument("--rate", type=int, default=1000, help="questions per second of the trace")
+    parser.add_argument("--names", type=int, default=NAMES, help="number of names to draw from")
+    options = parser.parse_args(arguments)
+    if missing := needs.missing("nsd", "unbound"):
+        sys.exit(f"bench hit-rate: programs are missing. On Debian: {needs.how_to_get(*missing)}")
+    processors = sorted(os.sched_getaffinity(0))
+    os.sched_setaffinity(0, {processors[-1]})
+    trace = zipf_trace.make(options.rate, options.names, DURATION_S)
+    with machine.workplace() as directory, contextlib.ExitStack() as stack:
+        zone = trace.write_zone(directory)
+        upstream = peers.start("nsd", zone, directory, str(processors[-1]))
+        stack.callback(upstream.stop)
+        servers = {}
+        for name, prefetch in itertools.product(["unbound", "dns-node"], [False, True]):
+            server = resolvers.start(name, zone, upstream, directory, str(processors[0]), prefetch)
+            stack.callback(server.stop)
+            servers[server] = prefetch
+        print(f"{machine.describe()}\n\n{measure(trace, servers)}")
 
 
 def measure(trace: Trace, servers: dict[Server, bool]) -> str:

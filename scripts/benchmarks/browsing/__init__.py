@@ -1,0 +1,1 @@
+"""The parts of `scripts/bench browsing`: a small Internet, its clients, and the resolvers."""
