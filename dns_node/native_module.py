@@ -49,6 +49,12 @@ def load_module(choice: str) -> Any:
     return module
 
 
+def loaded_module() -> Any:
+    """Return the native module after `load_module` has accepted it. It stays in use even if the
+    sources have changed since."""
+    return importlib.import_module("dns_node._native")
+
+
 def find_module() -> Any:
     """Return the native module, or None if it can't be used at the moment."""
     try:

@@ -39,6 +39,12 @@ _STAGE_PARTS: Final = (
 
 _NATIVE_STAGES: Final = ("listener", "zone_manager", "resolver", "sender")
 
+FALLBACK_REASONS: Final = (
+    "transport", "question", "policy", "own_zone", "timeout", "server", "response", "validation",
+    "cached_failure", "limit", "in_progress", "shared_cache", "fault",
+)  # fmt: skip
+"""The reasons for which the native core leaves a question to Python (docs/monitoring.md)."""
+
 
 class Counter(NamedTuple):
     """The definition of one per-worker counter or gauge."""
@@ -166,6 +172,10 @@ COUNTERS: Final = {counter.name: counter for counter in (
             "recursion_answered_total", is_native=True),
     Counter(84, "recursion_native", "of these, replies resolved by the native core alone",
             "recursion_native_total", is_native=True),
+    *(Counter(282 + number, f"recursion_fallback_{reason}",
+              f"questions that the native core left to Python: {reason.replace('_', ' ')}",
+              f'recursion_fallbacks_total{{reason="{reason}"}}')
+      for number, reason in enumerate(FALLBACK_REASONS)),
     Counter(85, "recursion_joined", "questions that shared the resolution of an equal one",
             "recursion_joined_total", "recursion: joined", is_native=True),
     Counter(86, "recursion_over_worker", "questions beyond the limit of a worker",
@@ -186,7 +196,7 @@ COUNTERS: Final = {counter.name: counter for counter in (
     Counter(92, "recursion_bogus", "questions whose answer did not validate",
             "recursion_bogus_total", "recursion: bogus"),
     Counter(94, "recursion_policy", "questions that a policy rule decided",
-            "recursion_policy_total", "recursion: by policy"),
+            "recursion_policy_total", "recursion: by policy", is_native=True),
     Counter(273, "recursion_blocked", "queries whose answer a policy replaced, cached ones too",
             "recursion_blocked_total", is_native=True),
     Counter(95, "recursion_prefetches", "cached replies that were refreshed before they expired",
@@ -202,7 +212,7 @@ COUNTERS: Final = {counter.name: counter for counter in (
             "cached_failures_total", is_native=True),
     Counter(281, "rrset_cache_hits",
             "questions answered from the RRset cache, without asking a server or the shared cache",
-            "rrset_cache_hits_total"),
+            "rrset_cache_hits_total", is_native=True),
     Counter(265, "shared_cache_hits", "lookups in the shared cache that found something",
             'shared_cache_lookups_total{result="hit"}'),
     Counter(266, "shared_cache_misses", "lookups in the shared cache that found nothing",
@@ -216,13 +226,13 @@ COUNTERS: Final = {counter.name: counter for counter in (
     Counter(98, "upstream_joined", "queries that shared the reply to an identical query",
             "upstream_joined_total"),
     Counter(99, "upstream_timeouts", "queries to servers that were not answered in time",
-            'upstream_failures_total{reason="timeout"}', "recursion: timeouts", is_native=True),
+            'upstream_failures_total{reason="timeout"}', "recursion: timeouts"),
     Counter(100, "upstream_failures", "queries to servers that failed for another reason",
-            'upstream_failures_total{reason="other"}', is_native=True),
+            'upstream_failures_total{reason="other"}'),
     Counter(101, "upstream_streams", "queries sent to servers over TCP, TLS, HTTPS or QUIC",
-            "upstream_streams_total"),
+            "upstream_streams_total", is_native=True),
     Counter(103, "upstream_near_misses", "datagrams from servers that did not match the query",
-            "upstream_near_misses_total", "recursion: near misses", is_native=True),
+            "upstream_near_misses_total", "recursion: near misses"),
     Counter(104, "message_cache_entries", "replies in the message caches",
             'cache_entries{cache="message"}', "recursion: messages", is_gauge=True),
     Counter(105, "message_cache_octets", "cache size in octets",
@@ -263,6 +273,7 @@ LABELLED: Final = {
     "shared_cache_lookups_total": "Lookups in the shared cache",
     "cache_entries": "Entries in the resolver's caches",
     "cache_size_bytes": "Size of the resolver's caches",
+    "recursion_fallbacks_total": "Questions that the native core left to Python",
     "recursion_over_limit_total": "Questions that were not resolved because of a limit",
     "upstream_failures_total": "Queries to other servers that failed",
 }

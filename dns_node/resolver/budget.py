@@ -16,10 +16,6 @@ _CONFIGURED = {
 """The configurable limits and their configuration keys. All other limits are fixed."""
 
 
-CHECKS_BEFORE = 4
-"""Maximum number of signatures that the native core verifies before it falls back to Python."""
-
-
 class BudgetExceeded(Exception):
     """A limit of the budget was reached; *limit* is the name of its field in `Limits`."""
 
@@ -111,6 +107,12 @@ class Budget:
         if self.address_lookups >= self.limits.queries_max:
             raise BudgetExceeded("address_lookups")
         self.address_lookups += 1
+
+    def add(self, after: Spent, before: Spent) -> None:
+        """Charge the work that the native core has done between *before* and *after*. The core has
+        checked the limits itself."""
+        for name in Spent.__struct_fields__:
+            setattr(self, name, getattr(self, name) + getattr(after, name) - getattr(before, name))
 
     @property
     def spent(self) -> Spent:

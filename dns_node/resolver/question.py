@@ -84,6 +84,8 @@ class Ask(msgspec.Struct, frozen=True, gc=False):
     query: bytes
     timeout_s: float
     is_lower_case: bool = False
+    is_counted: bool = False
+    """Whether the native core has already counted the query in the metrics."""
 
 
 class Forget(msgspec.Struct, frozen=True, gc=False):
@@ -112,6 +114,9 @@ class Replied(msgspec.Struct, frozen=True, gc=False):
     octets: bytes
     rtt_s: float
     near_misses: int = 0
+    is_counted: bool = False
+    """Whether the native core has already added the reply to the budget and to the server's
+    statistics."""
 
 
 class Fault(Enum):

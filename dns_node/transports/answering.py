@@ -97,7 +97,7 @@ Send = Callable[[bytes | None], None]
 
 
 class Recursion(Protocol):
-    """The interface to the recursive resolver, implemented in `service.pipeline`."""
+    """The interface to the recursive resolver, implemented in `resolver.pipeline`."""
 
     def take(self, recurse: Recurse, octets: bytes, local: Local, send: Send) -> None:
         """Resolve the query *octets*, received at *local*, and call *send* with the reply."""
@@ -110,9 +110,8 @@ class QueryReader(Protocol):
 
     local: Local
 
-    def take_pending(self, batch: "Sequence[tuple[float, FallbackQuery]]") -> None:
-        """Answer the queries in *batch*; each is paired with the seconds that its client has
-        already waited."""
+    def take_pending(self, query: "FallbackQuery", waited_s: float, handover: object) -> None:
+        """Answer *query*; the other arguments are those of `Recurse`."""
         ...
 
 
@@ -319,7 +318,7 @@ class Answering:
                 configure_core(self.native, settings)
                 self._configure_log()
             except (ValueError, OverflowError) as error:
-                self._disable_core(error)
+                self.disable_core(error)
 
     def use_logs(self, logs: Sequence[EventRing[Event | Lines]], node: str, worker: int) -> None:
         """Write the answers that are not ignored to the query *logs*, as *worker* of *node*."""
@@ -341,7 +340,7 @@ class Answering:
             try:
                 self.native.configure_geo(path)
             except ValueError as error:
-                self._disable_core(error)
+                self.disable_core(error)
 
     def follow(self, *, has_relay: bool, expired: frozenset[WireName]) -> None:
         """Set whether a process is available to handle transfers and updates (*has_relay*), and
@@ -498,18 +497,18 @@ class Answering:
         native core."""
         assert self.native is not None
         try:
-            received, (fallbacks, answers) = self.native.serve(
+            received, (fallbacks, answers, resolved) = self.native.serve(
                 socket, is_wildcard, time.time(), time.monotonic_ns() // 1000, bool(self.sinks)
             )
         except BaseException as error:
-            self._disable_core(error)
+            self.disable_core(error)
             return 0, []
-        self._take_lines()
+        self.log_resolved(resolved)
         if answers:
             self._log_answers(answers, local, UDP)
         if not fallbacks:
             return received, []
-        self._report_fault()
+        self.report_core_fault()
         return received, fallbacks
 
     def serve_stream(
@@ -532,16 +531,16 @@ class Answering:
                 queries_max, bool(self.sinks),
             )  # fmt: skip
         except BaseException as error:
-            self._disable_core(error)
+            self.disable_core(error)
             return 0, 0, b"", "lost"
         self._take_lines()
         if answers:
             self._log_answers(answers, local, client.transport)
         if end == "punt":
-            self._report_fault()
+            self.report_core_fault()
         return consumed, queries, replies, end
 
-    def _disable_core(self, error: BaseException) -> None:
+    def disable_core(self, error: BaseException) -> None:
         """Disable the native core after a failure that is not confined to one query, and continue
         in Python."""
         if isinstance(error, KeyboardInterrupt | SystemExit):
@@ -550,9 +549,9 @@ class Answering:
         self.counters.add(_FAULTS)
         self.report("the native data path failed; falling back to Python", error)
 
-    def _report_fault(self) -> None:
-        assert self.native is not None
-        fault = self.native.take_fault()
+    def report_core_fault(self) -> None:
+        """Log the last panic of the native core, if there was one."""
+        fault = None if self.native is None else self.native.take_fault()
         if fault is not None:
             self.report("a query could not be answered natively", NativeFaultError(fault))
 

@@ -76,7 +76,7 @@ class FirstAnswers:
 
     def _answer_datagrams(self, descriptor: int, is_wildcard: bool) -> None:
         now_s, now_us = time.time(), time.monotonic_ns() // 1000
-        _, (fallbacks, _) = self._core.serve(descriptor, is_wildcard, now_s, now_us, False)
+        _, (fallbacks, *_) = self._core.serve(descriptor, is_wildcard, now_s, now_us, False)
         if len(self._pending) < PENDING_MAX:
             self._pending += [(descriptor, now_s, fallback) for fallback in fallbacks or ()]
 

@@ -1,11 +1,10 @@
 """Loads and instantiates the native core, the Rust extension that answers common queries."""
 
-import importlib
 import ipaddress
 import os
 from collections.abc import Iterable, Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 from dns_node.diagnostics.metrics import FIRST_BUCKET, NAMES
 from dns_node.native_module import (
@@ -17,11 +16,11 @@ from dns_node.native_module import (
 )
 
 if TYPE_CHECKING:
-    from dns_node._native import Core, Recursion
+    from dns_node._native import Core
 
 __all__ = [
     "BUILT", "CHOICE_VARIABLE", "NATIVE", "PYTHON", "NoNativeError", "NotBuiltError", "load_core",
-    "load_recursion", "make_core", "plain",
+    "make_core", "plain",
 ]  # fmt: skip
 
 NATIVE: Final = "native"
@@ -35,13 +34,6 @@ def load_core(environment: Mapping[str, str] = os.environ) -> "type[Core]":
     or if *environment* selects the Python implementation."""
     core: type[Core] = load_module(environment.get(CHOICE_VARIABLE, "")).Core
     return core
-
-
-def load_recursion() -> "type[Recursion]":
-    """Return the native class that resolves cache misses. The native core must be available."""
-    module: Any = importlib.import_module("dns_node._native")
-    found: type[Recursion] = module.Recursion
-    return found
 
 
 def make_core(

@@ -3,9 +3,8 @@
 import socket
 import struct
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from functools import partial
-from itertools import repeat
 from typing import Any, Final
 
 import msgspec
@@ -100,11 +99,10 @@ class UdpReader:
         """Return the socket's file descriptor for the reactor, or -1 if it is closed."""
         return self._socket.fileno()
 
-    def take_pending(self, batch: Sequence[tuple[float, Datagram]]) -> None:
-        """Answer queries that the native core accepted earlier and then passed to Python; each is
-        paired with the seconds that its client has waited."""
-        waited_s = [waited_s for waited_s, _ in batch]
-        self._answer_all([late for _, late in batch], time.perf_counter(), waited_s)
+    def take_pending(self, query: Datagram, waited_s: float, handover: object) -> None:
+        """Answer a query that the native core began to resolve and then passed to Python. The other
+        arguments are those of `Recurse`."""
+        self._answer_all([query], time.perf_counter(), waited_s, handover)
 
     def logPrefix(self) -> str:  # noqa: N802 (Twisted's name)
         """Return the prefix for Twisted's log messages."""
@@ -159,7 +157,11 @@ class UdpReader:
         return received
 
     def _answer_all(
-        self, batch: Sequence[Datagram], began_s: float, waited_s: Iterable[float] = repeat(0.0)
+        self,
+        batch: Sequence[Datagram],
+        began_s: float,
+        waited_s: float = 0.0,
+        handover: object = None,
     ) -> None:
         """Answer *batch*, which was received at *began_s*, in Python."""
         answering = self._answering
@@ -167,8 +169,8 @@ class UdpReader:
         # Open the snapshot after receiving, so that answers include all earlier commits.
         answering.begin()
         try:
-            for (octets, peer, ancillary), waiting_s in zip(batch, waited_s, strict=False):
-                replies += self._answer(octets, peer, ancillary, waiting_s)
+            for octets, peer, ancillary in batch:
+                replies += self._answer(octets, peer, ancillary, waited_s, handover)
         finally:
             answering.end()
         self._zone_manager.done(time.perf_counter() - deciding_s, len(batch))
@@ -200,7 +202,9 @@ class UdpReader:
             return batch
         return batch
 
-    def _answer(self, octets: bytes, peer: Peer, ancillary: Ancillary, waited_s: float) -> int:
+    def _answer(
+        self, octets: bytes, peer: Peer, ancillary: Ancillary, waited_s: float, handover: object
+    ) -> int:
         source = (peer[0], peer[1])
         # A refused header stays, and makes the datagram a message with an unknown opcode.
         if octets.startswith(SIGNATURES) and (found := self._read_header(octets, source)):
@@ -212,7 +216,7 @@ class UdpReader:
         if isinstance(reply, bytes):
             return self._send(reply, peer, ancillary)
         if waited_s and isinstance(reply, Recurse):
-            reply = msgspec.structs.replace(reply, waited_s=waited_s)
+            reply = msgspec.structs.replace(reply, waited_s=waited_s, handover=handover)
         send = partial(self._send_later, peer, ancillary, time.perf_counter() - waited_s)
         self._answering.reply_later(reply, octets, self.local, send)
         return 0

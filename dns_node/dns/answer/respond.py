@@ -275,6 +275,8 @@ class Recurse(msgspec.Struct, frozen=True, gc=False):
     has_good_cookie: bool = False
     waited_s: float = 0.0
     subnet: bytes = b""
+    handover: object = None
+    """The progress of the native core, if the question has fallen back from it."""
 
 
 class Relay(msgspec.Struct, frozen=True, gc=False):

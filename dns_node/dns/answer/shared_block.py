@@ -84,6 +84,8 @@ class SharedBlock:
         self.clients = [octets[at + CLIENTS_AT : at + NAMES_AT].cast("H") for at in areas]
         self.names = [octets[at + NAMES_AT : at + AREA_SIZE_OCTETS].cast("H") for at in areas]
         self.worker = worker
+        self.descriptor: int | None = None
+        """The descriptor of the memory file, with which native code maps the block."""
 
     @classmethod
     def private(cls, hash_key: bytes = bytes(16)) -> "SharedBlock":

@@ -117,6 +117,7 @@ class Worker:
         counters.clear_gauges()
         shared = mmap.mmap(start["limits"], 0)
         block = SharedBlock(shared, self._number)
+        block.descriptor = start["limits"]
         self._shared = start["counters"], start["limits"], self._number
         self._exchange = ExchangeLink(reactor, self._data_directory)
         self._answering = Answering(
@@ -168,8 +169,8 @@ class Worker:
         self._streams.start()
         for udp in self._udp:
             udp.start(reactor)
-            if late := datagrams.get(udp.fileno()):
-                udp.take_pending(late)
+            for waited_s, query in datagrams.get(udp.fileno(), ()):
+                udp.take_pending(query, waited_s, None)
         self._streams.take_over(streams)
         reactor.addReader(self._control)
         reactor.callWhenRunning(self.report_ready)

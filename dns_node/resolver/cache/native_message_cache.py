@@ -29,8 +29,6 @@ class NativeMessageCache:
     ):
         self._cache = core.cache()
         self.size_octets_max = size_octets_max
-        self.flushes = 0
-        """Number of flush operations so far."""
         self._due: list[MessageKey] = []
         rule = prefetch.uses, prefetch.percent
         core.configure_recursion(plain(recursion.texts), size_octets_max, stale_s, rule)
@@ -76,17 +74,14 @@ class NativeMessageCache:
 
     def flush_name(self, qname: WireName) -> int:
         """Remove all replies about *qname*; return their number."""
-        self.flushes += 1
         return self._cache.flush_name(qname)
 
     def flush_subtree(self, apex: WireName) -> int:
         """Remove all replies about *apex* and the names below it; return their number."""
-        self.flushes += 1
         return self._cache.flush_subtree(apex)
 
     def flush_all(self) -> int:
         """Remove all replies; return their number."""
-        self.flushes += 1
         return self._cache.flush_all()
 
     def sweep(self, now_s: float, slots_max: int) -> int:

@@ -38,6 +38,9 @@ def look_up_pending_servers(
             return False
         state.address_lookups[delegation.apex] = looked_up + 1
         at = state.resolver.rng(16) % len(pending)
+        if state.handover is not None:  # Continue with the name that the native core has begun.
+            begun = (each.qname for each in state.handover.lookups if each.qname in pending)
+            at = pending.index(next(begun, pending[at]))
         delegation.pending = pending[:at] + pending[at + 1 :]
         known = len(delegation.servers)
         yield from _look_up_addresses(state, delegation, pending[at], depth)

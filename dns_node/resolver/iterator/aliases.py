@@ -295,6 +295,15 @@ def _renew(
 
 
 def _ask(
+    state: ResolutionState, question: Question, local: Delegation | None
+) -> Subtask[LookupResult]:
+    """Ask servers about *question*. Meanwhile the native core leaves it to Python, so that equal
+    questions share their queries and the timer for stale answers."""
+    with state.resolver.asking(question):
+        return (yield from _ask_and_validate(state, question, local))
+
+
+def _ask_and_validate(
     state: ResolutionState, question: Question, local: Delegation | None, depth: int = 0
 ) -> Subtask[LookupResult]:
     """Ask servers about *question*, validate their answer and cache it."""

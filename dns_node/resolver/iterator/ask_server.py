@@ -129,6 +129,9 @@ def send_query(
             f"ask {_server_text(name_server, attempt)} for {question_text(question)}{variant}"
         )
     is_lower_case = not attempt.has & CASE
+    if exchange := state.replay(name_server, question, attempt.transport, is_lower_case):
+        attempt.sent_s = exchange.sent_s
+        return exchange.ask.number
     return state.send(name_server, attempt.transport, query, timeout_s, is_lower_case=is_lower_case)
 
 
@@ -180,9 +183,10 @@ def _handle_reply(
     event: Replied,
 ) -> Message | UnusableResponse | bool:
     is_udp = attempt.transport is UDP
-    name_server.note_reply(event.rtt_s if is_udp else event.rtt_s / 2, attempt.kind)
-    name_server.replied_s = state.now_s
-    state.budget.charge_octets(len(event.octets))
+    if not event.is_counted:
+        name_server.note_reply(event.rtt_s if is_udp else event.rtt_s / 2, attempt.kind)
+        name_server.replied_s = state.now_s
+        state.budget.charge_octets(len(event.octets))
     if is_udp and event.near_misses:
         # Near misses suggest spoofing, and a forged reply may have matched: don't trust it.
         state.step("mismatched replies suggest spoofing: retrying over TCP")

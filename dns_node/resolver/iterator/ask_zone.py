@@ -112,7 +112,9 @@ def _ask_servers(
     try:
         while True:
             at_s = math.inf if is_probe else state.now_s  # A probe ignores backoff.
-            name_server = choose(delegation.servers, tries, delegation.apex, at_s, rng, kind)
+            name_server = state.asked_by_core(question, delegation.servers, tries) or choose(
+                delegation.servers, tries, delegation.apex, at_s, rng, kind
+            )
             number = _NEVER if name_server is None else tries.get(name_server, 0)
             if number and not has_reply and delegation.glue:
                 addresses.discard_external_glue(state, delegation)

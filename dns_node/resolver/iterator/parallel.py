@@ -114,7 +114,9 @@ def _ask_next(
     now_s = state.now_s
     while len(pending) < delegation.in_parallel and now_s < state.until_s:
         at_s = math.inf if is_probe else now_s
-        name_server = choose(free, tries, delegation.apex, at_s, state.resolver.rng, kind)
+        name_server = state.asked_by_core(question, free, tries) or choose(
+            free, tries, delegation.apex, at_s, state.resolver.rng, kind
+        )
         number = ROUNDS_MAX if name_server is None else tries.get(name_server, 0)
         if name_server is None or number >= ROUNDS_MAX:
             return

@@ -31,7 +31,9 @@ def prime(state: ResolutionState) -> Subtask[Delegation]:
     for _ in range(TRIES_MAX):
         if resolver.outage.is_on(state.now_s):
             break
-        name_server = choose(hints.servers, tries, ROOT, state.now_s, resolver.rng)
+        name_server = state.asked_by_core(question, hints.servers, tries) or choose(
+            hints.servers, tries, ROOT, state.now_s, resolver.rng
+        )
         if name_server is None:
             break
         state.step("asking for the current root servers")

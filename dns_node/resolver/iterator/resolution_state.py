@@ -4,12 +4,15 @@ Subtasks are generators. A subtask sends queries (`send`), yields, and is resume
 one of those queries. The resolution logic therefore reads sequentially and never touches a socket.
 """
 
-from collections.abc import Callable, Generator
-from typing import Final, TypeVar
+from collections.abc import Callable, Container, Generator, Sequence
+from typing import TypeVar
+
+from msgspec.structs import replace
 
 from dns_node.resolver.budget import Budget
+from dns_node.resolver.iterator.handover import Exchange, Handover
 from dns_node.resolver.iterator.lookup_result import LookupResult
-from dns_node.resolver.iterator.resolver_state import LocalData, ResolverState
+from dns_node.resolver.iterator.resolver_state import FALLBACK_S, LocalData, ResolverState
 from dns_node.resolver.question import (
     Ask,
     Event,
@@ -35,14 +38,6 @@ FindRRset = Callable[["ResolutionState", Question, int], Subtask[tuple[OwnedRRse
 """A function that resolves a name server's address (`own_lookups.find_rrset`). Its last argument is
 the nesting depth, since one such lookup may require another."""
 
-Prepare = Callable[[Question], bool]
-"""Loads the native core's cached data for a question into the RRset cache, and returns whether the
-cache changed."""
-
-FALLBACK_S: Final = 1.5
-"""How long to wait for forwarders before falling back to recursion, so that the client still gets
-an answer in time."""
-
 
 class ResolutionState:
     """The mutable state of resolving one question, shared by all steps of the resolution.
@@ -65,6 +60,7 @@ class ResolutionState:
     - *is_known_failure*: the failure came from the cache.
     - *has_retried_parent*: a parent zone was already asked for a fresh referral.
     - *is_recalling*: the task is waiting for the result of a `Recall`, and for no server.
+    - *handover*: the work of the native core, while it is being replayed after a fallback.
     - *until_s*: the deadline of the current strategy, such as forwarding. It is earlier than the
       budget's deadline if a fallback remains.
     """
@@ -80,6 +76,7 @@ class ResolutionState:
         "doubted",
         "errors",
         "find_rrset",
+        "handover",
         "has_retried_parent",
         "has_stale",
         "heard",
@@ -97,7 +94,6 @@ class ResolutionState:
         "next_number",
         "now_s",
         "outstanding",
-        "prepare",
         "question",
         "resolver",
         "sought",
@@ -121,7 +117,6 @@ class ResolutionState:
         local: LocalData | None = None,
         budget: Budget | None = None,
         client: bytes = b"",
-        prepare: Prepare | None = None,
     ):
         self.resolver = resolver
         self.find_rrset = find_rrset
@@ -150,7 +145,7 @@ class ResolutionState:
         self.spare: ClassifiedResponse | None = None
         self.has_stale = self.is_bogus = self.is_known_failure = self.is_spoof_proof = False
         self.has_retried_parent = self.is_recalling = self.is_renewing = False
-        self.prepare = prepare
+        self.handover: Handover | None = None
         self.may_ask = True
         self.stale_target: WireName | None = None
         self.heard: dict[Question, LookupResult] = {}
@@ -167,7 +162,6 @@ class ResolutionState:
             local=self.local,
             budget=budget,
             client=self.client,
-            prepare=self.prepare,
         )
         other.heard, other.steps, other.began_s = self.heard, self.steps, self.began_s
         return other
@@ -222,6 +216,33 @@ class ResolutionState:
         server = name_server.server
         self.actions.append(Ask(number, server, transport, query, timeout_s, is_lower_case))
         return number
+
+    def asked_by_core(
+        self, question: Question, servers: Sequence[NameServer], tried: Container[NameServer]
+    ) -> NameServer | None:
+        """Return a server among *servers*, and not in *tried*, that the native core has asked
+        about *question* before it fell back."""
+        for each in self.handover.exchanges if self.handover else ():
+            server = each.name_server
+            if each.question == question and server in servers and server not in tried:
+                return server
+        return None
+
+    def replay(
+        self, name_server: NameServer, question: Question, transport: Transport, is_lower_case: bool
+    ) -> Exchange | None:
+        """If the native core has already sent this query, make it outstanding and return it."""
+        exchanges = self.handover.exchanges if self.handover else []
+        wanted = name_server, question, transport, is_lower_case
+        for each in exchanges:
+            ask = each.ask
+            if (each.name_server, each.question, ask.transport, ask.is_lower_case) == wanted:
+                exchanges.remove(each)
+                self.outstanding[ask.number] = name_server
+                name_server.in_flight += 1
+                self.actions.append(replace(ask, is_counted=True))
+                return each
+        return None
 
     def forget(self, number: int) -> None:
         """Cancel the query *number* if it is outstanding."""

@@ -1,25 +1,32 @@
 """The state of one worker's resolver: settings, caches, and what it has learnt about servers."""
 
 import math
-from collections.abc import Callable
-from typing import Any, NamedTuple
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+import msgspec
 
 from dns_node.dns.answer.access import Networks
 from dns_node.dns.answer.sections import Sections
+from dns_node.resolver.cache.native_rrset_cache import NativeRRsetCache
 from dns_node.resolver.cache.rrset_cache import RRsetCache
-from dns_node.resolver.cache.rrset_entry import RRsetKey
-from dns_node.resolver.cache.shared_answers import SharedAnswers
 from dns_node.resolver.question import Question, Server
-from dns_node.resolver.settings import Mode, ResolverSettings
+from dns_node.resolver.settings import Mode, ResolverSettings, digest_form
 from dns_node.resolver.upstreams.delegation import Delegation, Delegations
 from dns_node.resolver.upstreams.name_servers import NameServer, NameServers
 from dns_node.resolver.upstreams.outage import Outage
 from dns_node.resolver.upstreams.root_hints import ROOT_HINTS
 from dns_node.resolver.upstreams.server_sets import ServerSets
 from dns_node.resolver.validator.validator import Validator
+from dns_node.transports.native_core import plain
 from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName
 from dns_node.wire.transport import Transport
+
+if TYPE_CHECKING:
+    from dns_node import _native
 
 RandomBits = Callable[[int], int]
 """``rng(bits)`` returns an unpredictable integer with that many bits (`secrets.randbits`)."""
@@ -32,6 +39,10 @@ IsOwn = Callable[[Server], bool]
 """Returns whether this node itself listens at the address and port of a server."""
 
 OUTSTANDING_MAX = 256
+
+FALLBACK_S: Final = 1.5
+"""How long to wait for forwarders before falling back to recursion, so that the client still gets
+an answer in time."""
 
 
 class UpstreamCheck(NamedTuple):
@@ -62,24 +73,19 @@ class ResolverState:
         self.rng = rng
         self.is_own = is_own
         self.local_name_servers = Networks(settings.local_name_servers)
-        self.cache = RRsetCache(
+        make_cache = partial(NativeRRsetCache, native) if native else RRsetCache
+        self.cache: RRsetCache = make_cache(
             settings.cache.rrsets_mib << 20,
             settings.cache,
             trusts_unproven_nxdomain=not settings.validates,
         )
-        self.validator = Validator(settings) if settings.validates else None
+        self.validator = Validator(settings, native) if settings.validates else None
         self.group = b""
         """The ID of the cache-sharing group (`recall.group_of`). Only resolvers in the same group
         exchange cache entries."""
         self.has_others = False
         """Whether there are other workers whose caches can be consulted
         (`resolver.iterator.recall`)."""
-        self.learnt: set[RRsetKey] | None = None
-        """The keys of new cache entries not yet published to other workers, or None if publishing
-        is off."""
-        self.shared_answers: SharedAnswers | None = None
-        """The shared table with the latest answers of this node's workers, or None if this is the
-        only worker."""
         self.overdue: set[tuple[Question, bool]] = set()
         """The (question, CD flag) pairs whose resolution is taking so long that further clients get
         a stale answer immediately (RFC 8767)."""
@@ -101,6 +107,52 @@ class ResolverState:
         self._configure()
         root = self.hints if has_root else None
         self.server_sets = ServerSets(root, self.delegations.configured())
+        self.core = self._make_core(native) if native else None
+        """The native core's side of this resolver, or None without a core."""
+
+    def _make_core(self, native: Any) -> "_native.Resolver":
+        settings, is_own, strategy_s = self.settings, self.is_own, self.settings.limits.time_max_s
+        assert isinstance(self.cache, NativeRRsetCache), "the caches are in the core"
+        core: _native.Resolver = native.Resolver(
+            settings=msgspec.json.encode(digest_form(settings)),
+            cache=self.cache.native,
+            name_servers=self.name_servers,
+            delegations=self.delegations,
+            validator=self.validator and self.validator.native,
+            hints=list(self.hint_addresses.items()),
+            local_name_servers=plain(settings.local_name_servers),
+            is_own=lambda address, port: is_own(Server(address, port)),
+            strategy_s=strategy_s if self.fallback is None else min(strategy_s / 2, FALLBACK_S),
+            rng_key=self.rng(128).to_bytes(16, "big"),
+        )
+        return core
+
+    def sync_core(self, now_s: float) -> bool:
+        """Tell the native core whether it may ask servers, and add its answers to the health of
+        the server sets. Return whether there were new answers."""
+        if self.core is None:
+            return False
+        refuses = any(
+            each.refuses and each.until_s > now_s for each in self.upstream_checks.values()
+        )
+        is_degraded = refuses or self.outage.is_on(now_s)
+        self.core.configure(self.outstanding_max, self.has_others, is_degraded)
+        answered = self.core.take_answered()
+        for question, at_s in answered:
+            if found := self.server_sets.of_route(self.delegations.route(question)):
+                found.note_answer(question, at_s)
+        return bool(answered)
+
+    @contextmanager
+    def asking(self, question: Question) -> Iterator[None]:
+        """Keep the native core from asking servers about *question* within the context."""
+        if self.core is not None:
+            self.core.count_asking(question, 1)
+        try:
+            yield
+        finally:
+            if self.core is not None:
+                self.core.count_asking(question, -1)
 
     def _hints(self) -> Delegation:
         settings, found = self.settings, self.hint_addresses

@@ -27,18 +27,12 @@ from dns_node.wire.edns_codes import STALE_ANSWER, STALE_NXDOMAIN_ANSWER
 def find_cached(state: ResolutionState, question: Question) -> LookupResult | None:
     """Return the cached result for *question*, fresh or stale, or None.
 
-    Before a stale result is returned, the native core and the other workers are checked for a newer
-    one.
+    Before a stale result is returned, the other workers are checked for a newer one.
     """
     cached = _from_own_cache(state, question)
-    if cached is not None and not cached.is_stale:
-        return cached
-    has_changed = state.prepare is not None and state.prepare(question)
-    if has_changed and cached is None:
-        cached = _from_own_cache(state, question)
-    if cached is not None:
-        has_changed |= read_shared_answers(state.resolver, question, state.now_s)
-    return _from_own_cache(state, question) if has_changed else cached
+    if cached and cached.is_stale and read_shared_answers(state.resolver, question, state.now_s):
+        return _from_own_cache(state, question)
+    return cached
 
 
 def _from_own_cache(state: ResolutionState, question: Question) -> LookupResult | None:

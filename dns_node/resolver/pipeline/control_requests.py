@@ -94,8 +94,7 @@ def _flush(resolving: Resolving, pipelines: Pipelines, request: FlushCache) -> d
         link = resolving.sharing.link
         link.flushed_ms = max(link.flushed_ms, request.at_ms or 0)
     for resolver in resolvers:
-        if resolver.shared_answers is not None:
-            resolver.shared_answers.since_s = resolving.now_s
+        resolver.cache.ignore_shared_before(resolving.now_s)
     match request.what:
         case "all":
             removed = messages.flush_all() + sum(each.flush() for each in resolvers)
@@ -107,11 +106,8 @@ def _flush(resolving: Resolving, pipelines: Pipelines, request: FlushCache) -> d
             removed = messages.flush_name(owner)
             removed += sum(each.cache.flush_name(owner) for each in resolvers)
         case "type":
-            # A cached reply may contain a record of any type, so all replies are flushed. First
-            # save what only the native core has cached, so that records of other types survive.
+            # A cached reply may contain a record of any type, so all replies are flushed.
             assert request.type is not None
-            if pipelines.first.shortcut is not None:
-                pipelines.first.shortcut.feed_all()
             removed = messages.flush_all()
             removed += sum(each.cache.flush_type(request.type) for each in resolvers)
     return {"removed": removed}

@@ -6,6 +6,7 @@ from typing import Any, Final
 
 from dns_node.cluster.replication.ticker import until_next
 from dns_node.diagnostics.metrics import INDEX, Counters
+from dns_node.resolver.pipeline.native_pipeline import NativePipeline
 from dns_node.resolver.pipeline.view_pipelines import Pipelines
 from dns_node.resolver.upstreams.outgoing_queries import OutgoingQueries
 from dns_node.transports.stage_times import Stage
@@ -53,6 +54,7 @@ class Housekeeper:
         on_tick: Callable[[float], None],
         on_sweep: Callable[[float], None],
         has_work: Callable[[], object],
+        native_pipeline: Callable[[], NativePipeline | None],
     ):
         self._pipelines = pipelines
         self._asks = asks
@@ -62,6 +64,7 @@ class Housekeeper:
         self._on_tick = on_tick
         self._on_sweep = on_sweep
         self._has_work = has_work
+        self._native_pipeline = native_pipeline
         self._stage = Stage(counters, "janitor")
         self._metrics = Stage(counters, "metrics")
         self._ticks = 0
@@ -130,10 +133,13 @@ class Housekeeper:
     def refresh_due(self) -> None:
         """Prefetch the replies that are in use and about to expire."""
         first = self._pipelines.first
-        due = first.messages.take_due()
+        due, native = first.messages.take_due(), self._native_pipeline()
         if first.resolver.settings.cache.prefetch:
             for key in due:
-                if pipeline := self._pipelines.of_scope(key.scope):
+                if native is not None:
+                    questions_max = first.admission.limits.questions // 2  # Clients come first.
+                    self._counters.add(_PREFETCHES, native.refresh(key, questions_max))
+                elif pipeline := self._pipelines.of_scope(key.scope):
                     self._counters.add(_PREFETCHES, pipeline.refresh(key))
 
     def sweep(self) -> None:
@@ -152,5 +158,7 @@ class Housekeeper:
         numbers = (len(messages), messages.size_octets, sum(map(len, caches)), octets)
         for index, number in zip(_GAUGES, numbers, strict=True):
             self._counters.put(index, number)
-        self._counters.put(_UPSTREAM_IN_FLIGHT, len(self._asks))
-        self._counters.put(_JOINED, self._asks.joined)
+        native = self._native_pipeline()
+        in_flight, joined = (0, 0) if native is None else native.upstream_counts()
+        self._counters.put(_UPSTREAM_IN_FLIGHT, len(self._asks) + in_flight)
+        self._counters.put(_JOINED, self._asks.joined + joined)

@@ -3,6 +3,7 @@
 from dns_node.dns.answer.respond import Recurse
 from dns_node.dns.answer.sections import Sections
 from dns_node.resolver.budget import Budget
+from dns_node.resolver.iterator.handover import Handover
 from dns_node.resolver.pipeline.admission import Admitted, Excess, client_of
 from dns_node.resolver.policy.decision import Match
 from dns_node.resolver.policy.policy import PolicyCheck
@@ -18,7 +19,7 @@ class PendingQuestion:
 
     __slots__ = (
         "admitted", "began_s", "budget", "found", "has_local", "local", "octets", "question",
-        "matches", "recurse", "policy_check", "send",
+        "matches", "recurse", "policy_check", "send", "handover",
     )  # fmt: skip
 
     def __init__(self, recurse: Recurse, octets: bytes, local: Local, send: Send, began_s: float):
@@ -32,6 +33,7 @@ class PendingQuestion:
         self.admitted: Admitted | None = None
         self.policy_check: PolicyCheck | None = None
         self.budget: Budget | None = None
+        self.handover = recurse.handover if isinstance(recurse.handover, Handover) else None
         self.has_local = False
         self.matches: list[Match] = []
 

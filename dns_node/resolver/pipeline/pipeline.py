@@ -6,15 +6,16 @@ The pipeline never raises: after an internal error the client gets SERVFAIL, and
 import time
 from collections.abc import Callable
 from functools import partial
-from typing import Any, Final, Protocol
+from typing import Any, Final
 
 from dns_node.diagnostics.metrics import INDEX, Counters
 from dns_node.dns.answer.pool_answer import ANYBODY, PoolClient
 from dns_node.dns.answer.respond import Client, Recurse, Reply, respond_limited, respond_servfail
 from dns_node.dns.answer.sections import Sections
-from dns_node.resolver.budget import CHECKS_BEFORE, Budget
+from dns_node.resolver.budget import Budget
 from dns_node.resolver.cache.cached_replies import Messages, find_cached_reply, query_of
 from dns_node.resolver.cache.message_cache import MessageKey
+from dns_node.resolver.iterator.handover import Handover
 from dns_node.resolver.iterator.resolution import Resolution
 from dns_node.resolver.iterator.resolver import Resolver
 from dns_node.resolver.pipeline.admission import Admission, Excess
@@ -71,25 +72,6 @@ answers become due just before that deadline, so a busy worker would otherwise d
 FAULT: Final = Outcome(SERVFAIL, errors=(ExtendedError(OTHER_ERROR, "internal fault"),))
 
 
-class Shortcut(Protocol):
-    """The interface of the native core's fast path for cache misses (`native_miss.NativeMiss`),
-    which resolves simple questions without the pipeline."""
-
-    def prepare(self, question: Question) -> bool:
-        """Copy the native core's cached replies to *question* into the resolver's cache; return
-        whether anything was new."""
-        ...
-
-    def learn(self, question: Question, outcome: Outcome) -> None:
-        """Report that *question* was resolved to *outcome* without data from our own zones, so that
-        the native core can resolve further questions in that zone by itself."""
-        ...
-
-    def feed_all(self) -> None:
-        """Copy all of the native core's cached replies into the resolver's cache."""
-        ...
-
-
 class Pipeline:
     """Resolves questions for the clients of one view, or for clients in no view; implements
     `transports.answering.Recursion`.
@@ -122,7 +104,6 @@ class Pipeline:
         """Callback that checks our zones for changes. A view that now has records of its own gets a
         separate resolver."""
         self.is_asked = self.is_stopping = False
-        self.shortcut: Shortcut | None = None
         self._clock = clock
         self.zones = LocalZones(answering)
         self._lookup = Stage(self._counters, "cache_lookup")
@@ -159,7 +140,6 @@ class Pipeline:
         if waited_s:
             limits = self.resolver.settings.limits
             pending.budget = Budget(limits, self._clock.seconds() - waited_s)
-            pending.budget.checks = CHECKS_BEFORE
         try:
             is_looked_up = self._answering.is_native_for(recurse.client)
             if not is_looked_up and self._answer_from_cache(pending):
@@ -223,7 +203,20 @@ class Pipeline:
         self._counters.add(_QUESTIONS)
         self._counters.add(_IN_FLIGHT)
         self._resolving.enter()
+        if self.resolver.core is not None:
+            self._counters.add(INDEX[f"recursion_fallback_{self._fallback_reason(pending)}"])
         return True
+
+    def _fallback_reason(self, pending: PendingQuestion) -> str:
+        """Return the reason why the native core has not answered *pending* by itself."""
+        recurse = pending.recurse
+        if pending.handover is not None:
+            return pending.handover.reason
+        if any(recurse.local.entries):
+            return "own_zone"
+        if self.policy.has_client_rule(recurse.client.real_address):
+            return "policy"
+        return "question" if recurse.client.transport.is_datagram else "transport"
 
     def _reject(self, pending: PendingQuestion, excess: Excess) -> Reply | None:
         """Return the reply to a question that exceeds a limit, or None to drop it. A client whose
@@ -268,10 +261,14 @@ class Pipeline:
             except Exception as error:
                 self._on_internal_error(pending, error)
 
+        handover, pending.handover = pending.handover, None
+        if handover is not None and handover.reason == "policy" and not handover.exchanges:
+            handover = None  # Only the rule needs Python: the core can still do the resolving.
         shared = self.questions.find(step.question, is_cd, self.resolver)
         has_joined = shared is not None
         # The outcome comes within `begin` only if the RRset cache has all that is needed.
         is_at_once = not has_joined and step.question == pending.question
+        is_at_once &= handover is None or not handover.exchanges
         if shared is not None:
             self._counters.add(_JOINED)
             self.questions.join(shared, take)
@@ -284,7 +281,13 @@ class Pipeline:
             local = None
         asker = self.asker(pending.recurse.client, pending.recurse.query.message_id)
         resolution = self.resolution(
-            shared, step.question, is_cd=is_cd, budget=pending.budget, local=local, asker=asker
+            shared,
+            step.question,
+            is_cd=is_cd,
+            budget=pending.budget,
+            local=local,
+            asker=asker,
+            handover=handover,
         )
         self.questions.begin(shared, resolution)
         is_at_once = False
@@ -306,6 +309,7 @@ class Pipeline:
         budget: Budget | None = None,
         local: Sections | None = None,
         asker: PoolClient = ANYBODY,
+        handover: Handover | None = None,
     ) -> Resolution:
         """Return a new resolution of *question*, not yet started, for the clients that wait on
         *shared*.
@@ -338,7 +342,7 @@ class Pipeline:
             local=look_up,
             budget=budget,
             client=shared.client,
-            prepare=None if self.shortcut is None or is_cd else self.shortcut.prepare,
+            handover=handover,
         )
 
     # ---- finishing a question
@@ -355,8 +359,6 @@ class Pipeline:
             outcome = verdict.outcome
             self._count(pending, verdict, outcome)
             assert pending.policy_check is not None
-            if self.shortcut is not None and not pending.has_local:
-                self.shortcut.learn(pending.question, outcome)
             may_cache = (
                 verdict.is_shared and not pending.has_local and pending.policy_check.is_current
             )
@@ -450,9 +452,9 @@ class Pipeline:
 
     # ---- prefetch
 
-    def refresh(self, key: MessageKey) -> bool:
+    def refresh(self, key: MessageKey, handover: Handover | None = None) -> bool:
         """Prefetch a cached reply that is in use and about to expire; return whether the prefetch
-        was started."""
+        was started. *handover* is the progress of the native core, if it has begun."""
         question = Question(key.qname, key.qtype, key.qclass)
         if self.is_stopping or self.questions.find(question, key.is_cd, self.resolver):
             return False
@@ -461,7 +463,9 @@ class Pipeline:
         recurse = Recurse(query_of(key), key.qname, Sections(), Client("127.0.0.1", 53))
         request = PolicyRequest(question, None, key.is_do, key.is_cd)
         policy_check = self.policy.check(request)
-        self._continue_refresh(recurse, policy_check, policy_check.begin(), False, request.matches)
+        self._continue_refresh(
+            recurse, policy_check, policy_check.begin(), False, request.matches, handover
+        )
         return True
 
     def _continue_refresh(
@@ -471,6 +475,7 @@ class Pipeline:
         step: Resolve | Decision,
         has_local: bool,
         matches: list[Match],
+        handover: Handover | None = None,
     ) -> None:
         if isinstance(step, Resolve):
             is_cd = bool(recurse.query.flags & CD)
@@ -487,7 +492,9 @@ class Pipeline:
             # Not joinable: a client that joined would get no stale answer if the servers are
             # silent.
             shared = self.questions.open(step.question, is_cd, take)
-            resolution = self.resolution(shared, step.question, is_cd=is_cd, is_refresh=True)
+            resolution = self.resolution(
+                shared, step.question, is_cd=is_cd, is_refresh=True, handover=handover
+            )
             self.questions.begin(shared, resolution)
         elif (
             isinstance(step, Answered)

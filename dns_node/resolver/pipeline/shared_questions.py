@@ -146,20 +146,15 @@ class Questions:
             self._add_timer(wake_s, shared)
 
     def _put(self, shared: SharedQuestion, ask: Ask) -> None:
-        counters = self._counters
-        counters.add(_SENT)
-        if ask.transport is not UDP:
-            counters.add(_STREAMS)
+        if not ask.is_counted:
+            self._counters.add(_SENT)
+            self._counters.add(_STREAMS, ask.transport is not UDP)
         shared.tickets[ask.number] = self._asks.put(ask, _Feed(self, shared), shared.client)
 
     def feed(self, shared: SharedQuestion, event: Event) -> None:
         """Pass an upstream reply or failure to the resolution of *shared*."""
         shared.tickets.pop(event.number, None)
-        counters = self._counters
-        if event.near_misses:
-            counters.add(_NEAR_MISSES, event.near_misses)
-        if isinstance(event, Failed):
-            counters.add(_TIMEOUTS if event.is_timeout else _FAILURES)
+        count_event(self._counters, event)
         resolution = shared.resolution
         if resolution is None or resolution.is_over:
             return
@@ -233,6 +228,14 @@ class Questions:
             self._execute(shared, actions)
         if wakes and self._timer is None:
             self._set_timer(wakes[0][0])
+
+
+def count_event(counters: Counters, event: Event) -> None:
+    """Count the failure and the near misses of an upstream query."""
+    if event.near_misses:
+        counters.add(_NEAR_MISSES, event.near_misses)
+    if isinstance(event, Failed):
+        counters.add(_TIMEOUTS if event.is_timeout else _FAILURES)
 
 
 def _look_up_nothing(_group: bytes, _keys: tuple[bytes, ...], take: TakeEntries) -> None:

@@ -9,8 +9,6 @@ from dns_node.diagnostics.metrics import INDEX, Counters
 from dns_node.resolver.cache.shared_cache_link import SharedCacheLink
 from dns_node.resolver.iterator.recall import take_learnt
 from dns_node.resolver.iterator.resolver import Resolver
-from dns_node.resolver.pipeline.native_miss import NativeMiss
-from dns_node.resolver.pipeline.pipeline import Pipeline
 
 BUSY_QUESTIONS_S: Final = 500
 """Questions per second above which a worker bypasses the shared cache and lets the native core
@@ -33,11 +31,10 @@ def counting_link(reactor: Any, directory: Path, counters: Counters) -> SharedCa
 
 
 class Sharing:
-    """Manages the use of the shared cache by one worker's *pipeline*; call `look` several times a
+    """Manages the use of the shared cache by one worker; call `look` several times a
     second."""
 
-    def __init__(self, pipeline: Pipeline, link: SharedCacheLink, counters: Counters):
-        self._pipeline = pipeline
+    def __init__(self, link: SharedCacheLink, counters: Counters):
         self._counters = counters
         self.is_wanted = False
         self._counted = 0, 0.0
@@ -50,33 +47,24 @@ class Sharing:
         self.is_wanted = bool(section.servers)
         self.link.wait_s = section.wait_ms / 1000
 
-    def look(self, now_s: float, native: NativeMiss | None, more: Sequence[Resolver] = ()) -> None:
-        """Publish newly cached entries to the shared cache, and turn lookups in it on or off.
-
-        Lookups are off while the shared cache is unavailable, or while the worker is so busy that
-        it needs the fast path *native*. *more* are the additional resolvers of views. They never
-        use the fast path, so load does not turn their lookups off.
-        """
-        resolver, link = self._pipeline.resolver, self.link
+    def look(self, now_s: float, resolvers: Sequence[Resolver]) -> None:
+        """Publish the new entries of *resolvers* to the shared cache, and turn lookups in it on or
+        off. Lookups are off while the shared cache is unavailable, or while the worker is so busy
+        that it needs the native core."""
+        link = self.link
         link.look(self.is_wanted)
-        for each in (resolver, *more):
+        is_busy = self._is_busy(now_s, has_lookups=resolvers[0].has_others)
+        for each in resolvers:
             if link.is_connected:
                 link.tell(each.group, take_learnt(each, now_s))
             else:
-                each.learnt = None
-        for each in more:
-            each.has_others = link.is_on
-        is_busy = self._is_busy(now_s) and native is not None
-        if resolver.has_others != (link.is_on and not is_busy):
-            resolver.has_others = not resolver.has_others
-            if resolver.has_others and native is not None:
-                # The native core can't query the shared cache, so stop it from resolving.
-                native.forget_cuts()
+                each.cache.stop_publishing()
+            each.has_others = link.is_on and not (is_busy and each.core is not None)
 
-    def _is_busy(self, now_s: float) -> bool:
+    def _is_busy(self, now_s: float, *, has_lookups: bool) -> bool:
         """Return whether the question rate since the last call is high enough to need the native
         core."""
         before, before_s = self._counted
         self._counted = number, _ = self._counters.numbers[_QUESTIONS], now_s
-        limit = BUSY_QUESTIONS_S if self._pipeline.resolver.has_others else BUSY_QUESTIONS_S // 2
+        limit = BUSY_QUESTIONS_S if has_lookups else BUSY_QUESTIONS_S // 2
         return number - before > limit * (now_s - before_s)

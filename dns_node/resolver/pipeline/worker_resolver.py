@@ -14,10 +14,10 @@ from dns_node.config.recursion import RecursionSection as Section
 from dns_node.config.views_section import is_resolving
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.access import Networks
+from dns_node.native_module import loaded_module
 from dns_node.resolver.cache.cached_replies import Messages, PythonMessages
 from dns_node.resolver.cache.message_cache import PREFETCH, Prefetch
 from dns_node.resolver.cache.native_message_cache import NativeMessageCache
-from dns_node.resolver.cache.shared_answers import SharedAnswers
 from dns_node.resolver.feeds.policy_settings import make_policy
 from dns_node.resolver.feeds.policy_tables import PolicyTables, policy_directory
 from dns_node.resolver.from_config import bootstrap_settings, resolver_settings
@@ -34,7 +34,7 @@ from dns_node.resolver.pipeline.bootstrap import Bootstrap
 from dns_node.resolver.pipeline.cache_persistence import ResolverFiles
 from dns_node.resolver.pipeline.housekeeping import Housekeeper
 from dns_node.resolver.pipeline.local_zones import ZoneWatch
-from dns_node.resolver.pipeline.native_miss import NativeMiss
+from dns_node.resolver.pipeline.native_pipeline import NativePipeline
 from dns_node.resolver.pipeline.pipeline import FAULT, Pipeline
 from dns_node.resolver.pipeline.shared_questions import Questions, SharedQuestion
 from dns_node.resolver.pipeline.sharing import Sharing, counting_link
@@ -59,7 +59,6 @@ from dns_node.resolver.upstreams.own_addresses import OwnAddresses
 from dns_node.resolver.upstreams.random_numbers import RandomBits
 from dns_node.resolver.upstreams.streams import Streams
 from dns_node.transports.answering import Answering
-from dns_node.transports.native_core import load_recursion
 from dns_node.transports.stage_times import Stage
 from dns_node.wire.rrset import WireName
 
@@ -118,7 +117,7 @@ class Resolving:
         self.datagrams: Datagrams | None = None
         self.streams: Streams | None = None
         self.pipelines: Pipelines | None = None
-        self._native_miss: NativeMiss | None = None
+        self._native_pipeline: NativePipeline | None = None
         self._housekeeper: Housekeeper | None = None
         self._asks: OutgoingQueries | None = None
         self._bootstrap: Bootstrap | None = None
@@ -159,6 +158,7 @@ class Resolving:
         """Apply *clients*, *settings* and *limits* directly, without views. If the resolver
         settings have changed, the caches start empty."""
         self._configure(clients, {"": settings}, limits)
+        self._configure_core()
 
     def _configure(
         self, clients: Networks, settings: dict[str, ResolverSettings], limits: LimitsSection
@@ -191,22 +191,43 @@ class Resolving:
             resolver.outstanding_max = max(1, pipelines.first.admission.limits.questions // 2)
 
     def _assign_scopes(self) -> None:
-        """Decide which views share a partition of the message cache, and enable the native fast
-        path for the views that use the default resolver."""
+        """Decide which views share a partition of the message cache, and tell the native core."""
         pipelines, core = self.pipelines, self.answering.native
         if pipelines is None:
             return
         pipelines.number_scopes(self._rules)
-        for pipeline in pipelines:
-            is_first = pipeline.resolver is pipelines.first.resolver
-            pipeline.shortcut = self._native_miss if is_first else None
         if core is not None:
             names = (*(view.name for view in self.answering.settings.views.sections), "")
             core.configure_scopes([pipelines.by_view[name].scope for name in names])
+        self._configure_core()
+
+    def _configure_core(self) -> None:
+        """Let the native core resolve with the current resolvers and policies, or stop it after it
+        has failed."""
+        if self.answering.native is None or self.pipelines is None or self._asks is None:
+            self._stop_core()
+            return
+        if self._native_pipeline is None:
+            self._native_pipeline = NativePipeline(
+                loaded_module(), self.answering, self.pipelines, self._asks
+            )
+            self._native_pipeline.start(self._clock)
+        self._native_pipeline.configure()
+
+    def _stop_core(self) -> None:
+        if self._native_pipeline is not None:
+            self._native_pipeline.stop(self._clock)
+            self._native_pipeline = None
 
     def core_changed(self) -> None:
-        """Switch to the native message cache after the native core was loaded, or to the Python one
-        after the core has failed."""
+        """Move the caches into the native core after it was loaded, or out of it after it has
+        failed."""
+        if self.pipelines is not None:
+            before = self.pipelines.resolvers
+            self.pipelines.renew(self._resolver)
+            for old, new in zip(before, self.pipelines.resolvers, strict=True):
+                new.cache.load(old.cache.dump(self.now_s), self.now_s)
+            self._assign_resolvers(self.pipelines)
         if self._settings:
             self._use_messages(self._settings[""], True)
             self._assign_scopes()
@@ -218,7 +239,7 @@ class Resolving:
         if self.pipelines is None:
             return
         if self._watch.have_changed():
-            self._flush_messages()
+            self._on_rules_changed()
         if self._watch.with_records() != self._with_records:
             self._assign_resolvers(self.pipelines)
             self._assign_scopes()
@@ -249,6 +270,7 @@ class Resolving:
         """Send SERVFAIL to all waiting clients because the worker is stopping. If the cache is
         persistent, save it for the next worker."""
         if self.pipeline is not None:
+            self._stop_core()
             self.pipeline.questions.stop()
             if self.is_persistent:
                 self.dump()
@@ -257,8 +279,6 @@ class Resolving:
         """Write the RRset caches into their files; return the size in octets."""
         if self._files is None or self.pipelines is None:
             return 0
-        if self._native_miss is not None:
-            self._native_miss.feed_all()
         self._files.remove_view_files()
         return sum(
             self._files.dump(
@@ -294,7 +314,7 @@ class Resolving:
         )
         self.pipelines = Pipelines(first)
         if link is not None:
-            self.sharing = Sharing(first, link, counters)
+            self.sharing = Sharing(link, counters)
         self._housekeeper = Housekeeper(
             self.pipelines,
             asks,
@@ -304,6 +324,7 @@ class Resolving:
             self._on_tick,
             self._on_sweep,
             self._has_work,
+            lambda: self._native_pipeline,
         )
         self._housekeeper.start()
         with contextlib.suppress(StoreError):  # The worker's periodic check reports this.
@@ -311,16 +332,16 @@ class Resolving:
             self._watch.have_changed()
 
     def _resolver(self, settings: ResolverSettings, partition: CachePartition) -> Resolver:
-        own = self._own
+        own, native = self._own, None if self.answering.native is None else loaded_module()
         resolver = Resolver(
-            settings, self._rng, lambda server: (server.address, server.port) in own
+            settings, self._rng, lambda server: (server.address, server.port) in own, native=native
         )
         block = self.answering.block
         resolver.outage.shared = block.outage
         resolver.group = group_of(settings, partition.octets)
         if block.workers > 1:
-            resolver.shared_answers = SharedAnswers(
-                block.shared_answers, block.hash_key, resolver.group, self.now_s
+            resolver.cache.share_answers(
+                block, resolver.group, self.now_s, needs_validated=settings.validates
             )
         if resolver.validator is not None and self._files is not None:
             resolver.validator.load_anchor_rows(self._files.anchors())
@@ -352,13 +373,15 @@ class Resolving:
         self.policy_zones, self._tables = zones, None
         if zones and self._directory is not None:
             directory = policy_directory(self._directory)
-            self._tables = PolicyTables(directory, tuple(zones.values()), self._flush_messages)
+            self._tables = PolicyTables(directory, tuple(zones.values()), self._on_rules_changed)
             self._tables.check()
         self._flush_messages()
         for pipeline, policy in policies.items():
             pipeline.policy = policy
-        if self._native_miss is not None:
-            self._native_miss.forget_cuts()  # The new policy may have to see every question.
+
+    def _on_rules_changed(self) -> None:
+        self._flush_messages()
+        self._configure_core()
 
     def _flush_messages(self) -> None:
         """Flush the message cache after a change of rules or zones; the RRset caches are kept."""
@@ -390,23 +413,6 @@ class Resolving:
             messages.prefetch = self._prefetch
         for pipeline in self.pipelines or ():
             pipeline.messages = messages
-        if self.pipeline is not None:
-            self._use_shortcut(self.pipeline, messages)
-
-    def _use_shortcut(self, pipeline: Pipeline, messages: Messages) -> None:
-        """Start or stop the native fast path for cache misses, depending on whether there is a
-        native core."""
-        core = self.answering.native
-        if core is None and self._native_miss is not None:
-            self._native_miss.stop(self._clock)
-            pipeline.shortcut = self._native_miss = None
-        elif core is not None and isinstance(messages, NativeMessageCache):
-            if self._native_miss is None:
-                recursion_class = load_recursion()
-                self._native_miss = NativeMiss(core, recursion_class, pipeline, self.answering)
-                self._native_miss.start(self._clock)
-            self._native_miss.messages = messages
-            pipeline.shortcut = self._native_miss
 
     def _has_work(self) -> object:
         """Return a true value if periodic checks must go on even without queries, so that the next
@@ -423,8 +429,6 @@ class Resolving:
 
     def _on_sweep(self, now_s: float) -> None:
         self.check_zone_changes()
-        if self._native_miss is not None:
-            self._native_miss.feed()
         self._listener.wait(self._count_waiting())
         if self.pipelines is not None:
             # A resolver that has had no client queries sends no queries of its own.
@@ -442,13 +446,16 @@ class Resolving:
         start_s, end_s = self._policy_span_s
         if self._policy_section is not None and not start_s <= time.time() < end_s:
             self._use_policy(self.pipelines, self._policy_section)
+            self._configure_core()
         resolvers = self.pipelines.resolvers
         for resolver in resolvers:
             self._check_outage(self.pipelines.first, resolver, now_s)
         if self._tables is not None:
             self._tables.check()
         if self.sharing is not None:
-            self.sharing.look(now_s, self._native_miss, resolvers[1:])
+            self.sharing.look(now_s, resolvers)
+        for pipeline in self.pipelines:
+            pipeline.is_asked |= pipeline.resolver.sync_core(now_s)
 
     def _reset(self, pipelines: Pipelines) -> None:
         """Forget everything after the clock was set back.  Cached failures, pauses and deadlines
@@ -460,8 +467,6 @@ class Resolving:
         self._assign_resolvers(pipelines)
         self._assign_scopes()
         self._flush_messages()
-        if self._native_miss is not None:
-            self._native_miss.forget_cuts()
 
     def _check_outage(self, pipeline: Pipeline, resolver: Resolver, now_s: float) -> None:
         """Probe the root servers, and any failing forwarders or routes, when a probe is due. Handle
@@ -473,8 +478,6 @@ class Resolving:
         is_on = resolver.outage.take_change(now_s)
         if is_on:
             note_outage(resolver, now_s)
-        if is_on and self._native_miss is not None:
-            self._native_miss.forget_cuts()
         elif is_on is False:
             resolver.forget_failures()
         found, resolver.outage.found = resolver.outage.found, None

@@ -76,18 +76,23 @@ class Datagrams:
     ) -> DatagramQuery:
         """Send *query* to *server*. Either *on_reply* or *on_failure* is called later, unless the
         query is cancelled with `forget`. Raises OSError if it can't be sent."""
-        inquiry = DatagramQuery(query, on_reply, on_failure)
         made = self._bound(socket.AF_INET6 if ":" in server.address else socket.AF_INET)
         try:
             made.connect(socket_address(server.address, server.port))
             made.send(query)
-            descriptor = made.fileno()
-            self._epoll.register(descriptor, select.EPOLLIN)
+            return self.adopt(made, query, on_reply, on_failure)
         except OSError:
             made.close()
             raise
+
+    def adopt(
+        self, made: socket.socket, query: bytes, on_reply: OnReply, on_failure: OnFailure
+    ) -> DatagramQuery:
+        """Wait for the reply to *query*, which was sent from the connected socket *made*."""
+        inquiry = DatagramQuery(query, on_reply, on_failure)
+        self._epoll.register(made.fileno(), select.EPOLLIN)
         inquiry.socket = made
-        self._by_descriptor[descriptor] = inquiry
+        self._by_descriptor[made.fileno()] = inquiry
         return inquiry
 
     def forget(self, inquiry: DatagramQuery) -> None:

@@ -70,14 +70,12 @@ class IgnoredQueries:
         every server answers, or affect several kinds."""
         return self._first in (None, ADDRESS_QUERIES) or self._others >= OTHERS_MIN
 
-    def note_failure(self, kind: int | None, now_s: float, sent_s: float) -> bool:
-        """Record that a query of *kind* (None: unknown), sent at *sent_s*, got no reply.
+    def note_failure(self, kind: int, now_s: float, sent_s: float) -> bool:
+        """Record that a query of *kind*, sent at *sent_s*, got no reply.
 
         Return whether the server is known to drop that kind, in which case the timeout says nothing
         about its general health.
         """
-        if kind is None:
-            return False
         unanswered = self._by_kind.setdefault(kind, _Unanswered())
         if sent_s < unanswered.failed_s:
             return unanswered.is_certain  # Concurrent timeouts count only once.
@@ -110,11 +108,6 @@ class IgnoredQueries:
         """Return the end of the backoff for queries of *kind*, or 0 if there is none."""
         unanswered = self._by_kind.get(kind)
         return 0.0 if unanswered is None else unanswered.until_s
-
-    @property
-    def last_until_s(self) -> float:
-        """The latest end of backoff among all kinds of queries."""
-        return max((unanswered.until_s for unanswered in self._by_kind.values()), default=0.0)
 
     def is_dropping(self, kind: int) -> bool:
         """Return whether the server is known to drop queries of *kind* while answering others."""

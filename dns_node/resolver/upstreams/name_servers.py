@@ -164,8 +164,8 @@ class NameServer:
             self.rtt_s += difference_s / 8
             self.rtt_variation_s += (abs(difference_s) - self.rtt_variation_s) / 4
 
-    def note_failure(self, now_s: float, sent_s: float, kind: int | None = ADDRESS_QUERIES) -> None:
-        """Record that a query of *kind* (None: unknown), sent at *sent_s*, got no reply.
+    def note_failure(self, now_s: float, sent_s: float, kind: int = ADDRESS_QUERIES) -> None:
+        """Record that a query of *kind*, sent at *sent_s*, got no reply.
 
         Queries that were outstanding together count as one failure.  A server that ignores one kind
         of query is still asked the others.
@@ -225,10 +225,6 @@ class NameServer:
     def ignores(self, kind: int) -> bool:
         """Return whether the server has dropped queries of *kind* while answering others."""
         return self.ignored is not None and self.ignored.is_dropping(kind)
-
-    def has_partial_backoff(self, now_s: float) -> bool:
-        """Return whether the server is in backoff for at least one kind of query."""
-        return self.ignored is not None and self.ignored.last_until_s > now_s
 
     def reopen(self, kind: int) -> None:
         """Allow queries of *kind* again despite earlier timeouts."""

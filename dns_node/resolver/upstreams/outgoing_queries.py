@@ -13,6 +13,7 @@ server for the others.
 
 import contextlib
 import heapq
+import socket
 from collections import Counter
 from collections.abc import Callable
 from functools import partial
@@ -124,7 +125,7 @@ class OutgoingQueries:
     def put(self, ask: Ask, take: Take, client: bytes = b"") -> Ticket:
         """Send the query in *ask* on behalf of *client*, or join an identical outstanding query.
         *take* is called later with the reply or failure, never from within this call."""
-        key = (ask.server, ask.transport, ask.is_lower_case, _question_key(ask.query))
+        key = _flight_key(ask)
         flight = self._flights.get(key)
         if flight is None or len(flight.tickets) >= FLIGHT_JOINERS_MAX:
             flight = _Flight(key, ask.server, client)
@@ -147,6 +148,22 @@ class OutgoingQueries:
         self._add_deadline(self._clock.seconds() + ask.timeout_s, ticket)
         return ticket
 
+    def adopt(
+        self, ask: Ask, client: bytes, sent_s: float, made: socket.socket, near_misses: int
+    ) -> None:
+        """Take over the query *ask*, which the native core sent from the socket *made* at *sent_s*.
+        It lingers until `put` is called for the same query."""
+        key, sent = _flight_key(ask), _Transmission(ask.query, sent_s)
+        flight = self._flights.get(key)
+        if flight is None:
+            flight = self._flights[key] = _Flight(key, ask.server, client)
+            self._linger(flight)
+        on_reply = partial(self._on_reply, flight, sent)
+        on_failure = partial(self._on_failure, flight, sent)
+        sent.inquiry = self._datagrams.adopt(made, ask.query, on_reply, on_failure)
+        sent.inquiry.near_misses = near_misses
+        self._note_sent(flight, sent)
+
     def _join(self, ask: Ask, flight: _Flight) -> None:
         if flight.linger is not None:
             flight.linger.cancel()
@@ -160,7 +177,7 @@ class OutgoingQueries:
                 last_s = max((sent.sent_s for sent in flight.sent), default=0.0)
                 wait_s = max(0.0, last_s + RESEND_S - self._clock.seconds())
                 flight.resend = self._clock.callLater(wait_s, self._retransmit, flight, ask)
-        else:
+        elif flight.tickets:
             self.joined += 1
 
     def _retransmit(self, flight: _Flight, ask: Ask) -> None:
@@ -194,6 +211,9 @@ class OutgoingQueries:
             sent.inquiry = self._named.send(ask.server, send_to, self._cancel, on_reply, on_failure)
         else:
             sent.inquiry = self._send_to(ask, ask.server, on_reply, on_failure)
+        self._note_sent(flight, sent)
+
+    def _note_sent(self, flight: _Flight, sent: _Transmission) -> None:
         flight.sent.append(sent)
         self.sent += 1
         self._unanswered[flight.server] += 1
@@ -283,8 +303,11 @@ class OutgoingQueries:
         ticket.flight = None
         flight.tickets.remove(ticket)
         if not flight.tickets:
-            self._lingering += 1
-            flight.linger = self._clock.callLater(LINGER_S, self._end_linger, flight)
+            self._linger(flight)
+
+    def _linger(self, flight: _Flight) -> None:
+        self._lingering += 1
+        flight.linger = self._clock.callLater(LINGER_S, self._end_linger, flight)
 
     def _end_linger(self, flight: _Flight) -> None:
         flight.linger = None
@@ -343,11 +366,12 @@ def _detach_tickets(flight: _Flight) -> list[Ticket]:
     return tickets
 
 
-def _question_key(query: bytes) -> bytes:
-    """Return the deduplication key of *query*: the message without its ID, with the name in lower
-    case."""
-    end = _name_end(query)
-    return query[2:_HEADER_OCTETS] + query[_HEADER_OCTETS:end].lower() + query[end:]
+def _flight_key(ask: Ask) -> object:
+    """Return the deduplication key of *ask*. It has the message without its ID, and with the name
+    in lower case."""
+    query, end = ask.query, _name_end(ask.query)
+    message = query[2:_HEADER_OCTETS] + query[_HEADER_OCTETS:end].lower() + query[end:]
+    return ask.server, ask.transport, ask.is_lower_case, message
 
 
 def _as_reply_to(query: bytes, octets: bytes) -> bytes:

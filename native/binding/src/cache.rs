@@ -6,7 +6,7 @@ use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 
 use crate::core::Core;
-use crate::parts::{due_key, native_key, row_parts, KeyParts, RowParts};
+use crate::parts::{native_key, KeyParts};
 
 /// The message cache of one core.
 #[pyclass(unsendable)]
@@ -64,50 +64,15 @@ impl Cache {
         Some((PyBytes::new(python, &core.out[..size]), found.is_due, found.error()))
     }
 
-    /// The row of what came without Python under *key*, live or expired, or None.
-    fn learnt<'py>(&self, python: Python<'py>, key: KeyParts<'_>) -> Option<RowParts<'py>> {
-        self.with(python, |replies| Some(row_parts(python, replies.cache.row(&native_key(&key))?)))
-    }
-
-    /// Rows of what came without Python since the last call; of many, some.
-    fn take_learnt<'py>(&self, python: Python<'py>) -> Vec<RowParts<'py>> {
-        self.with(python, |replies| {
-            let learnt = std::mem::take(&mut replies.learnt);
-            let rows = learnt.iter().filter_map(|due| replies.cache.row(&due_key(due)?));
-            rows.map(|row| row_parts(python, row)).collect()
-        })
-    }
-
-    /// (rows of what came without Python in the slots from *first* on, the next slot or 0).
-    fn rows<'py>(
-        &self,
-        python: Python<'py>,
-        first: usize,
-        slots_max: usize,
-    ) -> (Vec<RowParts<'py>>, usize) {
-        self.with(python, |Replies { cache, .. }| {
-            let rows = cache.rows(first, slots_max).map(|row| row_parts(python, row)).collect();
-            let next = first + slots_max;
-            (rows, if next < cache.slots() { next } else { 0 })
-        })
-    }
-
     fn flush_name(&self, python: Python<'_>, qname: &[u8]) -> usize {
         self.with(python, |replies| replies.cache.flush_name(qname))
     }
 
-    /// Forgets whom to ask for names there, too.
     fn flush_subtree(&self, python: Python<'_>, apex: &[u8]) -> usize {
-        if let Some(misses) = &mut self.core.borrow_mut(python).server.misses {
-            misses.cuts.remove_subtree(apex);
-        }
         self.with(python, |replies| replies.cache.flush_subtree(apex))
     }
 
     fn flush_all(&self, python: Python<'_>) -> usize {
-        if let Some(misses) = &mut self.core.borrow_mut(python).server.misses {
-            misses.cuts.clear();
-        }
         self.with(python, |replies| replies.cache.flush_all())
     }
 

@@ -265,7 +265,7 @@ impl Core {
         crate::take_fault()
     }
 
-    /// One wake-up of a UDP socket: (received, punts or None, answers or None).
+    /// One wake-up of a UDP socket: (received, (punts, answers, resolved), each or None).
     fn serve<'py>(
         &mut self,
         python: Python<'py>,
@@ -278,7 +278,7 @@ impl Core {
         let mut told = Told::new(python, wants_answers).logging_to(&mut self.lines, now_s);
         let served =
             self.server.serve(socket, is_wildcard, Now { s: now_s, us: now_us }, &mut told);
-        told.error.map_or(Ok((served.received, (told.punts, told.answers))), Err)
+        told.error.map_or(Ok((served.received, (told.punts, told.answers, told.resolved))), Err)
     }
 
     /// One turn of a stream: (consumed, queries, replies, end, answers or None).
@@ -367,8 +367,9 @@ impl Core {
 /// The result of `take_sample`.
 type Sample<'py> = (u64, Vec<(String, Bound<'py, PyBytes>)>);
 
-/// What two lists of a wake-up are.
-type Lists<'py> = (Option<Bound<'py, PyList>>, Option<Bound<'py, PyList>>);
+/// What the lists of a wake-up are.
+type Lists<'py> = (List<'py>, List<'py>, List<'py>);
+type List<'py> = Option<Bound<'py, PyList>>;
 
 impl Core {
     fn snapshot(&self) -> PyResult<Snapshot<'_>> {

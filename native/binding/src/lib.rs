@@ -9,7 +9,6 @@ mod doh;
 mod folder;
 mod parts;
 mod records;
-mod recursion;
 mod resolver;
 mod signing;
 mod staged;
@@ -41,7 +40,6 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add("SOURCES", env!("DNS_NODE_SOURCES"))?;
     module.add_class::<cache::Cache>()?;
     module.add_class::<folder::FolderFiles>()?;
-    module.add_class::<recursion::Recursion>()?;
     module.add_class::<records::ZoneRecords>()?;
     module.add_class::<signing::EcdsaKey>()?;
     module.add_class::<transfer::ZoneTransfer>()?;

@@ -23,33 +23,6 @@ pub fn native_key<'a>(parts: &KeyParts<'a>) -> Key<'a> {
     Key { qname, qtype, qclass, is_do, is_cd, scope }
 }
 
-/// A reply of the message cache: its key, the message, when it was put, and for how long.
-pub type RowParts<'py> =
-    ((Bound<'py, PyBytes>, u16, u16, bool, bool, u16), Bound<'py, PyBytes>, f64, u32);
-
-/// The same from what the cache says.
-pub fn row_parts<'py>(
-    python: Python<'py>,
-    (key, message, stored_s, ttl_s): (Key<'_>, &[u8], f64, u32),
-) -> RowParts<'py> {
-    let qname = PyBytes::new(python, key.qname);
-    let key = (qname, key.qtype, key.qclass, key.is_do, key.is_cd, key.scope);
-    (key, PyBytes::new(python, message), stored_s, ttl_s)
-}
-
-/// The key that `turn::Replies` wrote.
-pub fn due_key(due: &[u8]) -> Option<Key<'_>> {
-    let (qname, [a, b, c, d, e, f, flags]) = due.split_last_chunk()?;
-    Some(Key {
-        qname,
-        qtype: u16::from_be_bytes([*a, *b]),
-        qclass: u16::from_be_bytes([*c, *d]),
-        is_do: flags & 1 != 0,
-        is_cd: flags & 2 != 0,
-        scope: u16::from_be_bytes([*e, *f]),
-    })
-}
-
 /// The client at an address as a socket writes it, perhaps with the interface behind `%`.
 pub fn client(address: &str, port: u16, transport: Transport) -> PyResult<Client> {
     let text = address.split('%').next().unwrap_or_default();

@@ -18,8 +18,8 @@ pub struct Told<'py, 'l> {
     lines: Option<&'l mut QueryLines>,
     /// Queries that were handed up.
     pub punts: Option<Bound<'py, PyList>>,
-    /// Queries that were handed up after all, with the descriptor of their socket.
-    pub pending: Option<Bound<'py, PyList>>,
+    /// Queries that were answered after resolving them, with the descriptor of their socket.
+    pub resolved: Option<Bound<'py, PyList>>,
     /// Queries that were answered, when that is wanted.
     pub answers: Option<Bound<'py, PyList>>,
     /// What went wrong while telling.
@@ -30,7 +30,7 @@ impl<'py, 'l> Told<'py, 'l> {
     /// Nothing yet.
     pub fn new(python: Python<'py>, wants_answers: bool) -> Self {
         let lines = None;
-        Told { python, wants_answers, lines, punts: None, pending: None, answers: None, error: None }
+        Told { python, wants_answers, lines, punts: None, resolved: None, answers: None, error: None }
     }
 
     /// Log answers to *lines* with the time *now_s*, unless Python wants all answers anyway.
@@ -57,7 +57,7 @@ impl<'py, 'l> Told<'py, 'l> {
     }
 
     /// (octets, (address, port[, flow, scope]), [(level, type, data)])
-    fn punt(
+    pub fn punt(
         &self,
         query: &[u8],
         sender: &Sender,
@@ -121,25 +121,9 @@ impl Witness for Told<'_, '_> {
         if !self.log(query, reply, &udp_client(sender)) {
             return;
         }
-        let list = self.answers.get_or_insert_with(|| PyList::empty(self.python)).clone();
+        let list = self.resolved.get_or_insert_with(|| PyList::empty(self.python)).clone();
         let made = self.answer(query, reply, sender.address, sender.port);
         if let Err(error) = made.and_then(|made| list.append((socket, waited.as_secs_f64(), made))) {
-            self.error = Some(error);
-        }
-    }
-
-    fn handed_up_pending(
-        &mut self,
-        socket: RawFd,
-        waited: Duration,
-        query: &[u8],
-        sender: &Sender,
-        source: Option<(i32, i32, &[u8])>,
-    ) {
-        let waited_s = waited.as_secs_f64();
-        let list = self.pending.get_or_insert_with(|| PyList::empty(self.python)).clone();
-        let made = self.punt(query, sender, source);
-        if let Err(error) = made.and_then(|made| list.append((socket, waited_s, made))) {
             self.error = Some(error);
         }
     }

@@ -134,11 +134,6 @@ impl CachedReply {
         now_s - self.stored_s >= f64::from(self.ttl_s) + f64::from(stale_s)
     }
 
-    /// Whether it is sent with an extended error.
-    pub fn has_error(&self) -> bool {
-        self.error.is_some()
-    }
-
     /// Whether it is kept under *key*.
     pub fn is_under(&self, key: &Key) -> bool {
         self.qtype == key.qtype
@@ -147,19 +142,6 @@ impl CachedReply {
             && self.scope == key.scope
             && self.qclass == key.qclass
             && *self.qname == *key.qname
-    }
-
-    /// Its key, the message as it was put, when, and for how long.
-    pub fn row(&self) -> (Key<'_>, &[u8], f64, u32) {
-        let key = Key {
-            qname: &self.qname,
-            qtype: self.qtype,
-            qclass: self.qclass,
-            is_do: self.is_do,
-            is_cd: self.is_cd,
-            scope: self.scope,
-        };
-        (key, &self.message, self.stored_s, self.ttl_s)
     }
 
     /// What it is at *now_s*, when its time is not over.

@@ -87,14 +87,12 @@ pub enum Counter {
     RecursionOverFruitless,
     /// Questions whose answer was validated.
     RecursionSecure,
+    /// Questions that a policy rule decided.
+    RecursionPolicy,
     /// Queries sent to servers.
     UpstreamQueries,
-    /// Queries to servers that were not answered in time.
-    UpstreamTimeouts,
-    /// Queries to servers that failed for another reason.
-    UpstreamFailures,
-    /// Datagrams from servers that did not match the query.
-    UpstreamNearMisses,
+    /// Queries sent to servers over TCP, TLS, HTTPS or QUIC.
+    UpstreamStreams,
     /// Stage listener: in it now.
     StageListenerInFlight,
     /// Stage listener: that went through.
@@ -187,6 +185,8 @@ pub enum Counter {
     RecursionBlocked,
     /// Of these, queries that got a cached SERVFAIL.
     MessageCacheFailures,
+    /// Questions answered from the RRset cache, without asking a server or the shared cache.
+    RrsetCacheHits,
 }
 
 /// Their names in Python.
@@ -199,22 +199,22 @@ pub const NAMES: [&str; 92] = [
     "badcookie", "native_punts", "native_panics", "message_cache_hits", "message_cache_misses",
     "latency_sum_us", "recursion_questions", "recursion_in_flight", "recursion_answered",
     "recursion_native", "recursion_joined", "recursion_over_worker", "recursion_over_client",
-    "recursion_over_name", "recursion_over_fruitless", "recursion_secure", "upstream_queries",
-    "upstream_timeouts", "upstream_failures", "upstream_near_misses", "stage_listener_in_flight",
-    "stage_listener_done", "stage_listener_sum_us", "stage_listener_10us", "stage_listener_100us",
-    "stage_listener_1000us", "stage_listener_10000us", "stage_listener_100000us",
-    "stage_listener_1000000us", "stage_listener_10000000us", "stage_listener_over",
-    "stage_zone_manager_in_flight", "stage_zone_manager_done", "stage_zone_manager_sum_us",
-    "stage_zone_manager_10us", "stage_zone_manager_100us", "stage_zone_manager_1000us",
-    "stage_zone_manager_10000us", "stage_zone_manager_100000us", "stage_zone_manager_1000000us",
-    "stage_zone_manager_10000000us", "stage_zone_manager_over", "stage_resolver_in_flight",
-    "stage_resolver_done", "stage_resolver_sum_us", "stage_resolver_10us", "stage_resolver_100us",
-    "stage_resolver_1000us", "stage_resolver_10000us", "stage_resolver_100000us",
-    "stage_resolver_1000000us", "stage_resolver_10000000us", "stage_resolver_over",
-    "stage_sender_in_flight", "stage_sender_done", "stage_sender_sum_us", "stage_sender_10us",
-    "stage_sender_100us", "stage_sender_1000us", "stage_sender_10000us", "stage_sender_100000us",
+    "recursion_over_name", "recursion_over_fruitless", "recursion_secure", "recursion_policy",
+    "upstream_queries", "upstream_streams", "stage_listener_in_flight", "stage_listener_done",
+    "stage_listener_sum_us", "stage_listener_10us", "stage_listener_100us", "stage_listener_1000us",
+    "stage_listener_10000us", "stage_listener_100000us", "stage_listener_1000000us",
+    "stage_listener_10000000us", "stage_listener_over", "stage_zone_manager_in_flight",
+    "stage_zone_manager_done", "stage_zone_manager_sum_us", "stage_zone_manager_10us",
+    "stage_zone_manager_100us", "stage_zone_manager_1000us", "stage_zone_manager_10000us",
+    "stage_zone_manager_100000us", "stage_zone_manager_1000000us", "stage_zone_manager_10000000us",
+    "stage_zone_manager_over", "stage_resolver_in_flight", "stage_resolver_done",
+    "stage_resolver_sum_us", "stage_resolver_10us", "stage_resolver_100us", "stage_resolver_1000us",
+    "stage_resolver_10000us", "stage_resolver_100000us", "stage_resolver_1000000us",
+    "stage_resolver_10000000us", "stage_resolver_over", "stage_sender_in_flight",
+    "stage_sender_done", "stage_sender_sum_us", "stage_sender_10us", "stage_sender_100us",
+    "stage_sender_1000us", "stage_sender_10000us", "stage_sender_100000us",
     "stage_sender_1000000us", "stage_sender_10000000us", "stage_sender_over", "recursion_blocked",
-    "message_cache_failures",
+    "message_cache_failures", "rrset_cache_hits",
 ];
 
 /// The upper bounds of the latency histogram's buckets.

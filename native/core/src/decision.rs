@@ -25,6 +25,6 @@ pub enum Decision {
     Drop,
     /// The Python definition answers.
     Punt,
-    /// The reply is sent later (`recursion`), or Python is handed the query then.
+    /// The reply is sent later (`resolver`), or Python is handed the query then.
     Wait,
 }

@@ -18,8 +18,6 @@ const NONE: u32 = u32::MAX;
 struct Entry {
     reply: CachedReply,
     is_used: bool,
-    /// The core has it from a server, and not from Python.
-    is_learnt: bool,
     older: u32,
     newer: u32,
     next_of_name: u32,
@@ -95,7 +93,7 @@ impl MessageCache {
         now_s: f64,
         error: Option<u16>,
     ) -> bool {
-        self.keep(key, CachedReply::new(key, message, ttl_s, now_s, error, false), false)
+        self.keep(key, CachedReply::new(key, message, ttl_s, now_s, error, false))
     }
 
     /// As `put`, for a *reply* whose uses are counted under *tag*.
@@ -103,18 +101,21 @@ impl MessageCache {
         if let Some(reply) = &mut reply {
             reply.tag = tag;
         }
+        self.count_uses(tag, 0);
+        self.keep(key, reply)
+    }
+
+    /// Count *number* replies with *tag* that were sent without `find`.
+    pub fn count_uses(&mut self, tag: u32, number: usize) {
         if self.tag_uses.len() <= tag as usize {
             self.tag_uses.resize(tag as usize + 1, 0);
         }
-        self.keep(key, reply, false)
+        if tag != 0 {
+            self.tag_uses[tag as usize] += number as u64;
+        }
     }
 
-    /// As `put`, for a reply that the core has from a server: Python's resolver does not know it.
-    pub fn put_learnt(&mut self, key: &Key, message: &[u8], ttl_s: u32, now_s: f64) -> bool {
-        self.keep(key, CachedReply::new(key, message, ttl_s, now_s, None, false), true)
-    }
-
-    fn keep(&mut self, key: &Key, reply: Option<CachedReply>, is_learnt: bool) -> bool {
+    fn keep(&mut self, key: &Key, reply: Option<CachedReply>) -> bool {
         if let Some(slot) = self.slot_of(key) {
             self.remove(slot);
         }
@@ -133,7 +134,6 @@ impl MessageCache {
         self.slots[slot as usize] = Some(Entry {
             reply,
             is_used: false,
-            is_learnt,
             older: NONE,
             newer: NONE,
             next_of_name,
@@ -160,33 +160,6 @@ impl MessageCache {
         let entry = self.entry_mut(slot);
         entry.is_used = true;
         Some(entry.reply.at(now_s, prefetch))
-    }
-
-    /// What the core has learnt itself, live or expired, in the *slots_max* slots from *first* on:
-    /// key, message, when it was put, and for how long.
-    pub fn rows(
-        &self,
-        first: usize,
-        slots_max: usize,
-    ) -> impl Iterator<Item = (Key<'_>, &[u8], f64, u32)> {
-        let entries = self.slots.iter().skip(first).take(slots_max).flatten();
-        entries.filter(|entry| entry.is_learnt).map(|entry| entry.reply.row())
-    }
-
-    /// The entry of *key*, as `rows` returns it.
-    pub fn row(&self, key: &Key) -> Option<(Key<'_>, &[u8], f64, u32)> {
-        let entry = self.entry(self.slot_of(key)?);
-        entry.is_learnt.then(|| entry.reply.row())
-    }
-
-    /// The number of the slots.
-    pub fn slots(&self) -> usize {
-        self.slots.len()
-    }
-
-    /// Whether the last reply under *key*, live or expired, had an extended error.
-    pub fn has_error(&self, key: &Key) -> bool {
-        self.slot_of(key).is_some_and(|slot| self.entry(slot).reply.has_error())
     }
 
     /// Return the extended error of the last reply under *key*, live or expired.

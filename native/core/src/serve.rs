@@ -14,7 +14,9 @@ use crate::cookies::CookieSecrets;
 use crate::counters::{Counter, Places, Tally};
 use crate::decision::{Decision, Facts};
 use crate::message_cache::MessageCache;
-use crate::recursion::Misses;
+use crate::outbox::Outbox;
+use crate::resolver::pipeline::client_reply::Composer;
+use crate::resolver::pipeline::questions::Questions;
 use crate::respond::respond;
 use crate::sampler::Samples;
 use crate::scratch::Scratch;
@@ -85,12 +87,14 @@ pub struct Server {
     /// The message cache.
     pub replies: Replies,
     /// The questions to servers; None: everything is handed up.
-    pub misses: Option<Box<Misses>>,
+    pub questions: Option<Box<Questions>>,
     /// Some of the queries, for the top lists.
     pub samples: Samples,
     store: Option<Store>,
     stored_views: StoredViews,
     datagrams: Datagrams,
+    composer: Composer,
+    outbox: Option<Outbox>,
     stream: Box<[u8]>,
     scratch: Scratch,
     places: Places,
@@ -112,10 +116,12 @@ impl Server {
         Server {
             settings: Settings::default(),
             limiter: Limiter { limits: RateLimit::default(), block },
-            replies: Replies { cache: MessageCache::new(0), due: Vec::new(), learnt: Vec::new() },
+            replies: Replies { cache: MessageCache::new(0), due: Vec::new() },
             store: None,
             stored_views: StoredViews::default(),
-            misses: None,
+            questions: None,
+            composer: Composer::default(),
+            outbox: None,
             samples: Samples::default(),
             datagrams: Datagrams::new(),
             stream: vec![0; STREAM_ROOM_OCTETS].into_boxed_slice(),
@@ -182,11 +188,15 @@ impl Server {
                 self.tally.add_stage(Counter::StageSenderDone, sent.replies, answered.elapsed());
                 self.places.write_latency(begin.elapsed(), sent.replies, self.numbers);
             }
+            self.run_questions(now, witness);
             served.received += received;
             served.punts += punts;
             if received < BATCH_SIZE_MAX / 4 || punts > 0 {
                 break;
             }
+        }
+        if let Some(questions) = &mut self.questions {
+            questions.schedule();
         }
         self.write_tally();
         served
@@ -322,9 +332,6 @@ impl Server {
         self.limiter.limits = config.rate_limit.clone();
         self.samples.asked.switch(config.logging.top_lists);
         self.samples.blocked.switch(config.logging.top_lists);
-        if let Some(misses) = &mut self.misses {
-            misses.configure(config.recursion.clone());
-        }
         self.settings.config = config;
         self.settings.scopes.clear(); // the views may have other numbers now
         self.stored_views = StoredViews::default();
@@ -335,12 +342,6 @@ impl Server {
     pub fn configure_private(&mut self, stored: Option<&[u8]>, apexes: Vec<Vec<u8>>) {
         self.settings.config.views.hide(apexes);
         self.stored_views = StoredViews::new(stored);
-    }
-
-    /// Ask servers by *misses* from here on.
-    pub fn use_misses(&mut self, mut misses: Misses) {
-        misses.configure(self.settings.config.recursion.clone());
-        self.misses = Some(Box::new(misses));
     }
 
     /// Take the cookies' secrets from the block; they are right until the next change.
@@ -377,8 +378,8 @@ impl Server {
             tally: &mut self.tally,
             samples: &mut self.samples,
             now,
-            misses: self.misses.as_deref_mut().filter(|_| may_wait),
-            waiter: 0,
+            questions: self.questions.as_deref_mut().filter(|_| may_wait),
+            miss: None,
         };
         (turn, &mut self.datagrams, &mut self.stream)
     }
@@ -410,6 +411,6 @@ fn framed(octets: &[u8]) -> Option<&[u8]> {
     octets.get(2..2 + usize::from(size))
 }
 
-mod pending;
+mod resolving;
 #[cfg(test)]
 mod tests;

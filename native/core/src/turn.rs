@@ -2,9 +2,11 @@
 //! the limits, counted; the twin of `dns_node.transports.answering`.
 
 use std::panic::{catch_unwind, AssertUnwindSafe};
+use std::rc::Rc;
+use std::time::Instant;
 
 use crate::ahead::Ahead;
-use crate::cached_reply::{ClientQuery, Key};
+use crate::cached_reply::{ClientQuery, Found, Key};
 use crate::client::Client;
 use crate::clock::Now;
 use crate::config::RateLimit;
@@ -16,9 +18,9 @@ use crate::message_cache::MessageCache;
 use crate::padding::pad;
 use crate::query::{is_cookie, Query, NOERROR, QUERY};
 use crate::rate::{Kind, Verdict};
-use crate::recursion::admission::{release, Excess};
-use crate::recursion::asks::Waiter;
-use crate::recursion::{Begun, Misses};
+use crate::recursion::admission::{admit, Asker, Excess};
+use crate::resolver::pipeline::questions::Questions;
+use crate::resolver::pipeline::task::{Scope, TaskKey, Waiter, IN};
 use crate::respond::respond_limited;
 use crate::return_address::ReturnAddress;
 use crate::sampler::Samples;
@@ -51,8 +53,6 @@ pub struct Limiter {
 pub struct Replies {
     /// The message cache.
     pub cache: MessageCache,
-    /// Some of those whose replies came without Python since it asked last, in the same form.
-    pub learnt: Vec<Vec<u8>>,
     /// Questions whose replies are due for a refresh: name in lower case, type, class, scope, and an
     /// octet of DO (1) and CD (2).
     pub due: Vec<Vec<u8>>,
@@ -70,9 +70,9 @@ pub struct Turn<'a> {
     pub(crate) samples: &'a mut Samples,
     pub(crate) now: Now,
     /// Asks servers; None for queries that can't be answered later.
-    pub(crate) misses: Option<&'a mut Misses>,
-    /// The place of the client that waits since the last `Decision::Wait`.
-    pub(crate) waiter: u32,
+    pub(crate) questions: Option<&'a mut Questions>,
+    /// The question of the last `Decision::Wait`, until `keep_waiter` adds the return address.
+    pub(crate) miss: Option<(TaskKey, Rc<Scope>, Asker, Waiter)>,
 }
 
 impl<'a> Turn<'a> {
@@ -138,18 +138,13 @@ impl<'a> Turn<'a> {
 
     /// Remember how the client of the last `Decision::Wait` is reached.
     pub(crate) fn keep_waiter(&mut self, back: ReturnAddress) {
-        if let Some(misses) = &mut self.misses {
-            misses.asks.waiter(self.waiter).back = back;
-        }
-    }
-
-    /// Count that *waiter* does not wait any more.
-    pub(crate) fn count_end(&mut self, waiter: &mut Waiter) {
-        self.tally.remove(Counter::RecursionInFlight, 1);
-        self.tally.remove(Counter::StageResolverInFlight, 1);
-        if let (Some(block), Some(admitted)) = (&self.limiter.block, waiter.admitted.take()) {
-            release(block, admitted);
-        }
+        let (Some(questions), Some(miss)) = (&mut self.questions, self.miss.take()) else { return };
+        let (key, scope, asker, waiter) = miss;
+        let waiter = Waiter { back, ..waiter };
+        let has_joined = questions.wait(key, scope, asker.netblock(), waiter, self.now.s);
+        self.tally.add(Counter::RecursionJoined, usize::from(has_joined));
+        self.tally.add(Counter::RecursionInFlight, 1);
+        self.tally.add(Counter::StageResolverInFlight, 1);
     }
 
     #[inline]
@@ -243,7 +238,13 @@ impl<'a> Turn<'a> {
         let Some((parsed, key)) = read_key(query, client, self.scratch.scope, &mut lower) else {
             return Decision::Punt;
         };
-        if let Some(size) = self.compose_cached(query, &parsed, &key, client, room) {
+        if let Some(found) = self.replies.cache.find(&key, self.now.s) {
+            if found.is_due {
+                self.replies.due.push(compose_due(&key));
+            }
+            let size = compose_found(&found, &parsed, client, self.now.s, self.settings, room);
+            let error = found.error();
+            self.count_blocked(error, query, client);
             if room[3] & 15 == SERVFAIL {
                 // A cached failure (RFC 9520) is no answer, so it is no hit.
                 self.tally.add(Counter::MessageCacheMisses, 1);
@@ -254,28 +255,28 @@ impl<'a> Turn<'a> {
             return Decision::Reply(size);
         }
         self.tally.add(Counter::MessageCacheMisses, 1);
-        let Some(misses) = &mut self.misses else { return Decision::Punt };
-        if !self.scratch.is_outside || key.scope != 0 {
-            // One of our zones leads there, or the view resolves in its own way: Python knows how.
+        let scopes = self.questions.as_ref().map_or(&[][..], |questions| &questions.scopes);
+        let Some(scope) = scopes.get(usize::from(key.scope)) else { return Decision::Punt };
+        let has_client_rule = scope.policy.has_client_rule(self.scratch.real_address);
+        if !self.scratch.is_outside || key.qclass != IN || has_client_rule {
             return Decision::Punt;
         }
-        if self.replies.cache.has_error(&key) {
-            // It failed, or was stale: Python knows when the servers may be asked again.
-            return Decision::Punt;
-        }
-        let (who, block) = ((client, self.scratch.facts()), self.limiter.block.as_ref());
-        let excess = match misses.begin(&key, query, who, block, self.now) {
-            Begun::HandUp => return Decision::Punt,
-            Begun::Waits { waiter, is_asked } => {
-                self.waiter = waiter;
-                self.tally.add(Counter::RecursionInFlight, 1);
-                self.tally.add(Counter::StageResolverInFlight, 1);
-                let counter =
-                    if is_asked { Counter::UpstreamQueries } else { Counter::RecursionJoined };
-                self.tally.add(counter, 1);
+        let (facts, limits) = (self.scratch.facts(), &self.settings.config.recursion.limits);
+        let asker = Asker::new(client.address, facts.has_good_cookie);
+        let admitted = self.limiter.block.as_ref().map(|block| {
+            let apex = scope.resolver.zone_asked(key.qname, self.now.s);
+            admit(block, limits, &asker, (key.qname, key.qtype), apex, self.now.us)
+        });
+        let excess = match admitted.transpose() {
+            Ok(admitted) => {
+                let (query, back) = (query.to_vec(), ReturnAddress::default());
+                let waiter = Waiter { query, back, facts, admitted, since: Instant::now() };
+                self.miss = Some((TaskKey::new(&key), scope.clone(), asker, waiter));
                 return Decision::Wait;
             }
-            Begun::TooMany(excess) => excess,
+            // Python explains the refusal to a client whose address is proven.
+            Err(_) if facts.has_good_cookie => return Decision::Punt,
+            Err(excess) => excess,
         };
         self.tally.add(
             match excess {
@@ -293,50 +294,50 @@ impl<'a> Turn<'a> {
         respond_limited(query, client, self.now.s, settings, scratch, room)
     }
 
-    /// Answer *query* with the reply that was cached for it just now; None when there is none.
-    /// *facts* are those of the reply.
+    /// Answer *query* with the reply *found*, which was resolved for it; None when the limits let
+    /// nothing out.  *facts* are those of the reply.
     pub(crate) fn answer_pending(
         &mut self,
         query: &[u8],
         client: &Client,
         facts: Facts,
+        found: &Found<'_>,
         room: &mut [u8],
     ) -> Option<Decision> {
-        let mut lower = [0; 255];
-        let (parsed, key) = read_key(query, client, 0, &mut lower)?;
-        let size = self.compose_cached(query, &parsed, &key, client, room)?;
+        let parsed = Query::parse(query, client.transport).ok()?;
+        let size = compose_found(found, &parsed, client, self.now.s, self.settings, room);
+        self.count_blocked(found.error(), query, client);
         if facts.has_good_cookie {
             return Some(Decision::Reply(size));
         }
-        Some(self.limit_octets(size, query, client, facts, room).unwrap_or(Decision::Drop))
+        self.limit_octets(size, query, client, facts, room)
     }
 
-    fn compose_cached(
-        &mut self,
-        query: &[u8],
-        parsed: &Query<'_>,
-        key: &Key<'_>,
-        client: &Client,
-        room: &mut [u8],
-    ) -> Option<usize> {
-        let found = self.replies.cache.find(key, self.now.s)?;
-        if found.is_due {
-            self.replies.due.push(compose_due(key));
-        }
-        if found.error().is_some_and(|code| BLOCKING_CODES.contains(&code)) {
+    fn count_blocked(&mut self, error: Option<u16>, query: &[u8], client: &Client) {
+        if error.is_some_and(|code| BLOCKING_CODES.contains(&code)) {
             self.tally.add(Counter::RecursionBlocked, 1);
             self.samples.blocked.note(query, client, self.settings);
         }
-        let opt = compose_opt(parsed, client, self.now.s, self.settings, found.error());
-        let client_query = ClientQuery {
-            message_id: u16::from_be_bytes(parsed.message_id),
-            flags: parsed.flags,
-            question: parsed.question,
-            is_do: key.is_do,
-        };
-        let size_octets_max = reply_size_octets_max(parsed.edns.as_ref(), client.transport);
-        Some(found.compose(&client_query, opt.octets(), size_octets_max, room))
     }
+}
+
+fn compose_found(
+    found: &Found<'_>,
+    parsed: &Query<'_>,
+    client: &Client,
+    now_s: f64,
+    settings: &Settings,
+    room: &mut [u8],
+) -> usize {
+    let opt = compose_opt(parsed, client, now_s, settings, found.error());
+    let client_query = ClientQuery {
+        message_id: u16::from_be_bytes(parsed.message_id),
+        flags: parsed.flags,
+        question: parsed.question,
+        is_do: parsed.edns.is_some_and(|edns| edns.is_do),
+    };
+    let size_octets_max = reply_size_octets_max(parsed.edns.as_ref(), client.transport);
+    found.compose(&client_query, opt.octets(), size_octets_max, room)
 }
 
 /// The parts of *query* and what its answer is kept under, with the name in *lower*; None when it
@@ -366,7 +367,7 @@ fn read_key<'q>(
 }
 
 /// The form of questions in `Replies`.
-pub(crate) fn compose_due(key: &Key<'_>) -> Vec<u8> {
+fn compose_due(key: &Key<'_>) -> Vec<u8> {
     let mut due = key.qname.to_vec();
     due.extend(key.qtype.to_be_bytes());
     due.extend(key.qclass.to_be_bytes());

@@ -23,14 +23,4 @@ pub trait Witness {
         reply: &[u8],
         sender: &Sender,
     );
-    /// A *query* that came to *socket* earlier, and of which was *waited* for a reply since, has to
-    /// be answered by the definition after all.
-    fn handed_up_pending(
-        &mut self,
-        socket: RawFd,
-        waited: Duration,
-        query: &[u8],
-        sender: &Sender,
-        source: Option<(i32, i32, &[u8])>,
-    );
 }

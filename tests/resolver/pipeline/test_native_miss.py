@@ -6,6 +6,7 @@ import dns.flags
 import dns.message
 import dns.rrset
 import pytest
+from dns_node.resolver.pipeline.native_miss import import_native_reply
 
 from dns_node.config.worker_settings import Identity, WorkerSettings
 from dns_node.dns.answer.query import parse
@@ -14,7 +15,6 @@ from dns_node.dns.answer.sections import Sections
 from dns_node.resolver.cache.message_cache import MessageKey
 from dns_node.resolver.iterator.resolver import Resolver
 from dns_node.resolver.pipeline.client_reply import compose_reply
-from dns_node.resolver.pipeline.native_miss import import_native_reply
 from dns_node.resolver.question import Question
 from dns_node.resolver.settings import ResolverSettings
 from dns_node.wire.rrset import RRset

@@ -6,9 +6,9 @@ import dns.flags
 import dns.message
 import dns.rdatatype
 import pytest
+from dns_node.resolver.pipeline.native_miss import import_native_reply
 
 from dns_node.resolver.iterator.resolver import Resolver
-from dns_node.resolver.pipeline.native_miss import import_native_reply
 from dns_node.resolver.question import OwnedRRset, Question, Security
 from dns_node.resolver.settings import ResolverSettings
 from dns_node.resolver.validator.claim import Claim

@@ -1,7 +1,9 @@
 //! The resolver of the core, and the caches that it shares with Python.
 
 pub mod cache;
+pub mod iterator;
 pub mod messages;
+pub mod pipeline;
 pub mod policy;
 pub mod upstreams;
 pub mod validator;
@@ -12,7 +14,9 @@ use pyo3::prelude::*;
 /// Add the classes and functions of the resolver to *module*.
 pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     cache::register(module)?;
+    iterator::register(module)?;
     messages::register(module)?;
+    pipeline::register(module)?;
     policy::register(module)?;
     upstreams::register(module)?;
     validator::register(module)

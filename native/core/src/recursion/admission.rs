@@ -41,6 +41,11 @@ impl Asker {
         Asker { netblock: Netblock::of(address, IPV4_PREFIX, IPV6_PREFIX), is_known }
     }
 
+    /// The netblock that the limits count as one client.
+    pub fn netblock(&self) -> &[u8] {
+        self.netblock.octets()
+    }
+
     fn account(&self, block: &SharedBlock<'_>, apex: &[u8]) -> (u64, Kind) {
         let kind = if self.is_known { Kind::FruitlessKnown } else { Kind::Fruitless };
         (hash_account(block.hash_key(), self.netblock.octets(), kind, apex), kind)

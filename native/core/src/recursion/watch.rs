@@ -1,9 +1,9 @@
-//! The kernel's side of the questions in flight: which sockets have something, when time has
-//! passed, and octets by chance.
+//! The kernel's side of the questions in flight: which sockets have something, and when time has
+//! passed.
 #![allow(unsafe_code)]
 
 use std::fs::File;
-use std::io::{self, Read};
+use std::io::{self, Read, Write};
 use std::mem::{size_of_val, zeroed};
 use std::net::UdpSocket;
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
@@ -15,6 +15,8 @@ pub const EVENTS_MAX: usize = 64;
 
 /// The token of the clock.
 pub const CLOCK: u64 = u64::MAX;
+/// The token of `Watch::set_alert`.
+const ALERT: u64 = CLOCK - 1;
 
 /// A set of sockets that are watched, and a clock that ticks when it is wound up.
 pub struct Watch {
@@ -22,6 +24,8 @@ pub struct Watch {
     clock: File,
     events: Box<[libc::epoll_event; EVENTS_MAX]>,
     is_ticking: bool,
+    alert: File,
+    is_alert: bool,
 }
 
 impl Watch {
@@ -35,7 +39,11 @@ impl Watch {
             (epoll, owned(libc::timerfd_create(libc::CLOCK_MONOTONIC, flags))?)
         };
         let events = Box::new([libc::epoll_event { events: 0, u64: 0 }; EVENTS_MAX]);
-        let watch = Watch { epoll, clock: File::from(clock), events, is_ticking: false };
+        // SAFETY: as above.
+        let alert = unsafe { owned(libc::eventfd(0, libc::EFD_CLOEXEC | libc::EFD_NONBLOCK))? };
+        let (clock, alert) = (File::from(clock), File::from(alert));
+        let watch = Watch { epoll, clock, events, is_ticking: false, alert, is_alert: false };
+        watch.add(watch.alert.as_raw_fd(), ALERT)?;
         watch.add(watch.clock.as_raw_fd(), CLOCK)?;
         Ok(watch)
     }
@@ -56,6 +64,22 @@ impl Watch {
             Ok(())
         } else {
             Err(io::Error::last_os_error())
+        }
+    }
+
+    /// Stop watching *socket*, which stays open.
+    pub fn remove(&self, socket: &UdpSocket) {
+        let (epoll, socket) = (self.epoll.as_raw_fd(), socket.as_raw_fd());
+        // SAFETY: the kernel ignores the event of this operation.
+        unsafe { libc::epoll_ctl(epoll, libc::EPOLL_CTL_DEL, socket, ptr::null_mut()) };
+    }
+
+    /// Set whether the descriptor is readable even if no socket is.
+    pub fn set_alert(&mut self, is_alert: bool) {
+        if std::mem::replace(&mut self.is_alert, is_alert) != is_alert {
+            // Neither call can fail: the counter is only ever 0 or 1.
+            let mut one = 1u64.to_ne_bytes();
+            let _ = if is_alert { self.alert.write(&one) } else { self.alert.read(&mut one) };
         }
     }
 
@@ -134,20 +158,4 @@ unsafe fn owned(descriptor: RawFd) -> io::Result<OwnedFd> {
         return Err(io::Error::last_os_error());
     }
     Ok(OwnedFd::from_raw_fd(descriptor))
-}
-
-/// Fill *room* with octets by chance; false when the kernel has none.
-pub fn fill_from_kernel(room: &mut [u8]) -> bool {
-    let mut at = 0;
-    while at < room.len() {
-        let rest = &mut room[at..];
-        // SAFETY: the kernel writes at most as many octets as there is room for.
-        let written = unsafe { libc::getrandom(rest.as_mut_ptr().cast(), rest.len(), 0) };
-        match usize::try_from(written) {
-            Ok(written) if written > 0 => at += written,
-            _ if io::Error::last_os_error().kind() == io::ErrorKind::Interrupted => (),
-            _ => return false,
-        }
-    }
-    true
 }

@@ -25,6 +25,28 @@ pub enum Fallback {
     InProgress,
     /// The shared cache has to be asked first.
     SharedCache,
+    /// The core has a bug.
+    Fault,
+}
+
+impl Fallback {
+    /// Return the label in the metric.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Question => "question",
+            Self::Policy => "policy",
+            Self::OwnZone => "own_zone",
+            Self::Timeout => "timeout",
+            Self::Server => "server",
+            Self::Response => "response",
+            Self::Validation => "validation",
+            Self::CachedFailure => "cached_failure",
+            Self::Limit => "limit",
+            Self::InProgress => "in_progress",
+            Self::SharedCache => "shared_cache",
+            Self::Fault => "fault",
+        }
+    }
 }
 
 /// The result of a step that may fall back.

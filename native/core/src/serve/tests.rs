@@ -51,16 +51,6 @@ impl Witness for Notes {
     fn answered_pending(&mut self, _: RawFd, _: Duration, _: &[u8], reply: &[u8], _: &Sender) {
         self.answered.push(reply.to_vec());
     }
-    fn handed_up_pending(
-        &mut self,
-        _: RawFd,
-        _: Duration,
-        query: &[u8],
-        _: &Sender,
-        _: Option<(i32, i32, &[u8])>,
-    ) {
-        self.handed_up.push(query.to_vec());
-    }
 }
 
 fn server() -> (Server, &'static [AtomicU64]) {

@@ -1,1 +1,17 @@
 //! Resolves a question without I/O (`dns_node.resolver.iterator`).
+//!
+//! The steps are `async` methods of `ResolutionState`, as they are generators in Python. There is no
+//! runtime: `Resolution` polls its future after each reply.
+
+mod addresses;
+mod aliases;
+mod ask_server;
+mod ask_zone;
+mod lookup_result;
+mod priming;
+mod qname_minimisation;
+mod referrals;
+pub mod resolution;
+pub mod resolution_state;
+pub mod resolver;
+mod validation;

@@ -1,3 +1,5 @@
 //! The path of a query that is not in the message cache (`dns_node.resolver.pipeline`).
 
 pub mod client_reply;
+pub mod questions;
+pub mod task;

@@ -1,0 +1,124 @@
+"""Connects the native core's pipeline to a worker.
+
+The core resolves queries that arrive over UDP by itself. This module wakes it for replies, sends
+its queries to encrypted upstreams, and passes the questions that fall back to `Pipeline`.
+"""
+
+import socket
+import time
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from msgspec.structs import astuple
+from twisted.internet.interfaces import IReadDescriptor
+from zope.interface import implementer
+
+from dns_node.resolver.cache.message_cache import MessageKey
+from dns_node.resolver.iterator.handover import Handover
+from dns_node.resolver.pipeline.native_policy import native_policy
+from dns_node.resolver.pipeline.shared_questions import count_event
+from dns_node.resolver.pipeline.view_pipelines import Pipelines
+from dns_node.resolver.question import Event, Replied
+from dns_node.resolver.upstreams.outgoing_queries import OutgoingQueries
+from dns_node.transports.answering import Answering
+
+if TYPE_CHECKING:
+    from dns_node import _native
+
+
+@implementer(IReadDescriptor)
+class NativePipeline:
+    """The questions that the core of *answering* resolves, between `start` and `stop`. *native* is
+    the native module."""
+
+    def __init__(
+        self, native: Any, answering: Answering, pipelines: Pipelines, asks: OutgoingQueries
+    ):
+        self._native = native
+        self._core: _native.Pipeline = native.Pipeline(answering.native)
+        self._descriptor: int = self._core.fileno()
+        self._answering = answering
+        self._pipelines = pipelines
+        self._asks = asks
+
+    def start(self, reactor: Any) -> None:
+        """Register with *reactor*. The core resolves nothing before `configure`."""
+        reactor.addReader(self)
+
+    def stop(self, reactor: Any) -> None:
+        """Stop resolving in the core; the questions in progress fall back."""
+        reactor.removeReader(self)
+        self._descriptor = -1
+        if work := self._core.stop(time.time()):
+            self._take(work)
+
+    def configure(self) -> None:
+        """Give the core the current resolver and policy of each scope."""
+        self._core.configure([])  # After an exception, no outdated rules may stay in force.
+        scopes = []
+        for _, pipeline in sorted({each.scope: each for each in self._pipelines}.items()):
+            assert pipeline.resolver.core is not None, "resolvers are made for the core"
+            pipeline.resolver.sync_core(time.time())
+            policy = native_policy(self._native, pipeline.policy, pipeline.policy_counts)
+            scopes.append((pipeline.resolver.core, policy))
+        self._core.configure(scopes)
+
+    def refresh(self, key: MessageKey, questions_max: int) -> bool:
+        """Prefetch the reply under *key*, unless the core is resolving *questions_max* questions;
+        return whether the prefetch was started."""
+        return self._core.refresh(astuple(key), questions_max, time.time())
+
+    def upstream_counts(self) -> tuple[int, int]:
+        """Return the numbers of the core's outstanding queries, and of those that have joined an
+        identical one."""
+        return self._core.upstream_counts()
+
+    def fileno(self) -> int:
+        """Return the descriptor that is readable when the core has work, or -1 after `stop`."""
+        return self._descriptor
+
+    def logPrefix(self) -> str:  # noqa: N802 (Twisted's name)
+        """Return the prefix for Twisted's log messages."""
+        return "native-pipeline"
+
+    def connectionLost(self, reason: object) -> None:  # noqa: N802
+        """Do nothing when the reactor stops: the descriptor is closed when the process exits."""
+
+    def doRead(self) -> None:  # noqa: N802
+        """Let the core process replies and timeouts; called by the reactor."""
+        answering = self._answering
+        try:
+            answers, work = self._core.resume(
+                time.time(), time.monotonic_ns() // 1000, bool(answering.sinks)
+            )
+            answering.log_resolved(answers)
+            if work:
+                self._take(work)
+        except BaseException as error:  # A panic is not an Exception.
+            answering.disable_core(error)
+
+    def _take(self, work: "_native.Work") -> None:
+        asks, flights, fallbacks = work
+        for task, ask, client in asks:
+            self._asks.put(ask, partial(self._feed, task), client)
+        for ask, client, sent_s, descriptor, near_misses in flights:
+            self._asks.adopt(ask, client, sent_s, socket.socket(fileno=descriptor), near_misses)
+        for key, handover, waiters in fallbacks:
+            self._fall_back(MessageKey(*key), handover, waiters)
+
+    def _feed(self, task: int, event: Event) -> None:
+        if isinstance(event, Replied) and not event.near_misses:
+            self._core.feed(task, event.number, event.octets, event.rtt_s)
+        else:
+            count_event(self._answering.counters, event)
+            self._core.feed(task, event.number, None, 0.0)
+
+    def _fall_back(
+        self, key: MessageKey, handover: Handover, waiters: "list[_native.Waiter]"
+    ) -> None:
+        if handover.reason == "fault":
+            self._answering.report_core_fault()
+        if not waiters and (pipeline := self._pipelines.of_scope(key.scope)):
+            pipeline.refresh(key, handover)
+        for descriptor, waited_s, query in waiters:
+            self._answering.readers[descriptor].take_pending(query, waited_s, handover)

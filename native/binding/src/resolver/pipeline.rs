@@ -1,0 +1,155 @@
+//! The class `Pipeline`: the questions that a core resolves without Python.
+
+use std::os::fd::{IntoRawFd, RawFd};
+use std::rc::Rc;
+use std::time::Duration;
+
+use dns_node_core::clock::Now;
+use dns_node_core::resolver::fallback::Fallback;
+use dns_node_core::resolver::pipeline::questions::{ForPython, Questions};
+use dns_node_core::resolver::pipeline::task::{Scope, Task};
+use pyo3::prelude::*;
+use pyo3::types::PyList;
+use pyo3::IntoPyObjectExt;
+
+use crate::core::Core;
+use crate::parts::{native_key, KeyParts};
+use crate::resolver::iterator::{ask_to_python, handover_to_python, Resolver};
+use crate::resolver::policy::Policy;
+use crate::resolver::values::Object;
+use crate::told::Told;
+
+/// The answers that Python has to log, and its other work.
+type Resumed<'py> = (Option<Bound<'py, PyList>>, Option<Object<'py>>);
+
+/// The questions that one core resolves.
+#[pyclass(unsendable)]
+pub struct Pipeline {
+    core: Py<Core>,
+}
+
+#[pymethods]
+impl Pipeline {
+    #[new]
+    fn new(py: Python<'_>, core: Py<Core>) -> PyResult<Self> {
+        core.borrow_mut(py).server.questions = Some(Box::new(Questions::new()?));
+        Ok(Pipeline { core })
+    }
+
+    /// Set the resolver and the policy of each scope, in the order of their numbers.
+    fn configure(&self, py: Python<'_>, scopes: Vec<(PyRef<'_, Resolver>, PyRef<'_, Policy>)>) {
+        let scopes = scopes.iter().map(|(resolver, policy)| {
+            Rc::new(Scope { resolver: resolver.inner.clone(), policy: policy.inner.clone() })
+        });
+        self.with(py, |questions| questions.configure(scopes.collect()));
+    }
+
+    /// Return the descriptor that is readable when `resume` has work; -1 after `stop`.
+    fn fileno(&self, py: Python<'_>) -> RawFd {
+        self.with(py, |questions| questions.descriptor()).unwrap_or(-1)
+    }
+
+    /// Return the numbers of outstanding queries, and of queries that joined an identical one.
+    fn upstream_counts(&self, py: Python<'_>) -> (usize, u64) {
+        self.with(py, |Questions { datagrams, .. }| (datagrams.in_flight(), datagrams.joined))
+            .unwrap_or_default()
+    }
+
+    /// Prefetch the reply under *key*, unless *tasks_max* questions are being resolved.
+    fn refresh(&self, py: Python<'_>, key: KeyParts<'_>, tasks_max: usize, now_s: f64) -> bool {
+        self.with(py, |questions| questions.refresh(&native_key(&key), tasks_max, now_s))
+            == Some(true)
+    }
+
+    /// Pass on the reply to a query that Python has sent for *task*; None if the query failed.
+    fn feed(&self, py: Python<'_>, task: u64, number: usize, reply: Option<Vec<u8>>, rtt_s: f64) {
+        self.with(py, |questions| {
+            match reply {
+                Some(octets) => questions.feed(task, number, octets, rtt_s),
+                None => questions.fail(task, number),
+            }
+            questions.schedule();
+        });
+    }
+
+    /// Read replies and continue their questions.
+    fn resume<'py>(
+        &self,
+        py: Python<'py>,
+        now_s: f64,
+        now_us: u64,
+        wants_answers: bool,
+    ) -> PyResult<Resumed<'py>> {
+        let core = &mut *self.core.borrow_mut(py);
+        let mut told = Told::new(py, wants_answers).logging_to(&mut core.lines, now_s);
+        core.server.resume(Now { s: now_s, us: now_us }, &mut told);
+        let work = work_to_python(py, core.server.take_for_python(), now_s)?;
+        told.error.map_or(Ok((told.resolved, work)), Err)
+    }
+
+    /// Resolve no more questions; those in progress fall back.
+    fn stop<'py>(&self, py: Python<'py>, now_s: f64) -> PyResult<Option<Object<'py>>> {
+        self.with(py, |questions| questions.expire(Duration::ZERO));
+        let server = &mut self.core.borrow_mut(py).server;
+        let work = server.take_for_python();
+        server.questions = None;
+        work_to_python(py, work, now_s)
+    }
+}
+
+impl Pipeline {
+    fn with<T>(&self, py: Python<'_>, work: impl FnOnce(&mut Questions) -> T) -> Option<T> {
+        self.core.borrow_mut(py).server.questions.as_deref_mut().map(work)
+    }
+}
+
+/// Return *work* as `dns_node._native.Work`; None if there is none.
+fn work_to_python(py: Python<'_>, work: ForPython, now_s: f64) -> PyResult<Option<Object<'_>>> {
+    if work.asks.is_empty() && work.fallbacks.is_empty() {
+        return Ok(None);
+    }
+    let (mut asks, mut flights, mut fallbacks) = (Vec::new(), Vec::new(), Vec::new());
+    for (task, ask) in work.asks {
+        asks.push((task, ask_to_python(py, &ask, now_s)?, ask.client.clone()));
+    }
+    for (task, reason) in work.fallbacks {
+        fallbacks.push(fallback_to_python(py, &task, reason, now_s)?);
+    }
+    for flight in work.flights {
+        let (ask, client) = (ask_to_python(py, &flight.ask, now_s)?, flight.ask.client.clone());
+        flights.push((
+            ask,
+            client,
+            flight.ask.sent_s,
+            flight.socket.into_raw_fd(),
+            flight.near_misses,
+        ));
+    }
+    (asks, flights, fallbacks).into_bound_py_any(py).map(Some)
+}
+
+fn fallback_to_python<'py>(
+    py: Python<'py>,
+    task: &Task,
+    reason: Fallback,
+    now_s: f64,
+) -> PyResult<Object<'py>> {
+    let key = task.key.message_key();
+    let key = (key.qname, key.qtype, key.qclass, key.is_do, key.is_cd, key.scope);
+    let handover = handover_to_python(py, &task.resolution.state, reason.label(), now_s)?;
+    let mut waiters = Vec::new();
+    for waiter in &task.waiters {
+        let query = Told::new(py, false).punt(
+            &waiter.query,
+            &waiter.back.sender(),
+            waiter.back.source(),
+        )?;
+        waiters.push((waiter.back.socket, waiter.since.elapsed().as_secs_f64(), query));
+    }
+    (key, handover, waiters).into_bound_py_any(py)
+}
+
+/// Add the classes of this file to *module*.
+pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
+    module.add_class::<Pipeline>()
+}

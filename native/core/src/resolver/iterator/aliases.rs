@@ -1,0 +1,124 @@
+//! Resolves a question, following aliases from name to name (RFC 1034 section 5.3.3).
+
+use crate::resolver::cache::rrset_cache::Cached;
+use crate::resolver::fallback::{Fallback, Result};
+use crate::resolver::iterator::resolution_state::ResolutionState;
+use crate::resolver::iterator::validation::unvalidated;
+use crate::resolver::question::{
+    Credibility, LookupResult, Outcome, Question, Security, TTL_S_MAX,
+};
+use crate::rrtypes::{DNAME, OPT, RRSIG};
+
+/// The prefix of names whose answers depend on the trust anchors (RFC 8509).
+const SENTINEL: &[u8] = b"root-key-sentinel-";
+
+impl ResolutionState {
+    /// Return whether the core resolves questions like *question*.
+    pub fn is_supported(question: &Question) -> bool {
+        !matches!(question.qtype, 0 | DNAME | OPT | RRSIG | 128..=255)
+            && !question.qname[1..].starts_with(SENTINEL)
+    }
+
+    /// Follow the alias chain of *question* to its end, and return the outcome.
+    pub async fn resolve(&self, mut question: Question) -> Result<Outcome> {
+        if !Self::is_supported(&question) {
+            return Err(Fallback::Question);
+        }
+        self.minimised.set(0);
+        let mut outcome =
+            Outcome { security: Security::Secure, ttl_s: TTL_S_MAX, ..Outcome::default() };
+        let (mut names, mut proofs) = (Vec::new(), Vec::new());
+        loop {
+            let result = self.find(&question, self.is_refresh && names.is_empty()).await?;
+            outcome.answer.extend(result.answer);
+            outcome.security = outcome.security.min(result.security);
+            outcome.ttl_s = outcome.ttl_s.min(result.ttl_s);
+            let Some(target) = result.target else {
+                proofs.retain(|proof| !result.authority.contains(proof));
+                (outcome.rcode, outcome.authority) = (result.rcode, result.authority);
+                outcome.authority.extend(proofs);
+                outcome.errors = self.errors.take();
+                self.has_outcome.set(true);
+                return Ok(outcome);
+            };
+            // An alias expanded from a wildcard needs its proofs wherever the chain ends.
+            proofs.extend(result.authority);
+            names.push(std::mem::replace(&mut question.qname, target));
+            if names.contains(&question.qname) || names.len() > self.budget.limits.aliases_max {
+                return Err(Fallback::Limit);
+            }
+            self.budget.restarts.charge(1)?;
+        }
+    }
+
+    /// Look up one name of the alias chain in the cache, or at its servers.
+    async fn find(&self, question: &Question, skips_cache: bool) -> Result<LookupResult> {
+        self.require_external(&question.qname).await;
+        let (resolver, now_s) = (&self.resolver, self.now());
+        let route = resolver.delegations.route(question);
+        let mut is_stale = false;
+        if !skips_cache {
+            match resolver.cache.borrow_mut().find_cached(question, now_s, self.validates(), route)
+            {
+                Cached::Fresh(result) => return Ok(result),
+                Cached::Stale => is_stale = true,
+                Cached::Missing => (),
+            }
+        }
+        if let Some(result) = self.synthesize(question, route, is_stale) {
+            return Ok(result);
+        }
+        if let Some(reason) = resolver.paused_for.get() {
+            return Err(reason);
+        }
+        if resolver.cache.borrow().has_failure(question, now_s, self.is_cd) {
+            return Err(Fallback::CachedFailure);
+        }
+        if resolver.asked_by_python.borrow().contains_key(question) {
+            return Err(Fallback::InProgress);
+        }
+        self.has_stale.set(self.has_stale.get() || is_stale);
+        // Boxed, so that the future of a question that needs no server stays small.
+        Box::pin(self.ask(question)).await
+    }
+
+    /// Return the result that follows from cached proofs (RFC 8198). It invalidates stale data.
+    fn synthesize(
+        &self,
+        question: &Question,
+        route: &[u8],
+        is_stale: bool,
+    ) -> Option<LookupResult> {
+        let validator = self.resolver.validator.as_ref().filter(|_| self.validates())?;
+        let result = validator.synthesize(question, self.now(), route)?;
+        if is_stale {
+            let (mut cache, Question { qname, qtype }) =
+                (self.resolver.cache.borrow_mut(), question);
+            cache.put_tombstone(qname, *qtype, Credibility::Answer, Security::Secure, self.now());
+            cache.note_learnt(qname, *qtype);
+        }
+        Some(result)
+    }
+
+    /// Ask servers about *question*, validate their answer and cache it.
+    async fn ask(&self, question: &Question) -> Result<LookupResult> {
+        let mut found = self.follow_referrals(question, 0).await?;
+        let claim = found.take_claim();
+        let mut validated = match &self.resolver.validator {
+            Some(validator) if !self.is_cd => self.validate(validator, claim).await?,
+            _ => unvalidated(claim),
+        };
+        validated.errors.drain(..).for_each(|error| self.explain(error));
+        let is_wildcard = validated.is_wildcard;
+        let result = self.to_result(&found, validated);
+        if !self.resolver.delegations.is_parent_side(&found.asked) {
+            for (owner, rrtype) in self.cache_result(&found, &result, is_wildcard) {
+                self.resolver.cache.borrow_mut().note_learnt(owner, rrtype);
+            }
+        }
+        if !self.is_refresh {
+            self.resolver.note_answer(question, self.now());
+        }
+        Ok(result)
+    }
+}

@@ -1,0 +1,181 @@
+//! Sends a question to a server and checks its reply. Every kind of retry is left to Python.
+
+use std::rc::Rc;
+
+use crate::resolver::fallback::{Fallback, Result};
+use crate::resolver::iterator::resolution_state::{Reply, ResolutionState};
+use crate::resolver::question::{Question, NOERROR, NXDOMAIN, ROOT};
+use crate::resolver::upstreams::datagrams::Ask;
+use crate::resolver::upstreams::message::{compose_query, parse_response, QueryOptions, Response};
+use crate::resolver::upstreams::name_servers::{NameServer, CASE, COOKIE, EDNS};
+use crate::transport::Transport;
+
+/// Largest reply accepted over UDP.
+const DATAGRAM_OCTETS_MAX: usize = 4096;
+/// The additional timeout for the handshakes of TCP and TLS.
+const STREAM_TIMEOUT_S: f64 = 2.0;
+const CLIENT_COOKIE_OCTETS: usize = 8;
+
+/// The parameters of a query that depend on the zone rather than on the server.
+pub(super) struct Attempt<'a> {
+    /// The group in which timeouts are counted.
+    pub kind: u8,
+    pub transport: Transport,
+    pub is_forwarder: bool,
+    /// Whether there is no other server to ask.
+    pub is_alone: bool,
+    /// The key under which the capabilities of a private server are tested; None for no test.
+    pub scope: Option<&'a [u8]>,
+}
+
+impl Attempt<'_> {
+    fn scope_for(&self, server: &NameServer, transport: Transport) -> Option<&[u8]> {
+        self.scope.filter(|_| server.is_private() && transport == Transport::Udp)
+    }
+}
+
+impl ResolutionState {
+    /// Ask all *servers* about *question*; return the first to reply, with its response.
+    pub(super) async fn ask_servers(
+        &self,
+        servers: Vec<Rc<NameServer>>,
+        question: &Question,
+        attempt: &Attempt<'_>,
+    ) -> Result<(Rc<NameServer>, Response)> {
+        if servers.is_empty() {
+            return Err(Fallback::Server);
+        }
+        if self.now() >= self.deadline_s() {
+            return Err(Fallback::Timeout);
+        }
+        let first = self.next_number();
+        for server in servers {
+            self.send(self.make_ask(server, question, attempt)?)?;
+        }
+        let (ask, reply) = self.first_reply(first..self.next_number()).await;
+        let response = self.parse_reply(&ask, &reply, attempt.kind)?;
+        check_cookie(&ask, &response)?;
+        self.check_capabilities(&ask, &response, attempt)?;
+        Ok((ask.server.clone(), response))
+    }
+
+    fn make_ask(
+        &self,
+        server: Rc<NameServer>,
+        question: &Question,
+        attempt: &Attempt,
+    ) -> Result<Ask> {
+        let (resolver, sent_s, capabilities) = (&self.resolver, self.now(), &server.capabilities);
+        let transport = match server.transport_for(attempt.transport) {
+            Transport::Udp if server.is_over_tcp(sent_s) => Transport::Tcp,
+            transport => transport,
+        };
+        let scope = attempt.scope_for(&server, transport);
+        if scope.is_some() && capabilities.is_silent_trial_due(server.timeouts.get(), sent_s) {
+            return Err(Fallback::Server);
+        }
+        let features = self.features_for(&server, transport);
+        let mut qname = question.qname.clone();
+        if features & CASE != 0 {
+            let is_untested = scope.is_some_and(|scope| !capabilities.is_settled(scope, sent_s));
+            self.mix_case(&mut qname, is_untested);
+        }
+        let options = QueryOptions {
+            is_rd: attempt.is_forwarder,
+            // Upstreams must not withhold data that they consider bogus (RFC 6840 section 5.9).
+            is_cd: attempt.is_forwarder && (self.is_cd || self.validates()),
+            has_edns: features & EDNS != 0,
+            is_padded: transport.is_padded(),
+            cookie: &if features & COOKIE != 0 { self.cookie_for(&server) } else { Vec::new() },
+        };
+        let query = compose_query(&qname, question.qtype, resolver.rng.bits() as u16, &options);
+        let handshake_s = if transport == Transport::Udp { 0.0 } else { STREAM_TIMEOUT_S };
+        let left_s = self.began_s + resolver.strategy_s - sent_s;
+        let timeout_s = left_s.min(server.timeout_s(0, attempt.is_alone) + handshake_s);
+        let (number, question, client) =
+            (self.next_number(), question.clone(), self.client.clone());
+        Ok(Ask { number, server, transport, question, query, features, client, sent_s, timeout_s })
+    }
+
+    /// Return the optional features to use in a query to *server*.
+    fn features_for(&self, server: &NameServer, transport: Transport) -> u8 {
+        let (settings, without) =
+            (&self.resolver.settings, server.capabilities.without(self.now()));
+        let mut features = EDNS;
+        if settings.mixes_case && transport == Transport::Udp {
+            features |= CASE;
+        }
+        let is_clear_text = matches!(transport, Transport::Udp | Transport::Tcp);
+        if settings.has_cookies && is_clear_text && without & EDNS == 0 {
+            features |= COOKIE;
+        }
+        features & !without
+    }
+
+    /// Capitalize random letters of *name*. *forces_upper_case* includes the first letter, so that
+    /// the reply shows how the server handles capitals.
+    fn mix_case(&self, name: &mut [u8], forces_upper_case: bool) {
+        let mut bits = u64::from(forces_upper_case);
+        for (at, letter) in name.iter_mut().filter(|octet| octet.is_ascii_lowercase()).enumerate() {
+            if at % 64 == 0 {
+                bits |= self.resolver.rng.bits();
+            }
+            *letter ^= (bits as u8 & 1) << 5;
+            bits >>= 1;
+        }
+    }
+
+    fn cookie_for(&self, server: &NameServer) -> Vec<u8> {
+        let mut client_cookie = server.client_cookie.borrow_mut();
+        if client_cookie.is_empty() {
+            client_cookie.extend(self.resolver.rng.bits().to_be_bytes());
+        }
+        [&client_cookie[..], &server.server_cookie.borrow()].concat()
+    }
+
+    fn parse_reply(&self, ask: &Ask, reply: &Reply, kind: u8) -> Result<Response> {
+        let is_udp = ask.transport == Transport::Udp;
+        self.budget.octets.charge(reply.octets.len())?;
+        ask.server.note_reply(if is_udp { reply.rtt_s } else { reply.rtt_s / 2.0 }, kind);
+        ask.server.replied_s.set(self.now());
+        reply.is_counted.set(true);
+        if is_udp && reply.octets.len() > DATAGRAM_OCTETS_MAX {
+            return Err(Fallback::Response);
+        }
+        let response = parse_response(&reply.octets, &ask.question)?;
+        matches!(response.rcode, NOERROR | NXDOMAIN).then_some(response).ok_or(Fallback::Server)
+    }
+
+    /// Record what *response* shows about the server. Fall back if a private server may have denied
+    /// the name only because of its letter case (`dns_node.resolver.iterator.trials`).
+    fn check_capabilities(&self, ask: &Ask, response: &Response, attempt: &Attempt) -> Result<()> {
+        let (capabilities, now_s) = (&ask.server.capabilities, self.now());
+        capabilities.is_heard.set(true);
+        if ask.features & EDNS != 0 && response.has_edns {
+            capabilities.has_edns.set(true);
+        }
+        let Some(scope) = attempt.scope_for(&ask.server, ask.transport) else { return Ok(()) };
+        if response.has_records() {
+            capabilities.settle(scope, now_s);
+            return Ok(());
+        }
+        let is_doubtful =
+            !capabilities.is_settled(scope, now_s) || scope == ROOT && !response.has_soa();
+        let suspects = capabilities.without(now_s) | if is_doubtful { CASE } else { 0 };
+        (ask.features & suspects == 0).then_some(()).ok_or(Fallback::Response)
+    }
+}
+
+/// Store the server's cookie. Fall back if it is wrong, or missing although the server has sent one
+/// before (RFC 7873 section 5.3).
+fn check_cookie(ask: &Ask, response: &Response) -> Result<()> {
+    let (server, has_cookie) = (&ask.server, (16..=40).contains(&response.cookie.len()));
+    if ask.features & COOKIE == 0 || !has_cookie && server.server_cookie.borrow().is_empty() {
+        return Ok(());
+    }
+    if !has_cookie || response.cookie[..CLIENT_COOKIE_OCTETS] != **server.client_cookie.borrow() {
+        return Err(Fallback::Response);
+    }
+    response.cookie[CLIENT_COOKIE_OCTETS..].clone_into(&mut server.server_cookie.borrow_mut());
+    Ok(())
+}

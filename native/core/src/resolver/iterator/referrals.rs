@@ -1,0 +1,160 @@
+//! Follows referrals from the closest known zone to the zone that answers (RFC 1034 section 5.3.3).
+
+use std::rc::Rc;
+
+use crate::resolver::fallback::{Fallback, Result};
+use crate::resolver::iterator::addresses::distinct;
+use crate::resolver::iterator::lookup_result::ServerAnswer;
+use crate::resolver::iterator::qname_minimisation::next_name;
+use crate::resolver::iterator::resolution_state::ResolutionState;
+use crate::resolver::question::{parent, Claim, Name, Question, NOERROR, ROOT};
+use crate::resolver::upstreams::delegation::Delegation;
+use crate::resolver::upstreams::name_servers::NameServer;
+use crate::resolver::upstreams::response_classifier::{Answer, AnswerKind, Classified, Referral};
+use crate::rrtypes::{DS, SOA};
+
+/// The way from a known zone down to the zone that answers a question.
+pub(super) struct Descent {
+    /// The zone whose servers are asked next.
+    pub delegation: Rc<Delegation>,
+    minimises: bool,
+}
+
+impl ResolutionState {
+    /// Follow referrals until a server answers *question*. *depth* counts the lookups of name
+    /// server addresses that this question is nested in.
+    pub(super) async fn follow_referrals(
+        &self,
+        question: &Question,
+        depth: usize,
+    ) -> Result<ServerAnswer> {
+        let mut descent = self.begin_descent(question).await?;
+        loop {
+            if let Some(found) = self.descend(&mut descent, question, depth).await? {
+                return Ok(found);
+            }
+        }
+    }
+
+    pub(super) async fn begin_descent(&self, question: &Question) -> Result<Descent> {
+        // The DS is in the parent zone (RFC 4035 section 3.1.4.1).
+        let start = if question.qtype == DS { parent(&question.qname) } else { &question.qname };
+        let delegation = match self.resolver.delegations.deepest(start, self.now()) {
+            Some(delegation) => delegation,
+            None => self.prime().await?,
+        };
+        let minimises = self.resolver.settings.minimises_qname && question.qtype != DS;
+        Ok(Descent { delegation, minimises })
+    }
+
+    /// Ask the servers of one zone. Return their answer, or None after following their referral.
+    pub(super) async fn descend(
+        &self,
+        descent: &mut Descent,
+        question: &Question,
+        depth: usize,
+    ) -> Result<Option<ServerAnswer>> {
+        let delegation = descent.delegation.clone();
+        let mut known_octets = delegation.apex.len();
+        loop {
+            let asked = self.next_question(descent, question, known_octets)?;
+            let is_partial = asked.qname != question.qname;
+            let classified = self.ask_zone(&delegation, &asked, depth, is_partial).await?;
+            if question.qtype == DS && is_doubtful_ds(&classified, &delegation, &question.qname) {
+                return Err(Fallback::Response);
+            }
+            let answer = match classified {
+                Classified::Answer(answer) => answer,
+                Classified::Referral(referral) => {
+                    self.budget.referrals.charge(1)?;
+                    descent.delegation = self.store_referral(&delegation, referral);
+                    return Ok(None);
+                }
+            };
+            // There are no names below a top-level domain that does not exist (RFC 8020).
+            let is_absent = answer.kind == AnswerKind::NxDomain && answer.aliases.is_empty();
+            if !is_partial || is_absent && *delegation.apex == *ROOT {
+                return Ok(Some(ServerAnswer { answer, delegation, asked }));
+            }
+            (descent.minimises, known_octets) = (shows_existence(&answer), asked.qname.len());
+        }
+    }
+
+    /// Return *question*, or a minimised question below its ancestor of *known_octets*.
+    fn next_question(
+        &self,
+        descent: &Descent,
+        question: &Question,
+        known_octets: usize,
+    ) -> Result<Question> {
+        let name = next_name(&question.qname, known_octets, self.minimised.get());
+        if !descent.minimises || descent.delegation.is_forwarder || name == question.qname {
+            return Ok(question.clone());
+        }
+        self.minimised.set(self.minimised.get() + 1);
+        let qtype = self.resolver.settings.minimised_types.first();
+        let asked = qtype.map(|&qtype| Question::new(name, qtype));
+        asked.filter(Self::is_supported).ok_or(Fallback::Question)
+    }
+
+    /// Cache and return the delegation in *referral*. It expires no later than *above*, so that a
+    /// removed domain can't live on through the names below it.
+    fn store_referral(&self, above: &Delegation, referral: Referral) -> Rc<Delegation> {
+        let (resolver, now_s, apex) = (&self.resolver, self.now(), referral.zone);
+        let mut names = referral.name_servers.rdatas;
+        names.truncate(self.budget.limits.name_servers_max);
+        let mut glue: Vec<(Name, Vec<Rc<NameServer>>)> = Vec::new();
+        for owned in referral.glue {
+            let servers = self.servers_of(std::slice::from_ref(&owned));
+            match glue.iter_mut().find(|(name, _)| *name == owned.owner) {
+                Some((_, known)) => known.extend(servers),
+                None if servers.is_empty() => (),
+                None => glue.push((owned.owner, servers)),
+            }
+        }
+        let servers = distinct(glue.iter().flat_map(|(_, servers)| servers));
+        let lacks_glue = |name: &&Name| glue.iter().all(|(known, _)| known != *name);
+        let pending = names.iter().filter(lacks_glue).cloned().collect();
+        let mut ttl_s =
+            f64::from(referral.name_servers.ttl_s.min(resolver.settings.cache.ttl_max_s));
+        if *above.apex != *ROOT {
+            ttl_s = ttl_s.min(above.expires_s - now_s).max(0.0);
+        }
+        let ds = (!referral.authority.is_empty()).then(|| {
+            resolver.validator.iter().for_each(|validator| validator.forget_bogus(&apex, now_s));
+            let (answer, authority) =
+                referral.authority.into_iter().partition(|owned| owned.rrtype == DS);
+            let (question, zone) = (Question::new(&apex, DS), Some(above.apex.to_vec()));
+            let said_s = Some(now_s);
+            Claim { question, rcode: NOERROR, answer, authority, zone, is_open: false, said_s }
+        });
+        let delegation =
+            Rc::new(Delegation::new(apex, names, servers, pending, now_s + ttl_s, ds, glue));
+        resolver.delegations.put(delegation.clone());
+        delegation
+    }
+}
+
+/// Return whether the response to a DS query is a referral to the child zone, or may have come from
+/// the child zone (RFC 4035 section 4.2).
+fn is_doubtful_ds(classified: &Classified, delegation: &Delegation, qname: &[u8]) -> bool {
+    match classified {
+        Classified::Referral(referral) => referral.zone == qname,
+        _ if delegation.is_forwarder || delegation.apex.len() >= parent(qname).len() => false,
+        Classified::Answer(answer) => {
+            let has_parent_soa =
+                answer.authority.iter().any(|owned| owned.rrtype == SOA && owned.owner != qname);
+            !answer.aliases.is_empty() || answer.kind == AnswerKind::NoData && !has_parent_soa
+        }
+    }
+}
+
+/// Return whether *answer* shows that the minimised name exists. An NXDOMAIN shows nothing: some
+/// servers send it for empty non-terminals (RFC 9156 section 3).
+fn shows_existence(answer: &Answer) -> bool {
+    match answer.kind {
+        AnswerKind::Positive | AnswerKind::Alias => true,
+        AnswerKind::NoData => answer.aliases.is_empty(),
+        AnswerKind::NxDomain => false,
+    }
+}

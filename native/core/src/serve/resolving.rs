@@ -1,0 +1,189 @@
+//! The steps of a query that neither the zones nor the message cache can answer.
+
+use std::panic::{catch_unwind, AssertUnwindSafe};
+use std::time::{Duration, Instant};
+
+use crate::cached_reply::{CachedReply, PREFETCH};
+use crate::client::Client;
+use crate::clock::Now;
+use crate::counters::Counter;
+use crate::decision::Decision;
+use crate::name::Owner;
+use crate::recursion::admission::{note_fruitless, release, Asker};
+use crate::resolver::fallback::Fallback;
+use crate::resolver::pipeline::questions::{ForPython, Questions};
+use crate::resolver::pipeline::task::{Task, Waiter};
+use crate::resolver::policy::check::Answered;
+use crate::resolver::question::Security;
+use crate::serve::Server;
+use crate::store::Store;
+use crate::transport::Transport;
+use crate::witness::Witness;
+
+/// Time after which resolutions pause, so that new queries are read and cached answers do not wait.
+const SLICE: Duration = Duration::from_micros(300);
+
+impl Server {
+    /// Read the replies of servers, and continue their questions.
+    pub fn resume(&mut self, now: Now, witness: &mut dyn Witness) {
+        // Python decides whether a late answer is still sent.
+        let age_max =
+            Duration::from_millis(self.settings.config.recursion.limits.discard_ms.into());
+        if let Some(questions) = &mut self.questions {
+            questions.receive(now.s, age_max);
+        }
+        self.run_questions(now, witness);
+    }
+
+    /// Continue the questions that are ready, and send the replies to those that finish.
+    pub(super) fn run_questions(&mut self, now: Now, witness: &mut dyn Witness) {
+        let Some(mut questions) = self.questions.take_if(|questions| questions.has_ready()) else {
+            return;
+        };
+        let (began, is_readable) = (Instant::now(), self.renew().is_ok());
+        while questions.has_ready() && began.elapsed() < SLICE {
+            self.run_question(&mut questions, is_readable, now, witness);
+        }
+        self.reset();
+        self.questions = Some(questions);
+        self.write_tally(); // Before a client can know that it was answered.
+        let sent = self.outbox.as_mut().map(|outbox| outbox.flush()).unwrap_or_default();
+        self.tally.add(Counter::RepliesUdp, sent.replies);
+        self.tally.add(Counter::SendFailures, sent.failures);
+        self.write_tally();
+    }
+
+    /// Apply the policy and resolve; then compose, cache, count and send the reply.
+    fn run_question(
+        &mut self,
+        questions: &mut Questions,
+        is_readable: bool,
+        now: Now,
+        witness: &mut dyn Witness,
+    ) {
+        let store = self.store.as_ref();
+        let mut is_ours =
+            |name: &[u8]| !is_readable || store.is_some_and(|store| has_zone_of(store, name));
+        let Some((task, answered)) = questions.run_next(now.s, &mut is_ours, &mut self.tally)
+        else {
+            return;
+        };
+        let may_cache = answered.may_cache && questions.is_current(&task);
+        let compose =
+            AssertUnwindSafe(|| self.compose_and_cache(&task, &answered, may_cache, now.s));
+        match catch_unwind(compose) {
+            Ok(Some(mut reply)) => {
+                self.count_answer(&task, &answered, now);
+                for waiter in &task.waiters {
+                    self.release(waiter);
+                    self.reply_to(waiter, &mut reply, now, witness);
+                }
+            }
+            Ok(None) => questions.for_python.fallbacks.push((task, Fallback::Response)),
+            Err(_) => questions.for_python.fallbacks.push((task, Fallback::Fault)),
+        }
+    }
+
+    /// Return the reply for the waiting clients; None if it is too long for any transport.
+    fn compose_and_cache(
+        &mut self,
+        task: &Task,
+        answered: &Answered,
+        may_cache: bool,
+        now_s: f64,
+    ) -> Option<CachedReply> {
+        let (key, outcome) = (task.key.message_key(), &answered.outcome);
+        let message = self.composer.compose(&task.key.question, outcome, key.is_do)?;
+        let error = outcome.errors.first().map(|error| error.code);
+        if may_cache && outcome.ttl_s > 0 {
+            // A blocked reply holds as long as the rules do, however short the TTL for clients.
+            let has_fixed_ttls = answered.is_rewritten && outcome.answer.is_empty();
+            let reply =
+                CachedReply::new(&key, message, outcome.ttl_s, now_s, error, has_fixed_ttls);
+            self.replies.cache.put_tagged(&key, reply, answered.tag);
+        }
+        CachedReply::new(&key, message, 1, now_s, error, true)
+    }
+
+    fn count_answer(&mut self, task: &Task, answered: &Answered, now: Now) {
+        let (clients, outcome, state) =
+            (task.waiters.len(), &answered.outcome, &task.resolution.state);
+        let has_asked = state.budget.queries.spent.get() > 0;
+        for (counter, applies) in [
+            (Counter::RecursionSecure, outcome.security == Security::Secure),
+            (Counter::RecursionPolicy, answered.has_rule),
+            (Counter::RrsetCacheHits, !has_asked && state.has_outcome.get()),
+        ] {
+            self.tally.add(counter, if applies { clients } else { 0 });
+        }
+        self.replies.cache.count_uses(answered.tag, clients);
+        let is_fruitless = has_asked && outcome.answer.is_empty();
+        let Some(block) = self.limiter.block.as_ref().filter(|_| is_fruitless) else { return };
+        let Some(apex) = task.scope.resolver.zone_asked(&task.key.question.qname, now.s) else {
+            return;
+        };
+        for waiter in &task.waiters {
+            let asker = Asker::new(waiter.back.sender().address, waiter.facts.has_good_cookie);
+            note_fruitless(block, &self.settings.config.recursion.limits, &asker, apex, now.us);
+        }
+    }
+
+    fn reply_to(
+        &mut self,
+        waiter: &Waiter,
+        reply: &mut CachedReply,
+        now: Now,
+        witness: &mut dyn Witness,
+    ) {
+        let (query, sender, waited) = (&waiter.query, waiter.back.sender(), waiter.since.elapsed());
+        let client =
+            Client { address: sender.address, port: sender.port, transport: Transport::Udp };
+        let mut outbox = self.outbox.take().unwrap_or_default();
+        let (mut turn, room) = (self.turn(now, false).0, outbox.room());
+        turn.count_query(query, &client);
+        turn.tally.add_resolved(1, waited);
+        let found = reply.at(now.s, PREFETCH);
+        if let Some(Decision::Reply(size)) =
+            turn.answer_pending(query, &client, waiter.facts, &found, room)
+        {
+            turn.tally.add_reply(query, &room[..size]);
+            turn.count_cookie(waiter.facts);
+            if witness.wants_answers() {
+                witness.answered_pending(waiter.back.socket, waited, query, &room[..size], &sender);
+            }
+            outbox.queue(size, &waiter.back);
+            self.places.write_latency(waited, 1, self.numbers);
+        }
+        self.outbox = Some(outbox);
+    }
+
+    fn release(&mut self, waiter: &Waiter) {
+        self.tally.remove(Counter::RecursionInFlight, 1);
+        self.tally.remove(Counter::StageResolverInFlight, 1);
+        if let (Some(block), Some(admitted)) = (&self.limiter.block, waiter.admitted) {
+            release(block, admitted);
+        }
+    }
+
+    /// Take the work that waits for Python, which admits the waiting clients anew.
+    pub fn take_for_python(&mut self) -> ForPython {
+        let Some(questions) = &mut self.questions else { return ForPython::default() };
+        let work = std::mem::take(&mut questions.for_python);
+        questions.schedule();
+        for (task, reason) in &work.fallbacks {
+            task.waiters.iter().for_each(|waiter| self.release(waiter));
+            self.tally.add(Counter::NativePunts, task.waiters.len());
+            self.tally.add(Counter::NativePanics, usize::from(*reason == Fallback::Fault));
+            self.write_tally();
+        }
+        work
+    }
+}
+
+/// Return whether *name* is in one of our zones. If the store can't tell, Python has to decide.
+fn has_zone_of(store: &Store, name: &[u8]) -> bool {
+    let mut owner = Owner::default();
+    let Some(snapshot) = store.snapshot().filter(|_| owner.set(name)) else { return true };
+    let depth = owner.depth();
+    !matches!(snapshot.enclosing_zone(&mut owner, depth), Ok(None))
+}
