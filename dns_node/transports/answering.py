@@ -4,7 +4,7 @@ limiting and counters."""
 import contextlib
 import time
 from collections.abc import Callable, Iterator, Sequence
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 import msgspec
 
@@ -47,7 +47,7 @@ from dns_node.transports.reply_counts import count_reply
 from dns_node.transports.top_sample import Sampler, compute_top
 from dns_node.wire.codes import FORMERR, NOTAUTH, REFUSED, SERVFAIL
 from dns_node.wire.rrset import WireName
-from dns_node.wire.transport import UDP, Transport
+from dns_node.wire.transport import TCP, UDP, Transport
 from dns_node.wire.tsig import find_tsig
 
 if TYPE_CHECKING:
@@ -94,6 +94,28 @@ Local = tuple[str, int]
 
 Send = Callable[[bytes | None], None]
 """Callback that is called once with a deferred reply, or with None if nothing is to be sent."""
+
+
+class ClientSocket(NamedTuple):
+    """The socket of a TCP connection, with the *address* and *port* of its client."""
+
+    descriptor: int
+    address: str
+    port: int
+    local: Local
+
+
+class Remainder(NamedTuple):
+    """The octets that are left after the native core has answered *queries* on a connection.
+
+    *end* is as in `Answering.serve_stream`, or ``closed`` if the core could read nothing. After
+    ``lost``, octets may be missing in both directions.
+    """
+
+    queries: int
+    unanswered: bytes
+    unsent: bytes
+    end: str
 
 
 class Recursion(Protocol):
@@ -539,6 +561,31 @@ class Answering:
         if end == "punt":
             self.report_core_fault()
         return consumed, queries, replies, end
+
+    def serve_connections(
+        self, sockets: list[ClientSocket], queries_max: int
+    ) -> dict[int, Remainder]:
+        """Let the native core read once from each of the TCP *sockets*, answer up to *queries_max*
+        queries, and send the replies. Return the remainders by descriptor; a socket without one had
+        at least one query, and is done."""
+        if self.native is None:
+            return {each.descriptor: Remainder(0, b"", b"", "closed") for each in sockets}
+        try:
+            unfinished = self.native.serve_connections(
+                sockets, time.time(), queries_max, bool(self.sinks)
+            )
+        except BaseException as error:
+            self.disable_core(error)
+            return {each.descriptor: Remainder(0, b"", b"", "lost") for each in sockets}
+        self._take_lines()
+        remainders = {}
+        for (descriptor, _, _, local), (queries, unanswered, unsent, end, answers) in unfinished:
+            remainders[descriptor] = Remainder(queries, unanswered, unsent, end)
+            if answers:
+                self._log_answers(answers, local, TCP)
+            if end == "punt":
+                self.report_core_fault()
+        return remainders
 
     def disable_core(self, error: BaseException) -> None:
         """Disable the native core after a failure that is not confined to one query, and continue

@@ -69,6 +69,7 @@ class StreamPorts:
     def start(self) -> None:
         """Start listening for TCP now, and for encrypted DNS as soon as there is a certificate."""
         self._tcp = TcpFactory(self._answering, self._reactor, self.connections)
+        self._tcp.use_fast_path()
         self._listen("tcp", self._tcp)
         self.refresh()
 

@@ -12,7 +12,7 @@ from zope.interface import implementer
 
 from dns_node.diagnostics.metrics import INDEX
 from dns_node.dns.answer.respond import Client, Relay
-from dns_node.transports.answering import Answering
+from dns_node.transports.answering import Answering, ClientSocket, Remainder
 from dns_node.transports.connection_limits import ConnectionLimits, Place
 from dns_node.transports.framing import frame, take_message
 from dns_node.transports.proxy import ProxyHeaderError, read_header
@@ -20,6 +20,7 @@ from dns_node.transports.proxy_log import log_problem
 from dns_node.transports.relaying import RelayedReply
 from dns_node.transports.sending import has_unsent, write_now
 from dns_node.transports.server_name import find_device_id
+from dns_node.transports.tcp_fast_path import TcpFastPath
 from dns_node.wire.transport import TCP, Transport
 
 QUERIES_PER_BATCH_MAX: Final = 64
@@ -28,6 +29,10 @@ QUERIES_PER_BATCH_MAX: Final = 64
 NATIVE_QUERIES_PER_BATCH_MAX: Final = 256
 """Maximum number of queries per connection and iteration with the native core, which is ten times
 as fast."""
+
+BATCHES_BEFORE_FAST_PATH: Final = 3
+"""Number of batches after which a connection moves to `TcpFastPath`. Most connections end sooner,
+and moving them would cost more than it saves."""
 
 PENDING_MAX: Final = 100
 """Maximum number of concurrent resolutions per connection; reading pauses at this limit."""
@@ -59,7 +64,9 @@ class TcpConnection(Protocol):
 
     def __init__(self) -> None:
         self._buffer = bytearray()
-        self._pending = 0
+        self._pending = self._batches = 0
+        self._fast_descriptor: int | None = None
+        """The descriptor of the socket while `TcpFastPath` reads from it."""
         self._relayed: RelayedReply | None = None
         self._peer = ""
         self._is_paused = self._is_input_ended = False
@@ -106,6 +113,7 @@ class TcpConnection(Protocol):
     def connectionLost(self, reason: object = None) -> None:  # noqa: N802
         """Release the closed connection's timers, buffer, connection slot and relayed request."""
         self._is_closing = True
+        self._leave_fast_path()
         for call in (self._next_batch, self._idle_timer):
             if call is not None and call.active():
                 call.cancel()
@@ -185,17 +193,45 @@ class TcpConnection(Protocol):
         reading."""
         if self._may_have_header and not self._skip_header():
             return
-        done, is_batch_full = self._answer_batch(time.perf_counter())
+        self._end_batch(*self._answer_batch(time.perf_counter()))
+
+    def note_activity(self, now_s: float) -> None:
+        """Restart the idle time at *now_s*."""
+        self.active_s = now_s
+        self.neighbours.move_to_end(self)
+
+    def buffer_remainder(self, remainder: Remainder) -> None:
+        """Buffer the octets that the fast path has not answered or not sent."""
+        self._buffer += remainder.unanswered
+        if remainder.unsent:
+            write_now(self.transport, remainder.unsent)
+
+    def continue_after(self, remainder: Remainder) -> None:
+        """Go on where the fast path has stopped, after `buffer_remainder`."""
+        done, end = remainder.queries, remainder.end
+        if end == "lost":
+            self._abort()
+        elif end == "drop":
+            self.finish()
+        elif end == "closed":
+            self._batches = 0  # The reactor reads again, and finds the reason.
+        elif end == "punt" and self._answer_in_python(1, time.perf_counter()):
+            self.factory.answering.counters.add(_QUERIES_TCP)
+            done += 1
+        self._end_batch(done, is_batch_full=end != "empty" and bool(self._buffer))
+
+    def _end_batch(self, done: int, is_batch_full: bool) -> None:
+        """Schedule the next batch or resume reading, after *done* queries were answered."""
         if done:
-            self.active_s = self.factory.clock.seconds()
-            self.neighbours.move_to_end(self)
-        if self._is_closing or self._is_paused:
+            self._batches += 1
+            self.note_activity(self.factory.clock.seconds())
+        if self._is_closing or self._is_ending or self._is_paused:
             return
         if self._pending >= PENDING_MAX or self._relayed is not None:
             self._pause_reading(True)
         elif is_batch_full:
             self._pause_reading(True)
-            self._next_batch = self.factory.clock.callLater(0, self._run_batch)
+            self._next_batch = self._next_batch or self.factory.clock.callLater(0, self._run_batch)
         elif self._is_input_ended:
             self.finish()
         else:
@@ -283,6 +319,8 @@ class TcpConnection(Protocol):
             counters.add(_REPLIES_TCP)
             counters.add_latency(time.perf_counter() - began_s, 1)
             write_now(self.transport, frame(reply))
+            if self._fast_descriptor is not None:
+                self._choose_reader()
         self._end_pending(self._pending == PENDING_MAX)
 
     def _relay(self, query: bytes) -> None:
@@ -316,8 +354,7 @@ class TcpConnection(Protocol):
         self._pending -= 1
         if self._is_closing:
             return
-        self.active_s = self.factory.clock.seconds()
-        self.neighbours.move_to_end(self)
+        self.note_activity(self.factory.clock.seconds())
         if self._is_ending or (self._is_input_ended and not self._buffer):
             if not self._pending:
                 self.finish()
@@ -360,9 +397,35 @@ class TcpConnection(Protocol):
         if self._is_input_ended or self._is_closing:
             return
         if is_pausing:
+            self._leave_fast_path()
             self.transport.pauseProducing()
         elif not self._is_paused:
+            self._choose_reader()
+
+    def _choose_reader(self) -> None:
+        """Let the fast path read the next queries if nothing is buffered, or else the reactor."""
+        fast_path, client = self.factory.fast_path, self._client
+        if fast_path is None or not self._fits_fast_path:
+            self._leave_fast_path()
             self.transport.resumeProducing()
+        elif self._fast_descriptor is None:
+            descriptor = self.transport.fileno()
+            self.transport.pauseProducing()
+            fast_path.add(self, ClientSocket(descriptor, client.address, client.port, self._local))
+            self._fast_descriptor = descriptor
+
+    @property
+    def _fits_fast_path(self) -> bool:
+        return (
+            self._batches >= BATCHES_BEFORE_FAST_PATH
+            and self.factory.answering.is_native_for(self._client)
+            and not (self._buffer or self._next_batch or has_unsent(self.transport))
+        )
+
+    def _leave_fast_path(self) -> None:
+        if self._fast_descriptor is not None and self.factory.fast_path is not None:
+            self.factory.fast_path.remove(self._fast_descriptor)
+            self._fast_descriptor = None
 
     def _check_idle(self) -> None:
         clock = self.factory.clock
@@ -382,10 +445,12 @@ class TcpConnection(Protocol):
 
     def _abort(self) -> None:
         self._is_closing = True
+        self._leave_fast_path()
         self.transport.abortConnection()
 
     def finish(self) -> None:
         """Close as soon as the replies are out."""
+        self._leave_fast_path()
         if self._pending:
             self._is_ending = True
             self._pause_reading(True)
@@ -408,6 +473,11 @@ class TcpFactory(Factory):
         if shared is None:
             shared = ConnectionLimits(answering.block, answering.counters)
         self.connections: ConnectionLimits[Any] = shared
+        self.fast_path: TcpFastPath | None = None
+
+    def use_fast_path(self) -> None:
+        """Let the native core read and write on the sockets, which must not use TLS."""
+        self.fast_path = TcpFastPath(self.answering, self.clock, NATIVE_QUERIES_PER_BATCH_MAX)
 
     def finish_all(self) -> None:
         """Close every connection once its replies are out."""

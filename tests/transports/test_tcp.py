@@ -7,11 +7,14 @@ import struct
 import dns.message
 import pytest
 
+from dns_node.transports.tcp import BATCHES_BEFORE_FAST_PATH
 from dns_node.wire.transport import TCP
 from tests.dns.answer.dict_view import zone_from_text
 from tests.end_to_end.hierarchy.namespace import Namespace
 from tests.resolver.pipeline.clients import until
+from tests.resolver.pipeline.upstream import Upstream, forward
 from tests.transports.proxy_header import compose_header
+from tests.transports.test_kept_queries import read_lines
 from tests.transports.worker_process import (
     DEADLINE_S,
     WorkerProcess,
@@ -114,6 +117,99 @@ def is_answered(connection):
     """Whether a further query on *connection* gets its answer."""
     connection.sendall(query(2))
     return numbers(receive_messages(connection, 1)) == [2]
+
+
+def long_lived(worker, header=b""):
+    """Return a connection that has had so many queries that the native core reads from it."""
+    connection = worker.connect()
+    connection.sendall(header)
+    assert all(is_answered(connection) for _ in range(BATCHES_BEFORE_FAST_PATH))
+    return connection
+
+
+def test_long_lived_connections_keep_their_split_queries_apart(worker):
+    with contextlib.ExitStack() as stack:
+        connections = [stack.enter_context(long_lived(worker)) for _ in range(20)]
+        for number, connection in enumerate(connections):
+            connection.sendall(query(99) + query(number)[:number])
+        for number, connection in enumerate(connections):
+            assert numbers(receive_messages(connection, 1)) == [99]
+            connection.sendall(query(number)[number:])
+            assert numbers(receive_messages(connection, 1)) == [number]
+        assert all(map(is_answered, connections))
+
+
+@pytest.mark.parametrize("count", [0, 1, 3000])
+def test_a_long_lived_connection_is_answered_to_its_end(worker, count):
+    with long_lived(worker) as connection:
+        connection.sendall(b"".join(map(query, range(count))))
+        connection.shutdown(socket.SHUT_WR)
+        assert numbers(receive_messages(connection)) == list(range(count))
+
+
+def test_a_long_lived_connection_ends_at_a_reset_or_a_message_without_a_header(data_directory):
+    with WorkerProcess(data_directory, tcp_idle_s=600) as worker:
+        with long_lived(worker) as connection:
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        with long_lived(worker) as connection:
+            connection.sendall(query(1) + framed(b"\0") + query(2))
+            assert numbers(receive_messages(connection)) == [1]
+        until(lambda: not worker.count()["tcp_open"], "both connections are closed")
+
+
+def test_a_long_lived_connection_that_reads_late_gets_whole_replies(tmp_path):
+    texts = "".join(f"@ TXT {number:0200}\n" for number in range(250))
+    fill(tmp_path, zone_from_text("big.", f"@ SOA . . 1 2 3 4 60\n@ NS ns.other.\n{texts}"))
+    with WorkerProcess(tmp_path) as worker, long_lived(worker) as slow, long_lived(worker) as other:
+        slow.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        for number in range(300):
+            slow.sendall(query(number, "big.", "TXT"))
+            assert is_answered(other)
+        assert numbers(receive_messages(slow, 300)) == list(range(300))
+        assert is_answered(slow)
+
+
+def test_of_long_lived_connections_the_idlest_makes_room(data_directory):
+    with (
+        WorkerProcess(data_directory, tcp_connections=2) as worker,
+        long_lived(worker) as first,
+        long_lived(worker) as second,
+    ):
+        assert is_answered(first)
+        with long_lived(worker) as third:
+            assert receive_messages(second) == []
+            assert is_answered(first) and is_answered(third)
+
+
+def test_a_miss_on_a_long_lived_connection_delays_no_other_query_and_counts_once(data_directory):
+    miss = framed(dns.message.make_query("www.example.com.", "A", id=7).to_wire())
+    with (
+        Upstream() as upstream,
+        WorkerProcess(data_directory, **forward(upstream)) as worker,
+        long_lived(worker) as connection,
+    ):
+        upstream.holds, before = True, worker.count()
+        connection.sendall(query(1) + miss + query(3))
+        assert numbers(receive_messages(connection, 2)) == [1, 3]
+        upstream.holds = False
+        assert numbers(receive_messages(connection, 1)) == [7]
+        assert is_answered(connection)
+        after = worker.count()
+        names = "queries_tcp", "replies_tcp", "message_cache_misses"
+        assert [after[name] - before[name] for name in names] == [4, 4, 1]
+
+
+def test_a_long_lived_connection_of_a_proxy_is_logged_with_the_inner_address(tmp_path):
+    fill(tmp_path, zone_from_text("example.", "@ SOA . . 1 2 3 4 60\n@ NS ns.other."))
+    header = compose_header(("192.0.2.9", 4711), ("192.0.2.1", 53), TCP)
+    with (
+        WorkerProcess(tmp_path, proxy=["127.0.0.1"], logging={"keep_queries": True}) as worker,
+        long_lived(worker, header) as connection,
+    ):
+        connection.sendall(query(1) + query(2, "elsewhere."))
+        lines = read_lines(tmp_path, BATCHES_BEFORE_FAST_PATH + 2)[-2:]
+    found = [(line["client"], line["rcode"]) for line in lines]
+    assert found == [("192.0.2.9", "NXDOMAIN"), ("192.0.2.9", "REFUSED")]
 
 
 def ask_from(worker, source, host="127.0.0.1"):

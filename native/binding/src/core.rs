@@ -1,5 +1,7 @@
 //! The class `Core`: the data path of one worker.
 
+mod tcp;
+
 use std::os::fd::RawFd;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
@@ -15,7 +17,8 @@ use dns_node_core::query_lines::{LineSettings, QueryLines};
 use dns_node_core::router_options::Mac;
 use dns_node_core::serve::Server;
 use dns_node_core::shared_block::SharedBlock;
-use dns_node_core::{Decision, Snapshot, Store};
+use dns_node_core::tcp::Connection;
+use dns_node_core::{Decision, Snapshot, Store, Transport};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyList, PyTuple};
@@ -310,6 +313,30 @@ impl Core {
         let replies = PyBytes::new(python, self.server.stream(done.replies_octets));
         let end = end_name(done.end);
         (done.consumed, done.queries, replies, end, told.answers).into_pyobject(python)
+    }
+
+    /// Serve each of the readable TCP *sockets* once. Return those that Python has to go on with,
+    /// each with the result of `tcp::serve`.
+    fn serve_connections<'py>(
+        &mut self,
+        python: Python<'py>,
+        sockets: &Bound<'py, PyList>,
+        now_s: f64,
+        queries_max: usize,
+        wants_answers: bool,
+    ) -> PyResult<Bound<'py, PyList>> {
+        let (unfinished, now) = (PyList::empty(python), Now { s: now_s, us: 0 });
+        for item in sockets {
+            let (socket, address, port, _): (RawFd, &str, u16, Bound<'py, PyAny>) = item.extract()?;
+            let connection = Connection { socket, client: client(address, port, Transport::Tcp)? };
+            let told = Told::new(python, wants_answers).logging_to(&mut self.lines, now_s);
+            let (server, buffer) = (&mut self.server, &mut self.out);
+            let left = tcp::serve(python, &connection, server, buffer, told, now, queries_max)?;
+            if let Some(left) = left {
+                unfinished.append((&item, left))?;
+            }
+        }
+        Ok(unfinished)
     }
 
     /// The value of one row of *table*.

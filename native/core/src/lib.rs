@@ -67,6 +67,7 @@ pub mod socket;
 pub mod spelling;
 pub mod store;
 pub mod stored_views;
+pub mod tcp;
 pub mod transport;
 pub mod tree;
 pub mod turn;

@@ -9,15 +9,20 @@ by much less.  Everything is on 127.0.0.1 and ends by itself.
 import argparse
 import json
 import os
+import re
+import shutil
+import statistics
+import subprocess
 import sys
 from dataclasses import asdict
 from pathlib import Path
 
 from scripts.benchmarks import groups, machine, peers, report, scaling
 from scripts.benchmarks.measure import Generator, build
+from scripts.benchmarks.server import Server
 
 NAMES = ["echo", "nsd", "knot", "bind", "pdns", "dns-node"]
-GROUPS = [*groups.GROUPS, "workers"]
+GROUPS = [*groups.GROUPS, "tcp-clients", "workers"]
 
 
 def parse(parser: argparse.ArgumentParser, arguments: list[str]) -> argparse.Namespace:
@@ -62,6 +67,36 @@ def take_part(options: argparse.Namespace) -> list[str]:
     return [name for name in names if name not in missing]
 
 
+def run_dnsperf(server: Server, questions: Path, seconds: float) -> tuple[float, float, float]:
+    """Return the answers per second of *server* over TCP, its processor time per answer in
+    microseconds, and the number of lost queries."""
+    words = ["dnsperf", "-m", "tcp", "-c", "50", "-q", "50", "-s", "127.0.0.1",
+             "-p", str(server.port), "-d", str(questions), "-l", str(seconds)]  # fmt: skip
+    before = machine.processor_time(server.processes())
+    output = subprocess.check_output(words, text=True, timeout=seconds + 60)
+    spent = machine.processor_time(server.processes()) - before
+    found = {key: float(text) for key, text in re.findall(r"Queries ([a-z ]+): +([\d.]+)", output)}
+    return found["per second"], spent.all_s * 1e6 / max(1, found["completed"]), found["lost"]
+
+
+def tcp_clients(bench: groups.Bench, seconds: float) -> groups.Outcome:
+    """Measure 50 TCP connections that share 50 outstanding queries, so that few are pipelined."""
+    if not shutil.which("dnsperf"):
+        return "Left out, because dnsperf is not installed (apt install dnsperf).", []
+    zone = bench.zone("10k")
+    runs: dict[str, list[tuple[float, float, float]]] = {}
+    with bench.servers(zone, ["nsd", "knot", "bind", "dns-node"]) as servers:
+        for server in servers * bench.rounds:
+            figures = run_dnsperf(server, zone.question_files["existing"], seconds)
+            runs.setdefault(server.name, []).append(figures)
+    rows = []
+    for name, rounds in runs.items():
+        rates, costs_us, lost = zip(*rounds, strict=True)
+        rate, cost_us = statistics.median(rates), statistics.median(costs_us)
+        rows.append([name, f"{rate:,.0f}", f"{cost_us:.1f}", f"{sum(lost):.0f}"])
+    return report.table(["server", "per second", "us of processor each", "lost"], rows), []
+
+
 def run(options: argparse.Namespace, directory: Path) -> None:
     """Measure, and print the tables."""
     processors = sorted(os.sched_getaffinity(0))
@@ -81,6 +116,8 @@ def run(options: argparse.Namespace, directory: Path) -> None:
         if group == "workers":
             size = "10k" if options.quick else "1m"
             text, rows = scaling.workers(bench, size, options.workers, options.svg)
+        elif group == "tcp-clients":
+            text, rows = tcp_clients(bench, options.seconds)
         else:
             text, rows = groups.GROUPS[group](bench)
         tables.append((group, text))

@@ -1,0 +1,43 @@
+//! One connection's part of `Core.serve_connections`.
+
+use dns_node_core::clock::Now;
+use dns_node_core::serve::Server;
+use dns_node_core::tcp::Connection;
+use pyo3::prelude::*;
+use pyo3::types::{PyBytes, PyTuple};
+
+use crate::parts::end_name;
+use crate::told::Told;
+
+/// Serve *connection*. Return None if Python has nothing to do for it, and otherwise the fields of
+/// `dns_node.transports.answering.Remainder`, followed by the answers to log.
+pub fn serve<'py>(
+    python: Python<'py>,
+    connection: &Connection,
+    server: &mut Server,
+    buffer: &mut [u8],
+    mut told: Told<'py, '_>,
+    now: Now,
+    queries_max: usize,
+) -> PyResult<Option<Bound<'py, PyTuple>>> {
+    let client = &connection.client;
+    let mut answered = |query: &[u8], reply: &[u8]| {
+        if told.log(query, reply, client) {
+            let made = told.answer(query, reply, client.address, client.port);
+            told.put(true, made);
+        }
+    };
+    let progress = connection.serve(server, buffer, now, queries_max, &mut answered);
+    if let Some(error) = told.error {
+        return Err(error);
+    }
+    let (queries, unanswered, unsent, end) = match progress {
+        Some(done) if done.is_complete() && told.answers.is_none() => return Ok(None),
+        Some(done) => {
+            (done.streamed.queries, done.unanswered, done.unsent, end_name(done.streamed.end))
+        }
+        None => (0, &[][..], &[][..], "closed"),
+    };
+    let (unanswered, unsent) = (PyBytes::new(python, unanswered), PyBytes::new(python, unsent));
+    (queries, unanswered, unsent, end, told.answers).into_pyobject(python).map(Some)
+}
