@@ -30,7 +30,7 @@ def test_by_default_there_are_special_names_and_nothing_else():
     section = read()
     assert policy_settings(section) == PolicySettings()
     assert feed_zones(section) == []
-    assert make_policy(section, no_name_servers).allows_fast_path
+    assert make_policy(section, no_name_servers).zones == ()
 
 
 def test_protection_from_rebinding_knows_the_private_networks():

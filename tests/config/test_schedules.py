@@ -150,7 +150,6 @@ def test_only_a_pause_of_the_view_lifts_its_bedtime():
 )
 def test_no_answer_outlives_the_policy_that_let_it_pass(view, keys):
     policy = policy_at("2027-01-31T20:59:30Z", view, **keys)
-    assert not policy.allows_fast_path
     for asked in ("a.example A", "a.example AAAA"):
         outcome = play(policy, asked, Internet())[0].outcome
         ttls_s = {each.rrset.ttl_s for each in (*outcome.answer, *outcome.authority)}

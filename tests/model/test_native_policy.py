@@ -1,7 +1,7 @@
 """The core applies policy exactly as Python does, and falls back only for unusual rules."""
 
 import os
-from functools import partial
+from functools import lru_cache, partial
 from random import Random
 
 import pytest
@@ -116,6 +116,7 @@ def random_policy(rng, safe_search):
     )
 
 
+@lru_cache
 def random_outcome(seed, asked):
     """The same outcome for each *seed* and question."""
     rng, name, qtype = Random(f"{seed} {asked}"), name_text(asked.qname), type_text(asked.qtype)

@@ -177,21 +177,6 @@ class Policy:
         """Return whether a client IP rule matches *address*."""
         return self._rpz.has_client_rule(address)
 
-    @property
-    def allows_fast_path(self) -> bool:
-        """Whether the native core may resolve cache misses without a policy check: there are no
-        policy zones, no expiry, no DNS64 and no rebinding protection.
-
-        Questions for ANY, and for names at or below `local_suffixes`, need the check in any case.
-        """
-        return not (self.zones or self.safe_search or self.expiry or self._dns64 or self.rebinding)
-
-    @property
-    def local_suffixes(self) -> tuple[WireName, ...]:
-        """The special-use domains, such as ``localhost``, for which policy answers most questions
-        without resolving them."""
-        return () if self.special is None else self.special.suffixes
-
     def find_special(self, question: Question) -> WireName | None:
         """Return the special-use domain that covers *question* if policy answers it locally,
         otherwise None."""

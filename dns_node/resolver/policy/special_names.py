@@ -138,7 +138,6 @@ class SpecialNames:
             above = without if apex in _LOOPBACK_ZONES else (*without, *reverse)
             if any(is_subdomain(apex, suffix) for suffix in above):
                 self.zones[apex] = None
-        self.suffixes: tuple[WireName, ...] = tuple(self.zones)
 
     def answer(self, question: Question) -> Outcome | None:
         """Return the answer to *question*, None for names that are not special."""

@@ -36,4 +36,4 @@ def test_without_rules_one_question_is_resolved_as_it_is():
     policy = Policy()
     decision, resolved = play(policy, BAD, REAL)
     assert decision == Answered(REAL[f"{BAD} A"]) and resolved == [f"{BAD} A"]
-    assert policy.allows_fast_path and not policy.depends_on_client
+    assert not policy.depends_on_client
