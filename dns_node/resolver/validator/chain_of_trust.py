@@ -124,6 +124,12 @@ class ChainOfTrust:
         error = ExtendedError(NEGATIVE_TRUST_ANCHOR, f"at {name_text(negative)}")
         return ZoneStatus(name, Security.INSECURE, self.now_s, self.now_s, error=error)
 
+    def may_speak_for(self, zone: WireName, name: WireName) -> bool:
+        """Return whether the records of *zone* count for *name*, which is at or below it. They
+        don't if that would bypass a closer trust anchor."""
+        anchor = self.state.anchors.closest(name)
+        return anchor is None or len(anchor) <= len(zone)
+
     def known(self, zone: WireName) -> ZoneStatus | None:
         """Return the known status of *zone*, None when it is unknown."""
         return self._found.get(zone) or self.state.zone_statuses.find(zone, self.now_s)
@@ -139,7 +145,7 @@ class ChainOfTrust:
             return False
         for below in names:
             known = self.known(below)
-            if known is not None and known.is_cut:
+            if (known is not None and known.is_cut) or not self.may_speak_for(proofs.zone, below):
                 return False
             proof = proofs.absence(below, DS, self.budget)
             if proof is not None and proof.is_insecure_cut:
@@ -300,7 +306,7 @@ class ChainOfTrust:
         """Determine the status of the parent zone, which signs the DS of *zone*. The parent is
         *signer* if a signature names it, otherwise the zone that contains the parent name of
         *zone*."""
-        if signer is not None and signer != zone:
+        if signer is not None and signer != zone and self.may_speak_for(signer, parent(zone)):
             return (yield from self.status_of(signer, is_claimed=True))
         if above is not None:
             return above

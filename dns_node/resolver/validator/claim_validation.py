@@ -206,12 +206,12 @@ class ClaimValidation:
         self, signer: WireName | None, name: WireName, is_of_parent: bool
     ) -> Generator[Wanted, Claim | None, ZoneStatus]:
         """Return the status, SECURE or INSECURE, of the zone *signer*, or of the zone that contains
-        *name* if there is no signer. Raises _BogusError if that zone is BOGUS."""
-        if signer is not None:
+        *name* if there is no usable signer. Raises _BogusError if that zone is BOGUS."""
+        held_by = parent(name) if is_of_parent else name
+        if signer is not None and self._chain.may_speak_for(signer, held_by):
             status = yield from self._chain.status_of(signer, is_claimed=True)
         else:
-            held_by, hint = parent(name) if is_of_parent else name, self._claim.zone
-            status = yield from self._chain.enclosing(held_by, hint)
+            status = yield from self._chain.enclosing(held_by, self._claim.zone)
         if status.security is Security.BOGUS:
             error = status.error
             assert error is not None

@@ -10,13 +10,14 @@ import msgspec
 from dns_node.dns.dnssec.keys import Algorithms, ZoneKey
 from dns_node.dns.dnssec.records import DsRecord
 from dns_node.resolver.budget import Budget
-from dns_node.resolver.question import Question, Security
+from dns_node.resolver.question import OwnedRRset, Question, Security
 from dns_node.resolver.settings import ResolverSettings
 from dns_node.resolver.validator.aggressive_cache import RECORDS_MAX, AggressiveCache
 from dns_node.resolver.validator.anchors import ROOT_ANCHORS, Anchors, NegativeAnchors, Row
 from dns_node.resolver.validator.chain_of_trust import ChainOfTrust, ValidatorState
 from dns_node.resolver.validator.claim import Claim, SynthesizedAnswer, ValidationResult, Wanted
 from dns_node.resolver.validator.claim_validation import ClaimValidation
+from dns_node.resolver.validator.proofs import signer_of
 from dns_node.resolver.validator.zone_status import SIZE_OCTETS_MAX, ZoneStatus, ZoneStatusCache
 from dns_node.wire.names import ROOT, ancestors, name_text
 from dns_node.wire.rrset import WireName
@@ -89,10 +90,14 @@ class Validator:
     def _learn(
         self, validation: ClaimValidation, validated: ValidationResult, now_s: float
     ) -> None:
+        def signed_by(zone: WireName) -> list[OwnedRRset]:
+            # An alias chain may bring proofs from several zones, and none may speak for another.
+            return [each for each in validated.authority if signer_of(each, preferred=zone) == zone]
+
         for zone, wildcard, owned in validation.wildcards:
-            self._aggressive_cache.learn(zone, validated.authority, [(wildcard, owned)], now_s)
-        if validated.denial_zone is not None:
-            self._aggressive_cache.learn(validated.denial_zone, validated.authority, (), now_s)
+            self._aggressive_cache.learn(zone, signed_by(zone), [(wildcard, owned)], now_s)
+        if (apex := validated.denial_zone) is not None:
+            self._aggressive_cache.learn(apex, signed_by(apex), (), now_s)
 
     def synthesize(
         self, question: Question, now_s: float, route: WireName = ROOT

@@ -1,6 +1,7 @@
 """What is forged of claims, RRsets and keys: a part taken away, changed or made up."""
 
 import dns.rdata
+import dns.rrset
 import msgspec
 
 from dns_node.dns.dnssec.records import key_tag
@@ -8,7 +9,7 @@ from dns_node.resolver.question import OwnedRRset
 from dns_node.resolver.validator.claim import Claim
 from dns_node.wire.rrtypes import DNSKEY
 from tests.resolver.signed_zone import SignedZone
-from tests.resolver.signing import Key
+from tests.resolver.signing import Key, dnspython_name, sign
 
 
 def unsigned(claim: Claim) -> Claim:
@@ -46,3 +47,12 @@ def colliding(zone: SignedZone, number: int) -> tuple[Key, ...]:
         Key(zone.zsks[0].private, dns.rdata.from_wire(1, DNSKEY, rdata, 0, len(rdata)))
         for rdata in (broken_key(zone.zsks[0].tag, each) for each in range(number))
     )
+
+
+def signed_by(zone: SignedZone, owned: OwnedRRset, **options) -> OwnedRRset:
+    """Return *owned* signed with the key of *zone*. *options* replace arguments of `sign`."""
+    rrtype, ttl_s = owned.rrset.rrtype, owned.rrset.ttl_s
+    rdatas = [dns.rdata.from_wire(1, rrtype, each, 0, len(each)) for each in owned.rrset.rdatas]
+    rrset = dns.rrset.from_rdata_list(dnspython_name(owned.owner), ttl_s, rdatas)
+    signature = sign(rrset, **{"by": zone.zsks[0], "signer": zone.origin, **options})
+    return with_rrset(owned, signatures=(signature,))

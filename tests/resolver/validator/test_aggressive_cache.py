@@ -4,15 +4,18 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.resolver.question import Security
+from dns_node.resolver.question import OwnedRRset, Security
 from dns_node.resolver.settings import Limits
 from dns_node.resolver.validator.aggressive_cache import RECORDS_OF_ZONE_MAX, AggressiveCache
+from dns_node.resolver.validator.claim import Claim
 from dns_node.wire.names import ROOT, parse_name
-from dns_node.wire.rrtypes import DS, NS, TXT, A
+from dns_node.wire.rrset import RRset
+from dns_node.wire.rrtypes import DS, NS, NSEC, TXT, A
 from tests.examples import examples
 from tests.resolver.signed_zone import SignedZone, UnsignedZone
-from tests.resolver.signing import NOW_S, question
+from tests.resolver.signing import NOW_S, bitmap, question
 from tests.resolver.validator.compared import PATHS, aggressive_cache
+from tests.resolver.validator.forgeries import signed_by
 from tests.resolver.validator.test_denial import OWNER, truth, zones
 from tests.resolver.validator.world import World
 
@@ -182,3 +185,17 @@ def test_nothing_that_exists_is_ever_denied(kind, data):
     if found is not None:
         said = truth(zone, qname, qtype)
         assert said == ("name" if found.rcode == 3 else "type")
+
+
+def test_the_proofs_of_a_child_zone_deny_nothing_in_its_parent():
+    """A forwarder's answer has proofs from every zone in the alias chain."""
+    child = SignedZone("sub.example.", "* CNAME b.example.")
+    example = SignedZone("example.", LINES, children=(child,))
+    world = World(example, child)
+    alias, denial = child.claim("x.sub.example.", A), example.claim("b.example.", A)
+    rrset = RRset(NSEC, 300, (parse_name("zz.example.") + bitmap([A]),))
+    forged = signed_by(child, OwnedRRset(parse_name("z.sub.example."), rrset))
+    claim = Claim(alias.question, 3, alias.answer, (*denial.authority, *alias.authority, forged))
+    assert world.validate(claim).security is Security.SECURE
+    assert synthesis(world, "victor.example.") is None
+    assert synthesis(world, "b.example.") is not None

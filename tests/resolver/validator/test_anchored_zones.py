@@ -1,9 +1,14 @@
 """Zones below trust anchors, below negative ones (RFC 7646), on islands and outside."""
 
+import pytest
+from msgspec.structs import replace
+
 from dns_node.resolver.question import Security
 from dns_node.wire.edns_codes import NEGATIVE_TRUST_ANCHOR
+from dns_node.wire.rrtypes import DS, A
 from tests.resolver.signed_zone import SignedZone, UnsignedZone
-from tests.resolver.signing import NOW_S
+from tests.resolver.signing import NOW_S, question
+from tests.resolver.validator.forgeries import signed_by
 from tests.resolver.validator.world import World, tree
 
 
@@ -67,3 +72,37 @@ def test_without_validation_nothing_is_asked_and_all_is_indeterminate():
     world = tree(validates=False)
     assert world.security("www.example.") is Security.INDETERMINATE
     assert world.asked == []
+
+
+@pytest.mark.parametrize("forged_type", [A, DS])
+@pytest.mark.parametrize("has_root_anchor", [False, True])
+def test_an_insecure_signer_above_a_trust_anchor_does_not_bypass_it(has_root_anchor, forged_type):
+    child = SignedZone("sub.island.un.", "www A 192.0.2.8")
+    island, above = SignedZone("island.un.", children=(child,)), UnsignedZone("un.")
+    root = SignedZone(".", children=(above,))
+    anchors = island.anchors() + (root.anchors() if has_root_anchor else ())
+    world = World(root, above, island, child, trust_anchors=anchors)
+    asked = question("www.sub.island.un." if forged_type == A else "sub.island.un.", forged_type)
+    world.lies[asked] = lambda claim: replace(claim, answer=(signed_by(above, claim.answer[0]),))
+    assert world.security("www.sub.island.un.") is Security.BOGUS
+
+
+def island_below_opt_out() -> World:
+    island = SignedZone("island.example.", "www A 192.0.2.8")
+    lines = "island NS ns.island\nalias CNAME www.island"
+    example = SignedZone("example.", lines, denial="nsec3", is_opt_out=True)
+    return World(example, island, trust_anchors=example.anchors() + island.anchors())
+
+
+def test_an_opt_out_proof_from_above_a_trust_anchor_denies_nothing_below_it():
+    world = island_below_opt_out()
+    referral = world.zones[0].claim("www.island.example.", A)
+    denial = replace(referral, question=question("www.island.example.", A))
+    assert world.validate(denial).security is Security.BOGUS
+
+
+def test_a_proof_beside_an_alias_does_not_make_an_anchored_zone_insecure():
+    world = island_below_opt_out()
+    referral, alias = (world.zones[0].claim(f"{name}.example.", A) for name in ("island", "alias"))
+    world.validate(replace(alias, authority=referral.authority))
+    assert world.security("www.island.example.") is Security.SECURE

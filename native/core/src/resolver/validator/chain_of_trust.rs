@@ -26,7 +26,7 @@ use crate::rrtypes::{CNAME, DNSKEY, DS, NSEC, NSEC3};
 const TTL_S_MAX: u32 = 86_400;
 const INSECURE_TTL_S_MAX: u32 = 3600;
 const NSECS_MAX: usize = 8;
-/// Maximum number of names that unrequested proofs are searched for an insecure delegation.
+/// Maximum number of names that are checked for an insecure delegation with unrequested proofs.
 const NAMES_NOTED_MAX: usize = 4;
 
 const DNSSEC_BOGUS: u16 = 6;
@@ -69,10 +69,13 @@ impl<'a, 'f> ChainOfTrust<'a, 'f> {
         hint: Option<&[u8]>,
     ) -> Result<Rc<ZoneStatus>> {
         let Some(signer) = signer else { return self.enclosing(name, hint).await };
-        // A signer above the closest trust anchor would bypass that anchor.
-        let anchor = self.state.anchors.borrow().closest(name);
-        require(anchor.is_none_or(|anchor| anchor.len() <= signer.len()))?;
+        require(self.may_speak_for(signer, name))?;
         self.status_of(signer, None).await
+    }
+
+    /// The records of *zone* don't count for a *name* that has a closer trust anchor.
+    fn may_speak_for(&self, zone: &[u8], name: &[u8]) -> bool {
+        self.state.anchors.borrow().closest(name).is_none_or(|anchor| anchor.len() <= zone.len())
     }
 
     /// Return the known status of *zone*.
@@ -90,7 +93,8 @@ impl<'a, 'f> ChainOfTrust<'a, 'f> {
             return Ok(false);
         }
         for below in names {
-            if self.known(below).is_some_and(|status| status.is_cut) {
+            let is_known = self.known(below).is_some_and(|status| status.is_cut);
+            if is_known || !self.may_speak_for(&proofs.zone, below) {
                 break;
             }
             if proofs.absence(below, DS, self.budget)?.is_some_and(Proof::is_insecure_cut) {
