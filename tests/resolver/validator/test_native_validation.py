@@ -6,7 +6,7 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
-from dns_node.dns.dnssec.records import key_tag
+from dns_node.dns.dnssec.records import REVOKED, key_tag
 from dns_node.resolver.question import OwnedRRset, Security
 from dns_node.resolver.settings import Limits
 from dns_node.resolver.validator.anchors import KeyState, Row
@@ -40,7 +40,8 @@ KINDS = {
         "zsks": (key(13, "c"), key(13, "d")),
     },
 }
-PREFIXES = "www. nx. x.y.nx. b.c. x.w. *.w. alias. wild. away. sub. www.sub. un. www.un. nx.un. www.un.deep."
+PREFIXES = """www. nx. x.y.nx. b.c. x.w. *.w. alias. wild. away.
+    sub. www.sub. un. www.un. nx.un. www.un.deep."""
 
 
 @cache
@@ -86,7 +87,12 @@ def edited(edit):
     return lambda _, owned, __: with_rrset(owned, signatures=edit(owned.rrset.signatures[0]))
 
 
+def signed_as_root_wildcard(zone, owned, by):
+    return replace(signed_by(zone, replace(owned, owner=wire("*.")), by=by), owner=owned.owner)
+
+
 FAULTS = {
+    "wildcard above the zone": signed_as_root_wildcard,
     "unsigned": edited(lambda _: ()),
     "truncated": edited(lambda rdata: (rdata[:-1],)),
     "flipped bit": edited(lambda rdata: (rdata[:-1] + bytes([rdata[-1] ^ 1]),)),
@@ -180,6 +186,45 @@ def test_a_key_with_the_tag_of_the_ds_but_another_digest_falls_back():
     [(owner, rrtype, rdata)] = zone.anchors()
     world = World(zone, trust_anchors=((owner, rrtype, rdata[:4] + bytes(32)),))
     assert core_security(world, "www.example.") is None
+
+
+def test_keys_that_are_signed_only_by_a_key_without_a_ds_fall_back():
+    assert security_after(lambda zone, owned, _: signed_by(zone, owned), "DNSKEY") is None
+
+
+def test_a_bad_second_signature_of_the_keys_falls_back():
+    def truncate_second(_zone, owned, _by):
+        first, second = owned.rrset.signatures
+        return with_rrset(owned, signatures=(first, second[:-1]))
+
+    assert security_after(truncate_second, "DNSKEY", "key rollover") is None
+
+
+@pytest.mark.parametrize("flags", [0, 256 | REVOKED])
+def test_a_signature_by_a_revoked_key_or_one_without_the_zone_flag_falls_back(flags):
+    zone = SignedZone("example.", LINES, ksks=(key(13, "a", 257),), zsks=(key(13, "b", flags),))
+    assert core_security(world_of(zone), "www.example.") is None
+
+
+def test_rfc4509_a_sha1_digest_does_not_count_beside_a_stronger_one():
+    zone, other = SignedZone("example.", LINES), SignedZone("example.", algorithms=(15,))
+    weak = (zone.zone_name, DS, zone.ds("SHA1")[0].to_wire())
+    world = World(zone, trust_anchors=(weak, *other.anchors()))
+    assert core_security(world, "www.example.") is None
+
+
+def test_an_nsec_that_points_outside_its_zone_falls_back():
+    world, asked = World(*zones_of()), question("www.example.", A)
+    nsec = OwnedRRset(wire("example."), RRset(NSEC, 300, (wire("other.") + bitmap([SOA]),)))
+    world.lies[asked] = Claim(asked, 3, (), (signed_by(world.zones[1], nsec),))
+    assert core_security(world, "www.example.") is None
+
+
+def test_rfc6840_4_4_the_denial_of_a_ds_by_an_nsec_with_the_soa_bit_falls_back():
+    world, asked = World(*zones_of()), question("sub.example.", DS)
+    nsec = signed_by(world.zones[1], world.zones[2].nsec_for(asked.qname))
+    world.lies[asked] = Claim(asked, 0, (), (nsec,))
+    assert core_security(world, "www.sub.example.") is None
 
 
 def test_rfc4034_6_2_capitals_in_signed_data_are_valid_and_kept():
