@@ -9,7 +9,6 @@ This module sends no queries. `Anchors.due` returns the zones whose keys must be
 `Anchors.observe` processes the result.
 """
 
-import math
 from collections.abc import Iterable, Sequence
 from enum import Enum
 from typing import Any, Final
@@ -267,15 +266,6 @@ class NegativeAnchors:
                     return above
                 del self._until_s[above]
         return None
-
-    def ends_s(self, name: WireName, now_s: float) -> float | None:
-        """Return the expiry time of the closest negative trust anchor at or above *name*, or None
-        if there is none."""
-        found = self.closest(name, now_s)
-        if found is None:
-            return None
-        until_s = self._until_s[found]
-        return math.inf if until_s is None else until_s
 
 
 def _without_revoked(rdata: bytes) -> bytes:

@@ -1,6 +1,5 @@
 """The validator of one worker."""
 
-import math
 from collections.abc import Generator, Iterable
 from functools import lru_cache
 from typing import Any, Final
@@ -111,33 +110,8 @@ class Validator:
             return None
         return self._aggressive_cache.synthesize(question, now_s, route)
 
-    def security_of(self, zone: WireName, now_s: float) -> Security | None:
-        """Return the security status of *zone* if it is known without a query, else None.
-
-        An INSECURE zone needs no validation until its status expires.
-        """
-        if not self.settings.validates:
-            return Security.INSECURE
-        anchor = self.anchors.closest(zone)
-        if anchor is None:
-            return Security.INSECURE
-        negative = self.negative_anchors.closest(zone, now_s)
-        if negative is not None and len(negative) >= len(anchor):
-            return Security.INSECURE
-        status = self._state.zone_statuses.find(zone, now_s)
-        return None if status is None else status.security
-
-    def settled_status(self, zone: WireName, now_s: float) -> ZoneStatus | None:
-        """Return the status of *zone* if it is already known to be SECURE or INSECURE, otherwise
-        None. The status can be relied on until its expiry time."""
-        security = self.security_of(zone, now_s)
-        if security is None or security is Security.BOGUS:
-            return None
-        if not self.settings.validates or self.anchors.closest(zone) is None:
-            return ZoneStatus(zone, Security.INSECURE, math.inf, now_s)
-        ends_s = self.negative_anchors.ends_s(zone, now_s)
-        if ends_s is not None and security is Security.INSECURE:
-            return ZoneStatus(zone, Security.INSECURE, ends_s, now_s)
+    def cached_status(self, zone: WireName, now_s: float) -> ZoneStatus | None:
+        """Return the cached status of *zone*, or None."""
         return self._state.zone_statuses.find(zone, now_s)
 
     def explain(self, name: WireName, now_s: float) -> tuple[str, ...]:
@@ -153,7 +127,7 @@ class Validator:
         for zone in reversed(tuple(ancestors(name))):
             if zone == negative:
                 lines.append(f"negative trust anchor {name_text(zone)}")
-            status = self._state.zone_statuses.find(zone, now_s)
+            status = self.cached_status(zone, now_s)
             if status is None or len(zone) < len(anchor):
                 continue
             left_s = int(status.expires_s - now_s)
@@ -199,7 +173,7 @@ class Validator:
     def forget_bogus(self, zone: WireName, now_s: float) -> None:
         """Remove the cached status of *zone* if it is BOGUS, so that the zone is validated again.
         Called when a new referral arrives or the servers have recovered."""
-        status = self._state.zone_statuses.find(zone, now_s)
+        status = self.cached_status(zone, now_s)
         if status is not None and status.security is Security.BOGUS:
             self._state.zone_statuses.forget(zone)
 

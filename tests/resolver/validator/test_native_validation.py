@@ -279,8 +279,8 @@ def test_the_core_leaves_python_enough_checks_to_repeat_its_work():
 def test_a_fallback_caches_the_good_part_of_the_chain_and_nothing_else():
     world = world_of(SignedZone("example.", LINES, expiration_s=NOW_S - 1))
     assert run_core_only(world, "www.example.") is None
-    assert world.validator.twin.security_of(ROOT, NOW_S) is Security.SECURE
-    assert world.validator.twin.security_of(wire("example."), NOW_S) is None
+    assert world.validator.twin.cached_status(ROOT, NOW_S).security is Security.SECURE
+    assert world.validator.twin.cached_status(wire("example."), NOW_S) is None
 
 
 @pytest.mark.parametrize("age_s", [0.5, 100, 3600])
