@@ -4,8 +4,7 @@
 //! id of the query chooses the client's view.
 
 pub mod https;
-pub mod replies;
-pub mod signed;
+pub mod resolver;
 pub mod zones;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};

@@ -1,5 +1,5 @@
 //! `storm STORE PACK [INPUTS [SECONDS [SEED]]]`: answers every query of the pack, then mutations of
-//! them, judges as many replies of servers, and reads as many zone files and frames of HTTP/2,
+//! them, and passes as many inputs to the resolver and the readers of zone files and HTTP/2 frames,
 //! until there were so many inputs or so many seconds are over.
 //!
 //! Ends with an error at the first reply that is none that may be sent; the input is printed.
@@ -9,8 +9,7 @@ use std::path::Path;
 use std::process::exit;
 use std::time::{Duration, Instant};
 
-use dns_node_fuzz::replies::{seeds, ReplyBench};
-use dns_node_fuzz::{https, parse, zones, Bench};
+use dns_node_fuzz::{https, parse, resolver, zones, Bench};
 
 /// Labels and options that chance alone would seldom write.
 const WORDS: [&[u8]; 20] = [
@@ -53,12 +52,10 @@ fn main() {
     let mut bench = Bench::open(Path::new(&arguments[1]));
     let mut chance = Chance(seed.max(1));
     let mut input = Vec::new();
-    let replies = seeds();
-    let replies: Vec<&[u8]> = replies.iter().map(Vec::as_slice).collect();
-    let mut judge = ReplyBench::default();
+    let mut fuzzers = resolver::fuzzers();
     let files = zones::seeds();
     let files: Vec<&[u8]> = files.iter().map(Vec::as_slice).collect();
-    let (mut reply, mut file, mut frames) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut mutated, mut file, mut frames) = (Vec::new(), Vec::new(), Vec::new());
     let (begin, mut inputs) = (Instant::now(), 0);
     while inputs < most {
         if let Some(known) = pack.get(inputs as usize) {
@@ -67,10 +64,9 @@ fn main() {
         } else {
             mutate(&pack, &mut chance, &mut input);
         }
-        match replies.get(inputs as usize) {
-            Some(known) => reply = known.to_vec(),
-            None => mutate(&replies, &mut chance, &mut reply),
-        }
+        let index = inputs as usize % fuzzers.len();
+        let fuzzer = &mut fuzzers[index];
+        mutate(&fuzzer.seeds, &mut chance, &mut mutated);
         match files.get(inputs as usize) {
             Some(known) => file = known.to_vec(),
             None => mutate(&files, &mut chance, &mut file),
@@ -83,13 +79,13 @@ fn main() {
         let work = || {
             bench.answer(&input);
             parse(&input);
-            judge.judge(&reply);
+            fuzzer.run(&mutated);
             zones::read_zone(&file);
             https::read_frames(&frames);
         };
         if catch_unwind(AssertUnwindSafe(work)).is_err() {
             println!("after {inputs} inputs of seed {seed}: {}", input.escape_ascii());
-            println!("and the reply {}", reply.escape_ascii());
+            println!("and among the {}: {}", fuzzer.name, mutated.escape_ascii());
             println!("and the zone file {}", file.escape_ascii());
             println!("and the frames {}", frames.escape_ascii());
             exit(1);
@@ -98,13 +94,16 @@ fn main() {
             break;
         }
     }
-    let (taken, seconds) = (judge.taken, begin.elapsed().as_secs_f64());
-    println!("{inputs} inputs of seed {seed} in {seconds:.0} s, {taken} replies taken: no fault");
+    for fuzzer in fuzzers {
+        println!("{} mutated {} were accepted", fuzzer.accepted, fuzzer.name);
+    }
+    let seconds = begin.elapsed().as_secs_f64();
+    println!("{inputs} inputs of seed {seed} in {seconds:.0} s: no fault");
 }
 
-fn mutate(pack: &[&[u8]], chance: &mut Chance, input: &mut Vec<u8>) {
+fn mutate(pack: &[impl AsRef<[u8]>], chance: &mut Chance, input: &mut Vec<u8>) {
     input.clear();
-    input.extend_from_slice(pack[chance.below(pack.len())]);
+    input.extend_from_slice(pack[chance.below(pack.len())].as_ref());
     for _ in 0..1 + chance.below(4) {
         if input.len() < 2 {
             return;
@@ -120,7 +119,7 @@ fn mutate(pack: &[&[u8]], chance: &mut Chance, input: &mut Vec<u8>) {
                 input.splice(at..at, word.iter().copied());
             }
             5 => {
-                let other = pack[chance.below(pack.len())];
+                let other = pack[chance.below(pack.len())].as_ref();
                 let from = chance.below(other.len().max(1));
                 input.truncate(at);
                 input.extend_from_slice(other.get(from..).unwrap_or(&[]));

@@ -2,6 +2,7 @@
 //! (`dns_node.resolver.pipeline.client_reply`). Replies to clients are made from that message.
 
 use crate::message::{Message, Suffixes};
+use crate::name::name_size;
 use crate::resolver::question::{Outcome, OwnedRRset, Question, Security, TTL_S_MAX};
 use crate::resolver::upstreams::message::IN;
 use crate::rows::RRset;
@@ -25,7 +26,7 @@ pub struct Composer {
 impl Composer {
     /// Return the message for *outcome*, with ID 0 and without OPT.
     ///
-    /// Returns None if the outcome is bogus, has an extended rcode, or does not fit into a message.
+    /// Returns None if the outcome is bogus, malformed or too large, or has an extended rcode.
     pub fn compose(
         &mut self,
         question: &Question,
@@ -46,6 +47,9 @@ impl Composer {
         let ttl_s_max = if outcome.ttl_s > 0 { outcome.ttl_s } else { TTL_S_MAX };
         let mut spelled_target = None;
         for (section, rrset) in sections(outcome, question.qtype, is_do) {
+            if name_size(&rrset.owner) != Some(rrset.owner.len()) {
+                return None; // The RRset comes from a damaged cache entry.
+            }
             let spelled_owner = spelled_target.filter(|_| section == ANSWER).unwrap_or_default();
             let entry = Entry {
                 section,
