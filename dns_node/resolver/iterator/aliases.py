@@ -207,6 +207,8 @@ def _find(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
         if isinstance(found, LookupResult):
             return found
         local = found
+    if state.handover is not None and question in state.handover.aliases:
+        return state.heard.setdefault(question, state.handover.aliases[question])
     if question is state.question and state.is_refresh:
         return _synthesize(state, question, None) or (yield from _ask(state, question, local))
     cached = stale_answers.find_cached(state, question)

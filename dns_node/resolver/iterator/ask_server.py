@@ -206,7 +206,7 @@ def _handle_reply(
     if response.question is not None and response.question != question:
         return False
     if attempt.has & capabilities.COOKIE and _needs_cookie_retry(
-        state, name_server, attempt, response
+        state, name_server, attempt, response, is_accepted=event.is_counted
     ):
         return True
     if attempt.has & EDNS and _needs_edns_fallback(state, name_server, attempt, response):
@@ -283,9 +283,17 @@ def _needs_edns_fallback(
 
 
 def _needs_cookie_retry(
-    state: ResolutionState, name_server: NameServer, attempt: Attempt, response: Message
+    state: ResolutionState,
+    name_server: NameServer,
+    attempt: Attempt,
+    response: Message,
+    *,
+    is_accepted: bool,
 ) -> bool:
-    """Return whether the cookie of the reply, or its rcode BADCOOKIE, requires another query."""
+    """Return whether the cookie of the reply, or its rcode BADCOOKIE, requires another query.
+
+    *is_accepted*: the native core has accepted the reply, perhaps before the server's first cookie.
+    """
     rcode, edns = response.rcode, response.edns
     cookie = edns.options.get(COOKIE, b"") if edns is not None else b""
     is_udp = attempt.transport is UDP
@@ -298,7 +306,7 @@ def _needs_cookie_retry(
             return is_udp
         name_server.server_cookie = cookie[8:]
         attempt.has_cookie = True
-    elif name_server.server_cookie:
+    elif name_server.server_cookie and not is_accepted:
         if is_udp and not attempt.is_recheck:
             state.step("the cookie is missing: retrying over TCP")
             attempt.transport, attempt.is_recheck = TCP, True

@@ -112,7 +112,8 @@ def _ask_servers(
     try:
         while True:
             at_s = math.inf if is_probe else state.now_s  # A probe ignores backoff.
-            name_server = state.asked_by_core(question, delegation.servers, tries) or choose(
+            begun = state.asked_by_core(question, delegation.servers, tries)
+            name_server = begun or choose(
                 delegation.servers, tries, delegation.apex, at_s, rng, kind
             )
             number = _NEVER if name_server is None else tries.get(name_server, 0)
@@ -122,7 +123,8 @@ def _ask_servers(
                 is_more = yield from addresses.look_up_pending_servers(state, delegation, depth)
                 if is_more:
                     continue
-            if name_server is None or number >= tries_max or state.now_s >= state.until_s:
+            is_late = begun is None and state.now_s >= state.until_s
+            if name_server is None or number >= tries_max or is_late:
                 break
             # A minimised question that servers may not understand is not worth a longer timeout.
             is_alone = not is_partial and len(delegation.servers) == 1 and not delegation.pending

@@ -11,6 +11,7 @@ from dns_node.resolver.iterator.resolution import Action, Resolution
 from dns_node.resolver.iterator.resolution_state import ResolutionState
 from dns_node.resolver.question import Ask, Event, Forget, Outcome, Question, Replied
 from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import A
 
 if TYPE_CHECKING:
     from dns_node import _native
@@ -93,7 +94,7 @@ class NativeResolution(Resolution):
 
     def _is_ours(self, name: WireName) -> bool:
         local, question = self._main_task.local, self.question
-        asked = question if name == question.qname else Question(name, question.qtype)
+        asked = question if name == question.qname else Question(name, A)
         return local is not None and local(asked) is not None
 
     def _close_core(self, core: "_native.Resolution") -> None:
@@ -117,7 +118,7 @@ class NativeResolution(Resolution):
         state.resolver.sync_core(now_s)
         # Python follows the aliases again, and charges them then.
         self.budget.add(replace(handover.spent, restarts=before.restarts), before)
-        state.handover = replace(handover, exchanges=list(handover.exchanges))
+        state.resume(handover)
         state.next_number = first_number = handover.spent.queries
         replies = (each.reply for each in handover.exchanges if each.reply is not None)
         received = {event.number: event for event in (*replies, *events)}

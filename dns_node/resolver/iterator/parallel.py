@@ -112,11 +112,14 @@ def _ask_next(
     busy = {one.name_server for one in pending.values()}
     free = [each for each in delegation.servers if each not in busy]
     now_s = state.now_s
-    while len(pending) < delegation.in_parallel and now_s < state.until_s:
+    # The native core has asked enough servers, although it may have cancelled some queries since.
+    is_replay = state.asked_by_core(question, free, tries) is not None
+    while len(pending) < delegation.in_parallel:
+        begun = state.asked_by_core(question, free, tries)
+        if begun is None and (is_replay or now_s >= state.until_s):
+            return
         at_s = math.inf if is_probe else now_s
-        name_server = state.asked_by_core(question, free, tries) or choose(
-            free, tries, delegation.apex, at_s, state.resolver.rng, kind
-        )
+        name_server = begun or choose(free, tries, delegation.apex, at_s, state.resolver.rng, kind)
         number = ROUNDS_MAX if name_server is None else tries.get(name_server, 0)
         if name_server is None or number >= ROUNDS_MAX:
             return

@@ -7,6 +7,7 @@ from dns_node.resolver.cache.credibility import Credibility
 from dns_node.resolver.iterator import priming
 from dns_node.resolver.iterator.addresses import look_up_pending_servers, servers_of
 from dns_node.resolver.iterator.ask_zone import ask_zone
+from dns_node.resolver.iterator.handover import Descent
 from dns_node.resolver.iterator.qname_minimisation import next_name
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.upstream_filter import ask_upstreams
@@ -113,16 +114,17 @@ def _descend(
     wants_glue: bool,
 ) -> Subtask[_Found | None]:
     qname = question.qname
-    delegation = _deepest(state, question, local)
-    if delegation is None:
-        delegation = yield from priming.prime(state)
+    start = yield from _begin_descent(state, question, local)
+    delegation, minimises, chosen = start.delegation, start.minimises, start.name
     known, is_again = delegation.apex, False
-    remembered = None if depth else _if_cached(state, delegation)
-    minimises = state.resolver.settings.minimises_qname and question.qtype != DS
+    remembered = None if depth or start.is_referred else _if_cached(state, delegation)
     while True:
         name = qname
-        if minimises and not delegation.is_forwarder and len(qname) > len(known):
+        if chosen is not None:
+            name, chosen = chosen, None
+        elif minimises and not delegation.is_forwarder and len(qname) > len(known):
             name = next_name(qname, known, state.minimised)
+            state.minimised += name != qname
         if name == qname:
             ask = ask_upstreams if delegation.is_forwarder else ask_zone
             classified = yield from ask(state, delegation, question, depth, avoided)
@@ -140,7 +142,6 @@ def _descend(
             if type(classified) is not ReferralResponse:
                 return classified, delegation, question
         else:
-            state.minimised += 1
             asked, classified = yield from _ask_minimised(
                 state, delegation, Question(name, 0, question.qclass), depth, avoided
             )
@@ -157,6 +158,20 @@ def _descend(
         if wants_glue and qname in delegation.glue:
             return classified, above, question
         known = delegation.apex
+
+
+def _begin_descent(
+    state: ResolutionState, question: Question, local: Delegation | None
+) -> Subtask[Descent]:
+    """Return the position at which the native core stopped, or else the closest known zone."""
+    is_as_in_core = local is None and state.delegations is state.resolver.delegations
+    if is_as_in_core and state.handover and (begun := state.handover.take_descent(question)):
+        return begun
+    delegation = _deepest(state, question, local)
+    if delegation is None:
+        delegation = yield from priming.prime(state)
+    minimises = state.resolver.settings.minimises_qname and question.qtype != DS
+    return Descent(question, delegation, None, minimises, is_referred=False)
 
 
 def _deepest(

@@ -4,6 +4,7 @@ Subtasks are generators. A subtask sends queries (`send`), yields, and is resume
 one of those queries. The resolution logic therefore reads sequentially and never touches a socket.
 """
 
+from collections import Counter
 from collections.abc import Callable, Container, Generator, Sequence
 from typing import TypeVar
 
@@ -216,6 +217,14 @@ class ResolutionState:
         server = name_server.server
         self.actions.append(Ask(number, server, transport, query, timeout_s, is_lower_case))
         return number
+
+    def resume(self, handover: Handover) -> None:
+        """Adopt the progress of the native core. The replay consumes a copy of *handover*."""
+        exchanges, descents = list(handover.exchanges), list(handover.descents)
+        self.handover = replace(handover, exchanges=exchanges, descents=descents)
+        self.errors = {error.code: error for error in handover.errors}
+        self.minimised = handover.minimised
+        self.address_lookups = Counter(handover.address_lookups)
 
     def asked_by_core(
         self, question: Question, servers: Sequence[NameServer], tried: Container[NameServer]

@@ -37,7 +37,8 @@ def validate(
     claim = claim_of(question, classified, zone)
     validator = state.resolver.validator
     assert validator is not None, "validation is on"
-    validation = validator.validate(claim, state.budget, state.now_s)
+    now_s = state.handover.take_validation_s(state.now_s) if state.handover else state.now_s
+    validation = validator.validate(claim, state.budget, now_s)
     fetched_from: dict[Question, frozenset[NameServer]] = {}
     fresh: dict[Question, Claim | None] = {}
     try:

@@ -6,15 +6,17 @@ use std::task::Poll;
 
 use dns_node_core::resolver::budget::{Allowance, Budget};
 use dns_node_core::resolver::fallback::Fallback;
+use dns_node_core::resolver::iterator::progress::Descent;
 use dns_node_core::resolver::iterator::resolution_state::{Action, Exchange, ResolutionState};
 use dns_node_core::resolver::iterator::{resolution, resolver};
-use dns_node_core::resolver::question::{Name, Outcome, Question};
+use dns_node_core::resolver::question::{LookupResult, Name, Outcome, Question};
 use dns_node_core::resolver::upstreams::datagrams::Ask;
 use dns_node_core::resolver::upstreams::name_servers::CASE;
 use dns_node_core::resolver::upstreams::random_numbers::Rng;
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::intern;
 use pyo3::prelude::*;
+use pyo3::types::PyDict;
 
 use crate::parts::networks;
 use crate::resolver::cache::RRsetCache;
@@ -212,6 +214,24 @@ fn exchange_to_python<'py>(
     construct!(py, HANDOVER, "Exchange", fields)
 }
 
+fn alias_to_python<'py>(py: Python<'py>, result: &LookupResult) -> PyResult<Object<'py>> {
+    let (answer, authority) = (result.answer.to_python(py)?, result.authority.to_python(py)?);
+    let security = result.security.to_python(py)?;
+    let fields = (result.rcode, answer, authority, &result.target, result.ttl_s, security);
+    construct!(py, "dns_node.resolver.iterator.lookup_result", "LookupResult", fields)
+}
+
+fn descent_to_python<'py>(
+    py: Python<'py>,
+    question: &Question,
+    descent: &Descent,
+) -> PyResult<Object<'py>> {
+    let name = &question.qname[question.qname.len() - descent.name_octets..];
+    let (question, delegation) = (question.to_python(py)?, descent.delegation.to_python(py)?);
+    let fields = (question, delegation, name, descent.minimises, descent.is_referred);
+    construct!(py, HANDOVER, "Descent", fields)
+}
+
 /// Return the `Handover` for a resolution that falls back for *reason*.
 pub fn handover_to_python<'py>(
     py: Python<'py>,
@@ -219,14 +239,33 @@ pub fn handover_to_python<'py>(
     reason: &str,
     now_s: f64,
 ) -> PyResult<Object<'py>> {
-    let exchanges = state.exchanges.borrow();
-    let exchanges = exchanges
+    let (exchanges, progress) = (state.exchanges.borrow(), state.progress.borrow());
+    let exchanges = exchanges[progress.current_name.queries..]
         .iter()
         .filter(|each| each.is_outstanding || each.reply.is_some())
         .map(|each| exchange_to_python(py, each, now_s))
         .collect::<PyResult<Vec<_>>>()?;
     let lookups = state.in_progress.borrow().to_python(py)?;
-    let fields = (reason, spent_to_python(py, &state.budget)?, exchanges, lookups);
+    let aliases = PyDict::new(py);
+    for (question, result) in &progress.aliases {
+        aliases.set_item(question.to_python(py)?, alias_to_python(py, result)?)?;
+    }
+    let descents = progress.descents[progress.current_name.descents..]
+        .iter()
+        .map(|(question, descent)| descent_to_python(py, question, descent))
+        .collect::<PyResult<Vec<_>>>()?;
+    let fields = (
+        reason,
+        spent_to_python(py, &state.budget)?,
+        exchanges,
+        lookups,
+        aliases,
+        descents,
+        state.errors.borrow().to_python(py)?,
+        progress.minimised,
+        &progress.address_lookups,
+        progress.validation_s,
+    );
     construct!(py, HANDOVER, "Handover", fields)
 }
 

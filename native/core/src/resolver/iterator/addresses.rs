@@ -22,8 +22,11 @@ impl ResolutionState {
         delegation: &Rc<Delegation>,
         depth: usize,
     ) -> Result<()> {
-        let resolver = &self.resolver;
-        if depth >= self.budget.limits.depth_max {
+        let (resolver, limits, start) = (&self.resolver, &self.budget.limits, self.checkpoint());
+        let apex = delegation.apex.to_vec();
+        let looked_up =
+            self.progress.borrow().address_lookups.iter().filter(|each| **each == apex).count();
+        if depth >= limits.depth_max || looked_up >= limits.address_lookups_per_cut_max {
             return Err(Fallback::Limit);
         }
         let at = (resolver.rng.bits() as usize).checked_rem(delegation.pending.borrow().len());
@@ -45,6 +48,8 @@ impl ResolutionState {
         }
         delegation.pending.borrow_mut().retain(|other| *other != name);
         resolver.delegations.add_servers(delegation, &servers);
+        self.progress.borrow_mut().address_lookups.push(apex);
+        self.finish_step(start);
         Ok(())
     }
 

@@ -1,7 +1,10 @@
 //! Resolves a question, following aliases from name to name (RFC 1034 section 5.3.3).
 
+use std::mem::{replace, take};
+
 use crate::resolver::cache::rrset_cache::Cached;
 use crate::resolver::fallback::{Fallback, Result};
+use crate::resolver::iterator::progress::Progress;
 use crate::resolver::iterator::resolution_state::ResolutionState;
 use crate::resolver::iterator::validation::unvalidated;
 use crate::resolver::question::{
@@ -24,31 +27,40 @@ impl ResolutionState {
         if !Self::is_supported(&question) {
             return Err(Fallback::Question);
         }
-        self.minimised.set(0);
-        let mut outcome =
-            Outcome { security: Security::Secure, ttl_s: TTL_S_MAX, ..Outcome::default() };
-        let (mut names, mut proofs) = (Vec::new(), Vec::new());
+        let mut skips_cache = self.is_refresh;
         loop {
-            let result = self.find(&question, self.is_refresh && names.is_empty()).await?;
-            outcome.answer.extend(result.answer);
-            outcome.security = outcome.security.min(result.security);
-            outcome.ttl_s = outcome.ttl_s.min(result.ttl_s);
-            let Some(target) = result.target else {
-                proofs.retain(|proof| !result.authority.contains(proof));
-                (outcome.rcode, outcome.authority) = (result.rcode, result.authority);
-                outcome.authority.extend(proofs);
-                outcome.errors = self.errors.take();
-                self.has_outcome.set(true);
-                return Ok(outcome);
-            };
-            // An alias expanded from a wildcard needs its proofs wherever the chain ends.
-            proofs.extend(result.authority);
-            names.push(std::mem::replace(&mut question.qname, target));
-            if names.contains(&question.qname) || names.len() > self.budget.limits.aliases_max {
+            let result = self.find(&question, take(&mut skips_cache)).await?;
+            let Some(qname) = result.target.clone() else { return Ok(self.finish(result)) };
+            let (target, start) = (Question { qname, qtype: question.qtype }, self.checkpoint());
+            let mut progress = self.progress.borrow_mut();
+            progress.aliases.push((replace(&mut question, target), result));
+            progress.current_name = start;
+            let is_loop = progress.aliases.iter().any(|(earlier, _)| *earlier == question);
+            if is_loop || progress.aliases.len() > self.budget.limits.aliases_max {
                 return Err(Fallback::Limit);
             }
             self.budget.restarts.charge(1)?;
         }
+    }
+
+    /// Return the outcome of the alias chain that ends with *last*.
+    fn finish(&self, last: LookupResult) -> Outcome {
+        let Progress { aliases, descents, .. } = self.progress.take();
+        // The policy may still fall back. Python then replays the answers that could not be cached.
+        self.progress.borrow_mut().descents = descents;
+        self.has_outcome.set(true);
+        let LookupResult { rcode, mut authority, mut security, mut ttl_s, .. } = last;
+        let (mut answer, mut proofs) = (Vec::new(), Vec::new());
+        for (_, alias) in aliases {
+            answer.extend(alias.answer);
+            // An alias expanded from a wildcard needs its proofs wherever the chain ends.
+            proofs.extend(alias.authority.into_iter().filter(|proof| !authority.contains(proof)));
+            (security, ttl_s) = (security.min(alias.security), ttl_s.min(alias.ttl_s));
+        }
+        answer.extend(last.answer);
+        authority.extend(proofs);
+        let (ttl_s, errors) = (ttl_s.min(TTL_S_MAX), self.errors.take());
+        Outcome { rcode, answer, authority, security, ttl_s, errors, additional: Vec::new() }
     }
 
     /// Look up one name of the alias chain in the cache, or at its servers.

@@ -54,7 +54,6 @@ impl ResolutionState {
         }
         let (ask, reply) = self.first_reply(first..self.next_number()).await;
         let response = self.parse_reply(&ask, &reply, attempt.kind)?;
-        check_cookie(&ask, &response)?;
         self.check_capabilities(&ask, &response, attempt)?;
         Ok((ask.server.clone(), response))
     }
@@ -135,15 +134,19 @@ impl ResolutionState {
 
     fn parse_reply(&self, ask: &Ask, reply: &Reply, kind: u8) -> Result<Response> {
         let is_udp = ask.transport == Transport::Udp;
-        self.budget.octets.charge(reply.octets.len())?;
-        ask.server.note_reply(if is_udp { reply.rtt_s } else { reply.rtt_s / 2.0 }, kind);
-        ask.server.replied_s.set(self.now());
-        reply.is_counted.set(true);
         if is_udp && reply.octets.len() > DATAGRAM_OCTETS_MAX {
             return Err(Fallback::Response);
         }
         let response = parse_response(&reply.octets, &ask.question)?;
-        matches!(response.rcode, NOERROR | NXDOMAIN).then_some(response).ok_or(Fallback::Server)
+        if !matches!(response.rcode, NOERROR | NXDOMAIN) {
+            return Err(Fallback::Server);
+        }
+        check_cookie(ask, &response)?;
+        self.budget.octets.charge(reply.octets.len())?;
+        ask.server.note_reply(if is_udp { reply.rtt_s } else { reply.rtt_s / 2.0 }, kind);
+        ask.server.replied_s.set(self.now());
+        reply.is_counted.set(true);
+        Ok(response)
     }
 
     /// Record what *response* shows about the server. Fall back if a private server may have denied

@@ -37,11 +37,10 @@ impl ResolutionState {
     ) -> Result<Classified> {
         let kind = query_kind(question.qtype, is_partial);
         let _outstanding = self.admit(delegation, kind)?;
-        let mut servers = self.best_servers(delegation, kind);
-        if servers.is_empty() {
+        if delegation.servers.borrow().is_empty() {
             Box::pin(self.look_up_pending_server(delegation, depth)).await?;
-            servers = self.best_servers(delegation, kind);
         }
+        let servers = self.best_servers(delegation, kind);
         let (is_forwarder, is_parallel) =
             (delegation.is_forwarder, delegation.in_parallel.get() > 1);
         let is_alone = !is_partial

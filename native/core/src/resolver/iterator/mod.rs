@@ -9,6 +9,7 @@ mod ask_server;
 mod ask_zone;
 mod lookup_result;
 mod priming;
+pub mod progress;
 mod qname_minimisation;
 mod referrals;
 pub mod resolution;

@@ -27,6 +27,7 @@ impl ResolutionState {
             is_alone: false,
             scope: None,
         };
+        let start = self.checkpoint();
         let (_, response) = self.ask_servers(vec![server], &question, &attempt).await?;
         let rrset = match classify_response(&response, &question, ROOT, false)? {
             Classified::Answer(mut answer) if answer.aliases.is_empty() => answer.answer.pop(),
@@ -58,6 +59,7 @@ impl ResolutionState {
             Vec::new(),
         ));
         resolver.delegations.put(root.clone());
+        self.finish_step(start);
         Ok(root)
     }
 }

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use crate::resolver::fallback::{Fallback, Result};
 use crate::resolver::iterator::addresses::distinct;
 use crate::resolver::iterator::lookup_result::ServerAnswer;
+use crate::resolver::iterator::progress::Descent;
 use crate::resolver::iterator::qname_minimisation::next_name;
 use crate::resolver::iterator::resolution_state::ResolutionState;
 use crate::resolver::question::{parent, Claim, Name, Question, NOERROR, ROOT};
@@ -12,13 +13,6 @@ use crate::resolver::upstreams::delegation::Delegation;
 use crate::resolver::upstreams::name_servers::NameServer;
 use crate::resolver::upstreams::response_classifier::{Answer, AnswerKind, Classified, Referral};
 use crate::rrtypes::{DS, SOA};
-
-/// The way from a known zone down to the zone that answers a question.
-pub(super) struct Descent {
-    /// The zone whose servers are asked next.
-    pub delegation: Rc<Delegation>,
-    minimises: bool,
-}
 
 impl ResolutionState {
     /// Follow referrals until a server answers *question*. *depth* counts the lookups of name
@@ -44,7 +38,7 @@ impl ResolutionState {
             None => self.prime().await?,
         };
         let minimises = self.resolver.settings.minimises_qname && question.qtype != DS;
-        Ok(Descent { delegation, minimises })
+        Ok(Descent { delegation, name_octets: 0, minimises, is_referred: false })
     }
 
     /// Ask the servers of one zone. Return their answer, or None after following their referral.
@@ -55,9 +49,12 @@ impl ResolutionState {
         depth: usize,
     ) -> Result<Option<ServerAnswer>> {
         let delegation = descent.delegation.clone();
-        let mut known_octets = delegation.apex.len();
+        descent.name_octets = delegation.apex.len();
         loop {
-            let asked = self.next_question(descent, question, known_octets)?;
+            let asked = self.next_question(descent, question)?;
+            descent.name_octets = asked.qname.len();
+            let start = self.checkpoint();
+            self.progress.borrow_mut().descents.push((question.clone(), descent.clone()));
             let is_partial = asked.qname != question.qname;
             let classified = self.ask_zone(&delegation, &asked, depth, is_partial).await?;
             if question.qtype == DS && is_doubtful_ds(&classified, &delegation, &question.qname) {
@@ -68,6 +65,8 @@ impl ResolutionState {
                 Classified::Referral(referral) => {
                     self.budget.referrals.charge(1)?;
                     descent.delegation = self.store_referral(&delegation, referral);
+                    descent.is_referred = true;
+                    self.finish_step(start);
                     return Ok(None);
                 }
             };
@@ -76,22 +75,19 @@ impl ResolutionState {
             if !is_partial || is_absent && *delegation.apex == *ROOT {
                 return Ok(Some(ServerAnswer { answer, delegation, asked }));
             }
-            (descent.minimises, known_octets) = (shows_existence(&answer), asked.qname.len());
+            descent.minimises = shows_existence(&answer);
+            self.finish_step(start);
         }
     }
 
-    /// Return *question*, or a minimised question below its ancestor of *known_octets*.
-    fn next_question(
-        &self,
-        descent: &Descent,
-        question: &Question,
-        known_octets: usize,
-    ) -> Result<Question> {
-        let name = next_name(&question.qname, known_octets, self.minimised.get());
+    /// Return *question*, or a minimised question below the name that *descent* has reached.
+    fn next_question(&self, descent: &Descent, question: &Question) -> Result<Question> {
+        let minimised = &mut self.progress.borrow_mut().minimised;
+        let name = next_name(&question.qname, descent.name_octets, *minimised);
         if !descent.minimises || descent.delegation.is_forwarder || name == question.qname {
             return Ok(question.clone());
         }
-        self.minimised.set(self.minimised.get() + 1);
+        *minimised += 1;
         let qtype = self.resolver.settings.minimised_types.first();
         let asked = qtype.map(|&qtype| Question::new(name, qtype));
         asked.filter(Self::is_supported).ok_or(Fallback::Question)

@@ -8,6 +8,7 @@ use std::task::Poll;
 
 use crate::resolver::budget::Budget;
 use crate::resolver::fallback::Result;
+use crate::resolver::iterator::progress::{Checkpoint, Progress};
 use crate::resolver::iterator::resolver::Resolver;
 use crate::resolver::question::{ExtendedError, Name, Question};
 use crate::resolver::upstreams::datagrams::Ask;
@@ -26,7 +27,7 @@ pub struct Reply {
     pub octets: Vec<u8>,
     /// The round-trip time.
     pub rtt_s: f64,
-    /// Whether the reply is already in the budget and in the statistics of its server.
+    /// Whether the reply has passed the cookie check, and is in the budget and server statistics.
     pub is_counted: Cell<bool>,
 }
 
@@ -34,7 +35,7 @@ pub struct Reply {
 pub struct Exchange {
     /// The query.
     pub ask: Rc<Ask>,
-    /// The reply; None if the query is outstanding or cancelled.
+    /// The reply; None if the query is outstanding or cancelled, or its step is finished.
     pub reply: Option<Rc<Reply>>,
     /// Whether the reply is still awaited.
     pub is_outstanding: bool,
@@ -77,10 +78,11 @@ pub struct ResolutionState {
     pub client: Vec<u8>,
     /// Whether a question was resolved, rather than answered by the policy alone.
     pub has_outcome: Cell<bool>,
+    /// The extended errors for the outcome.
+    pub errors: RefCell<Vec<ExtendedError>>,
+    /// The point at which Python continues after a fallback.
+    pub progress: RefCell<Progress>,
     pub(super) is_cd: bool,
-    pub(super) errors: RefCell<Vec<ExtendedError>>,
-    /// The number of minimised queries so far (RFC 9156).
-    pub(super) minimised: Cell<usize>,
     /// Whether the cache holds expired data for a name that was queried.
     pub(super) has_stale: Cell<bool>,
     /// The name that the caller has to look up in our own zones before the next step.
@@ -109,7 +111,7 @@ impl ResolutionState {
             has_outcome: Cell::default(),
             is_cd,
             errors: RefCell::default(),
-            minimised: Cell::default(),
+            progress: RefCell::default(),
             has_stale: Cell::default(),
             name_to_check: Cell::default(),
         }
@@ -150,6 +152,17 @@ impl ResolutionState {
 
     pub(super) fn next_number(&self) -> usize {
         self.exchanges.borrow().len()
+    }
+
+    pub(super) fn checkpoint(&self) -> Checkpoint {
+        Checkpoint { queries: self.next_number(), descents: self.progress.borrow().descents.len() }
+    }
+
+    /// Drop the replies and descents of the step that began at *start*. Python will not repeat the
+    /// step, and must not mistake its replies for those to a retry.
+    pub(super) fn finish_step(&self, start: Checkpoint) {
+        self.progress.borrow_mut().descents.truncate(start.descents);
+        self.exchanges.borrow_mut()[start.queries..].iter_mut().for_each(|each| each.reply = None);
     }
 
     pub(super) fn send(&self, ask: Ask) -> Result<()> {

@@ -20,7 +20,10 @@ impl ResolutionState {
         claim: Claim,
     ) -> Result<ValidationResult> {
         let fetch: Fetch = &|question, is_fresh| Box::pin(self.fetch(question, is_fresh));
-        validator.validate(claim, &self.budget, self.now(), fetch).await
+        self.progress.borrow_mut().validation_s = Some(self.now());
+        let result = validator.validate(claim, &self.budget, self.now(), fetch).await?;
+        self.progress.borrow_mut().validation_s = None;
+        Ok(result)
     }
 
     async fn fetch(&self, question: Question, is_fresh: bool) -> Result<Claim> {
