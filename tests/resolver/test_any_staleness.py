@@ -1,11 +1,14 @@
 """Whatever servers say and whenever they fail, no client gets data older than what one has seen."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.resolver.rrset_cache.caches import new_block
 from tests.resolver.test_resolution import small_world
 from tests.resolver.world import Zone, question
+
+pytestmark = pytest.mark.usefixtures("both_paths")
 
 TTLS_S = st.sampled_from([0, 3])
 DELAYS_S = st.sampled_from([0.01, 0.01, 1.0, 2.4, 60.0])

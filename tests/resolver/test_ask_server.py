@@ -25,6 +25,8 @@ from dns_node.wire.transport import TCP, UDP
 from tests.resolver.test_resolution import small_world
 from tests.resolver.world import NOW_S, question
 
+pytestmark = pytest.mark.usefixtures("both_paths")
+
 COOKIE = dns.edns.OptionType.COOKIE
 
 

@@ -4,6 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from dns_node.resolver.iterator.resolver import Resolver
 from dns_node.resolver.question import ExtendedError, OwnedRRset, Question, Security
 from dns_node.resolver.validator.claim import ValidationResult, Wanted
 from dns_node.wire.names import parse_name
@@ -67,7 +68,9 @@ def judged_world(lying: int, servers: int) -> World:
 
 
 def judged_resolver(world: World, evaluate: Evaluate):
-    resolver = world.resolver("192.0.2.1", validates=True)
+    """Return a resolver without the native core, which would use its own validator."""
+    settings = world.resolver("192.0.2.1", validates=True).settings
+    resolver = Resolver(settings, world.random.getrandbits)
     resolver.validator = evaluate
     return resolver
 

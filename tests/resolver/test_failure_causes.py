@@ -23,6 +23,8 @@ from tests.resolver.scenario.player import BEGIN_S, Player
 from tests.resolver.scenario.script import parse
 from tests.resolver.scenario.statements import perform
 
+pytestmark = pytest.mark.usefixtures("both_paths")
+
 DAY_S = 86_400
 ROOT, UPSTREAM, ROUTER = "198.41.0.4", "192.0.2.10", "192.0.2.20"
 ZONES = """

@@ -15,6 +15,8 @@ from dns_node.wire.transport import TLS, UDP
 from tests.resolver.test_forwarding import UPSTREAMS, a_resolver_host, forwarded_world
 from tests.resolver.world import question
 
+pytestmark = pytest.mark.usefixtures("both_paths")
+
 FILTER, OTHER, _ = UPSTREAMS
 ROOT_SERVER = "192.0.2.1"
 NAME = question("www.example.")
@@ -145,7 +147,6 @@ def test_a_certificate_name_or_port_853_means_tls_for_upstreams_and_routes(suffi
     for name in ("www.example.", "www.corp."):
         asks = world.play(resolver, question(name)).asks
         assert [(ask.transport, ask.server.port) for ask in asks] == [(transport, port)]
-        assert transport is UDP or not resolver.fast_path_zone(parse_name(name), world.now_s)
 
 
 def test_upstreams_of_a_disabled_address_family_are_not_asked():

@@ -12,6 +12,8 @@ from dns_node.wire.transport import TLS
 from tests.resolver.test_resolution import small_world
 from tests.resolver.world import Host, World, Zone, question
 
+pytestmark = pytest.mark.usefixtures("both_paths")
+
 UPSTREAMS = ("198.51.100.1", "198.51.100.2", "198.51.100.3")
 WORLD = """
 www.example. A 203.0.113.1

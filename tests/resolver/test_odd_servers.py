@@ -10,6 +10,8 @@ import pytest
 from tests.resolver.test_resolution import small_world
 from tests.resolver.world import Host, Zone, question
 
+pytestmark = pytest.mark.usefixtures("both_paths")
+
 
 def as_resolver(query, reply):
     """Say what a resolver says that knows the zone from its cache."""

@@ -9,6 +9,8 @@ from dns_node.wire.edns_codes import NO_REACHABLE_AUTHORITY
 from tests.resolver.test_resolution import small_world
 from tests.resolver.world import question
 
+pytestmark = pytest.mark.usefixtures("both_paths")
+
 ROOT, EXAMPLE_SERVER, ZONE_SERVERS = "192.0.2.1", "192.0.2.2", ("192.0.2.4", "192.0.2.5")
 
 

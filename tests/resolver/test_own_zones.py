@@ -2,6 +2,8 @@
 
 from collections.abc import Callable
 
+import pytest
+
 from dns_node.dns.answer.sections import ADDITIONAL, ANSWER, AUTHORITY, Sections
 from dns_node.resolver.question import Question, Security
 from dns_node.wire.names import is_subdomain, parse_name
@@ -9,6 +11,8 @@ from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import CNAME, NS, SOA, A
 from tests.resolver.test_resolution import small_world
 from tests.resolver.world import Host, Zone, question
+
+pytestmark = pytest.mark.usefixtures("both_paths")
 
 SOA_DATA = parse_name("ns.ours.") + parse_name("host.ours.") + bytes(20)
 

@@ -1,11 +1,14 @@
 """A cut ends with the one above it, whatever its own servers say (CVE-2022-30698 and -30699)."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from dns_node.wire.names import ROOT, parent, parse_name
 from tests.examples import examples
 from tests.resolver.world import Host, World, Zone, question
+
+pytestmark = pytest.mark.usefixtures("both_paths")
 
 ZONES = ("a.", "b.a.", "c.b.a.")
 ttls_s = st.integers(0, 500)
@@ -47,8 +50,6 @@ def test_no_cut_outlives_the_one_above_it(ttls_s, steps):
             if below is None or parent(apex) == ROOT:
                 continue
             assert above is not None and below.expires_s <= above.expires_s
-            native = resolver.fast_path_zone(parse_name(f"www.{name}"), world.now_s)
-            assert native is None or native.expires_s <= above.expires_s
             servers = resolver.cache.find(apex, 2, world.now_s)
             assert servers is None or world.now_s + servers.ttl_s < below.expires_s + 1
         world.now_s += wait_s

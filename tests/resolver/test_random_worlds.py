@@ -14,7 +14,7 @@ from dns_node.wire.edns_codes import CACHED_ERROR
 from tests.examples import examples
 from tests.resolver.world import Host, World, Zone, question
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("both_paths")]
 
 LABELS = ("a", "b", "c")
 TYPES = ("A", "TXT", "CNAME", "NS")
@@ -140,13 +140,13 @@ def test_with_a_good_server_in_every_zone_the_answer_is_what_the_zones_say(
     for asked in asked_names(tree, rng):
         if not is_warm:
             resolver = world.resolver(*tree.hints, minimises_qname=minimises_qname)
-        played = world.play(resolver, asked, wants_steps=True)
+        played = world.play(resolver, asked)
         truth = tree.truth(asked)
         spent = played.resolution.budget.spent
         limits = resolver.settings.limits
         assert len(played.asks) == spent.queries <= limits.queries_max
         assert played.seconds <= limits.time_max_s
-        told = "\n".join(step.text for step in played.resolution.steps)
+        told = "\n".join(played.asked)
         if played.rcode == "SERVFAIL":
             is_used_up = spent.queries == limits.queries_max or played.seconds > 5
             is_known = CACHED_ERROR in played.codes

@@ -8,6 +8,8 @@ from dns_node.wire.names import parse_name
 from tests.resolver.test_resolution import small_world
 from tests.resolver.world import question
 
+pytestmark = pytest.mark.usefixtures("both_paths")
+
 ANCHOR = (parse_name("signed."), 43, bytes.fromhex("4f660802") + bytes(32))
 
 

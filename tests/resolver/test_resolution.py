@@ -4,11 +4,14 @@ import dns.message
 import dns.name
 import dns.rcode
 import dns.rdatatype
+import pytest
 
 from dns_node.resolver.settings import CacheSettings, Limits
 from dns_node.wire.edns_codes import NO_REACHABLE_AUTHORITY, STALE_ANSWER
 from dns_node.wire.transport import TCP, UDP
 from tests.resolver.world import Host, World, Zone, question
+
+pytestmark = pytest.mark.usefixtures("both_paths")
 
 ROOT = """
 . NS a.root.

@@ -12,6 +12,8 @@ from tests.resolver.test_outage import Looking
 from tests.resolver.test_resolution import small_world
 from tests.resolver.world import question
 
+pytestmark = pytest.mark.usefixtures("both_paths")
+
 ROOT = "192.0.2.1"
 
 

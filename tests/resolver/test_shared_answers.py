@@ -6,6 +6,8 @@ from tests.resolver.rrset_cache.caches import new_block
 from tests.resolver.test_resolution import small_world
 from tests.resolver.world import Zone, question
 
+pytestmark = pytest.mark.usefixtures("both_paths")
+
 MANY = [f"203.0.113.{number}" for number in range(100, 180)]
 """More addresses than a slot holds."""
 

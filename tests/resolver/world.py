@@ -19,6 +19,7 @@ import dns.rcode
 import dns.rdatatype
 import dns.rrset
 
+from dns_node.native_module import find_module
 from dns_node.resolver.cache.rrset_entry import RRsetEntry
 from dns_node.resolver.iterator.resolution import Resolution
 from dns_node.resolver.iterator.resolver import Resolver
@@ -256,7 +257,8 @@ class World:
             (parse_name(f"{letter}.root."), address)
             for letter, address in zip("abcdefghijklm", hints, strict=False)
         )
-        return Resolver(ResolverSettings(hints=made, **settings), self.random.getrandbits)
+        complete = ResolverSettings(hints=made, **settings)
+        return Resolver(complete, self.random.getrandbits, native=find_module())
 
     def play(self, resolver: Resolver, asked: Question, **options: object) -> Played:
         """Resolve the question to the end of the resolution."""

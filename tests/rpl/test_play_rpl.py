@@ -7,6 +7,7 @@ import dns.message
 import pytest
 
 from tests.needs import need
+from tests.resolver.conftest import both_paths  # noqa: F401
 from tests.rpl import __main__ as player
 from tests.rpl import matching, playing, scenario, settings
 from tests.rpl.scenario import Entry, Scenario, ScenarioError, UnsupportedError
@@ -225,6 +226,7 @@ def test_unbound_passes_the_scenarios(path: Path) -> None:
     [(path, "on" if number % 2 else "off") for number, path in enumerate(FILES)],
     ids=lambda value: getattr(value, "stem", value),
 )
+@pytest.mark.usefixtures("both_paths")
 def test_dns_node_passes_the_scenarios(path: Path, qmin: str) -> None:
     result = play(path, "dns-node", qmin)
     assert (result.verdict, result.reason) == ("passed", "")

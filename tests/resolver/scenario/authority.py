@@ -80,7 +80,7 @@ def compose(reply: dns.message.Message, query: dns.message.Message, is_udp: bool
     """Return the octets of a reply; what does not fit a datagram is cut to a header with TC."""
     size = 65535 if not is_udp else max(512, min(query.payload, 1232) if query.edns >= 0 else 512)
     try:
-        return reply.to_wire(max_size=size)
+        return reply.to_wire(max_size=size, want_shuffle=False)
     except dns.exception.TooBig:
         cut = make_reply(query)
         cut.flags |= dns.flags.TC

@@ -225,7 +225,7 @@ def _edited(edit: Callable[[dns.message.Message], None]) -> Callable[[bytes], by
     def mangle(octets: bytes) -> bytes:
         message = dns.message.from_wire(octets)
         edit(message)
-        return message.to_wire(max_size=65535)
+        return message.to_wire(max_size=65535, want_shuffle=False)
 
     return mangle
 

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from dns_node.resolver.iterator.resolution import Resolution
 from dns_node.resolver.pipeline.admission import Admitted
 from dns_node.resolver.question import Ask, Outcome
+from tests.resolver.scenario.meter import Meter
 
 
 @dataclass
@@ -50,6 +51,7 @@ class Exchange:
         self.outstanding: dict[int, Asked] = {}
         self.outcome: Outcome | None = None
         self.cost = Cost()
+        self.meter = Meter()
         self.log: list[tuple[str, str, str, str]] = []
 
 

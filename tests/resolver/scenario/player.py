@@ -16,6 +16,7 @@ import msgspec
 from dns_node.dns.answer.lookup import look_up
 from dns_node.dns.answer.sections import Sections
 from dns_node.dns.answer.shared_block import SharedBlock
+from dns_node.native_module import find_module
 from dns_node.resolver.iterator.resolver import Resolver
 from dns_node.resolver.pipeline.admission import Admission, Excess, client_of
 from dns_node.resolver.pipeline.pending_question import is_fruitless, refusal
@@ -37,7 +38,6 @@ from tests.dns.answer.dict_view import DictView, zone_from_text
 from tests.resolver.scenario import signed
 from tests.resolver.scenario.behaviour import Query, Servers
 from tests.resolver.scenario.exchange import Asked, Exchange, Traffic
-from tests.resolver.scenario.meter import Meter
 from tests.resolver.scenario.script import Script, ScriptError, Statement
 from tests.resolver.scenario.zones import Zone, delegate, parent_of, zone_of
 
@@ -51,6 +51,9 @@ class Player:
 
     def __init__(self, script: Script):
         self.script = script
+        self.native = find_module()
+        self.wants_steps = self.native is None
+        """Only Python writes the trace for WHY, so asking for it would bypass the core."""
         self.now_s = BEGIN_S
         self.zones: list[Zone] = []
         self.servers = Servers()
@@ -130,13 +133,17 @@ class Player:
         """Return the resolver, made with the settings so far at the first question."""
         self.build_zones()
         if self.resolver is None:
-            settings = self._settings()
+            settings = self.resolver_settings()
             self.resolver = Resolver(
-                settings, self.random.getrandbits, lambda server: server.address in self.listening
+                settings,
+                self.random.getrandbits,
+                lambda server: server.address in self.listening,
+                native=self.native,
             )
         return self.resolver
 
-    def _settings(self) -> ResolverSettings:
+    def resolver_settings(self) -> ResolverSettings:
+        """Return the settings so far, with the hints and trust anchors of the built zones."""
         roots = [zone for zone in self.zones if zone.apex == dns.name.root]
         hints = tuple(
             (parse_name(f"{chr(97 + number)}.root-servers.net."), address)
@@ -172,7 +179,7 @@ class Player:
             question,
             self.now_s,
             is_cd=is_cd,
-            wants_steps=True,
+            wants_steps=self.wants_steps,
             is_refresh=is_refresh,
             local=self._look_up_own if self.own_zones else None,
             client=client_of(address) if address else client,
@@ -241,11 +248,10 @@ class Player:
 
     def _drive(self, exchange: Exchange, step: Callable[[], list]) -> None:
         """Let the resolution do a step, and do what it decides."""
-        meter, cost = Meter(), exchange.cost
+        meter, cost = exchange.meter, exchange.cost
         with meter.counting():
             actions = step()
-        cost.checks += meter.checks
-        cost.hashes += meter.hashes
+        cost.checks, cost.hashes = meter.checks, meter.hashes
         self._take(exchange, actions)
 
     def _take(self, exchange: Exchange, actions: list) -> None:
@@ -264,6 +270,10 @@ class Player:
                     self._release(exchange, action)
         cost, spent = exchange.cost, exchange.resolution.budget.spent
         cost.restarts, cost.octets = spent.restarts, spent.octets
+        if self.native is not None:
+            # The meter can't see into the core, but the budget includes the core's work.
+            cost.checks = max(exchange.meter.checks, spent.checks)
+            cost.hashes = max(exchange.meter.hashes, spent.hashes)
         if exchange.resolution.is_over:
             assert exchange.outcome is not None, "it is over and has no outcome"
             assert not exchange.outstanding, "it is over and asks are outstanding"

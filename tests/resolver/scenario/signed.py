@@ -4,7 +4,7 @@ Words of a `zone` statement: ``signed``; ``alg=13,15`` (one KSK and one ZSK of e
 ``iterations=N``, ``salt=HEX``, ``opt-out``; ``no-ds`` (an island); ``expired``, ``future``;
 ``collision`` (a second ZSK with the tag of the first that signs nothing); ``keytrap=KEYSxSIGS``
 (made-up keys of one tag, made-up signatures by it in place of the good ones); ``ds=N`` (so many DS
-records before the good one).
+records before the good one); ``wrong-ds`` (the good one is left out).
 """
 
 import base64
@@ -65,7 +65,7 @@ def ds_records(zone: Zone) -> list[dns.rdata.Rdata]:
         dns.rdata.from_text("IN", DS, f"{good[0].key_tag} {algorithms[0]} 2 {number:064x}")
         for number in range(int(zone.options.get("ds", "0")))
     ]
-    return bad + good
+    return bad if "wrong-ds" in zone.options else bad + good
 
 
 def _cut_above(zone: Zone, owner: dns.name.Name) -> dns.name.Name | None:

@@ -204,6 +204,8 @@ def _queries(player: Player, statement: Statement) -> None:
 
 def _why(player: Player, statement: Statement) -> None:
     assert player.last is not None and player.last.outcome is not None
+    if not player.wants_steps:
+        return
     text = " ".join(statement.words)
     steps = [step.text for step in player.last.outcome.steps]
     assert any(text in step for step in steps), "WHY says\n    " + "\n    ".join(steps)

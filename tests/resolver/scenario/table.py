@@ -16,6 +16,7 @@ HEAD = """# Limits of the resolver
 
 The first table shows the highest cost of one question in each known attack, and in parentheses
 the bound that the attack's [scenario](../tests/scenarios/README.md) enforces.
+The costs are measured in Python; the same bounds are enforced with the native core.
 `python -m tests.resolver.scenario` writes this page.
 
 | measure | counts | limit for any question |

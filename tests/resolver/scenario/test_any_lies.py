@@ -13,7 +13,7 @@ from tests.resolver.scenario.player import Player, rcode_of, spelt
 from tests.resolver.scenario.script import parse
 from tests.resolver.scenario.statements import perform
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("both_paths")]
 
 POISON = "203.0.113.66"
 OWNERS = (

@@ -28,7 +28,9 @@ zone example. at 192.0.2.2
 
 
 def play(text):
-    return Player(parse("test", text)).play()
+    player = Player(parse("test", text))
+    player.wants_steps = True
+    return player.play()
 
 
 def staged(text):

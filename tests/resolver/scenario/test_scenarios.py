@@ -2,28 +2,67 @@
 
 import pytest
 
+from dns_node.native_module import CHOICE_VARIABLE, PYTHON, find_module
 from tests.resolver.scenario import elsewhere, table
 from tests.resolver.scenario.player import Player
-from tests.resolver.scenario.script import SCENARIOS, read
+from tests.resolver.scenario.script import SCENARIOS, parse, read
 
 PLACES = sorted(SCENARIOS.glob("*.scenario"))
 MEASURED = {}
-"""What was measured, by scenario; the table's test plays what was not played before it."""
+"""What was measured, by scenario and path; the table's test plays what is missing."""
 
 
 def measured_in(name):
-    if name not in MEASURED:
+    key = name, find_module()
+    if key not in MEASURED:
         script = read(SCENARIOS / f"{name}.scenario")
-        MEASURED[name] = script, Player(script).play()
-    return MEASURED[name]
+        MEASURED[key] = script, Player(script).play()
+    return MEASURED[key]
 
 
+@pytest.mark.usefixtures("both_paths")
 @pytest.mark.parametrize("name", [place.stem for place in PLACES])
 def test_the_dialog_goes_as_it_is_written_and_costs_no_more_than_its_limits(name):
     script, measured = measured_in(name)
     for limit in table.measures_of(script):
         cost = measured[limit.measure]
         assert cost <= limit.most, f"{limit.measure}: {cost} is more than {limit.most}"
+
+
+@pytest.mark.needs("native")
+@pytest.mark.parametrize("name", ["iteration", "glueless_delegation", "dnssec_insecure"])
+def test_the_core_plays_everyday_scenarios_without_falling_back(name):
+    player = Player(read(SCENARIOS / f"{name}.scenario"))
+    player.play()
+    assert {exchange.resolution.fallback for exchange in player.exchanges} == {None}
+
+
+@pytest.mark.needs("native")
+@pytest.mark.parametrize(
+    "name", [place.stem for place in PLACES if "\nwhy " in place.read_text(encoding="utf-8")]
+)
+def test_why_gives_the_same_explanations_with_the_caches_of_the_core(name):
+    player = Player(read(SCENARIOS / f"{name}.scenario"))
+    player.wants_steps = True
+    player.play()
+
+
+@pytest.mark.needs("native")
+@pytest.mark.parametrize(("limit", "most"), [("checks", 3), ("queries", 4)])
+def test_the_core_and_python_share_one_budget(limit, most):
+    lines = (
+        "# The core uses part of the budget. With a new one, Python would find the answer.",
+        f"set limits.{limit}_max {most}",
+        "zone . at 192.0.2.1 signed",
+        "zone example. at 192.0.2.2 signed",
+        "client> ns.example. A",
+        "client< SERVFAIL",
+    )
+    player = Player(parse("budget", "\n".join(lines)))
+    player.play()
+    assert player.last.resolution.fallback == "limit"
+    assert player.last.cost.measure(limit) == most
+    assert player.last.meter.checks < player.last.cost.checks, "the core's checks count too"
 
 
 def test_every_attack_has_a_limit():
@@ -36,7 +75,8 @@ def test_a_limit_that_no_scenario_shows_has_a_test():
     assert not elsewhere.missing(), "no test has that name: was it called another?"
 
 
-def test_the_table_of_attacks_is_what_the_scenarios_measure():
+def test_the_table_of_attacks_is_what_the_scenarios_measure(monkeypatch):
+    monkeypatch.setenv(CHOICE_VARIABLE, PYTHON)
     names = [place.stem for place in PLACES if read(place).attack]
     wanted = table.compose([measured_in(name) for name in names]).splitlines()
     committed = table.PLACE.read_text(encoding="utf-8").splitlines()
