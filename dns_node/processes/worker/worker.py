@@ -29,6 +29,7 @@ import msgspec
 from twisted.internet.threads import deferToThread
 
 # First, because other modules may import Twisted's default reactor.
+from dns_node.system.gc_pauses import collect_in_this_thread
 from dns_node.transports.monotonic_reactor import reactor
 
 # isort: split
@@ -118,6 +119,7 @@ class Worker:
         shared = mmap.mmap(start["limits"], 0)
         block = SharedBlock(shared, self._number)
         block.descriptor = start["limits"]
+        self._has_started = False
         self._shared = start["counters"], start["limits"], self._number
         self._exchange = ExchangeLink(reactor, self._data_directory)
         self._answering = Answering(
@@ -192,7 +194,7 @@ class Worker:
         # The current objects live as long as the process, so exclude them from garbage collection.
         # Don't collect first: that would free almost nothing, and pause the answers.
         gc.freeze()
-        gc.enable()
+        self._has_started = True
         if not self._try("recursion", self._resolving.load):
             self._note_unapplied(("recursion", *self._unapplied))
         self._send(worker_control.Loaded(loaded=True))
@@ -225,6 +227,8 @@ class Worker:
             self._streams.refresh()
         if self._awaits_core:
             self._look_for_core()
+        if self._has_started:
+            collect_in_this_thread()
         if reactor.running and self._data_path == NATIVE and self._answering.native is None:
             self._data_path = f"{PYTHON} (the native one failed; see the log)"
             self._resolving.load().core_changed()

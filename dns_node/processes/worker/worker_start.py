@@ -34,7 +34,7 @@ def main() -> int:
     """Run a worker as the supervisor describes it; return the exit status."""
     start = read_start(os.environ)  # type: ignore[arg-type]
     set_title(f"dns-worker-{start['worker']}")
-    gc.disable()  # Imports create little garbage. The worker enables the collector again.
+    gc.disable()  # Imports create little garbage. Later the worker collects it on a timer.
     settings = start.get("settings", {})
     core = None
     left: tuple[Datagrams, list[Stream]] = {}, []
