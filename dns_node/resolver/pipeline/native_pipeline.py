@@ -94,6 +94,8 @@ class NativePipeline:
             answering.log_resolved(answers)
             if work:
                 self._take(work)
+        except Exception as error:
+            answering.report("a question could not be resolved", error)
         except BaseException as error:  # A panic is not an Exception.
             answering.disable_core(error)
 

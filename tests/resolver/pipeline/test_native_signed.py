@@ -6,11 +6,8 @@ import dns.flags
 import dns.message
 import dns.rdatatype
 import pytest
-from dns_node.resolver.pipeline.native_miss import import_native_reply
 
-from dns_node.resolver.iterator.resolver import Resolver
-from dns_node.resolver.question import OwnedRRset, Question, Security
-from dns_node.resolver.settings import ResolverSettings
+from dns_node.resolver.question import OwnedRRset, Question
 from dns_node.resolver.validator.claim import Claim
 from dns_node.wire.rrtypes import A
 from tests.needs import need
@@ -54,7 +51,7 @@ def signed_worker(own_zones, data_path, tmp_path):
     return start
 
 
-def test_after_the_first_question_of_a_signed_zone_the_core_asks_and_validates(signed_worker):
+def test_the_core_validates_the_answers_of_a_signed_zone(signed_worker):
     with SignedUpstream() as server, signed_worker(server) as worker:
         ask(worker, "n1.example.")
         for number in range(2, 40):
@@ -94,7 +91,7 @@ def test_a_client_that_validates_by_itself_gets_what_the_server_says(signed_work
         known = worker.count()["recursion_native"]
         reply = ask(worker, "n2.example.", flags=dns.flags.RD | dns.flags.CD)
         assert addresses(reply) == ["192.0.2.2"]
-        assert worker.count()["recursion_native"] == known
+        assert worker.count()["recursion_native"] == known + 1
 
 
 def test_random_names_of_a_signed_zone_end_at_the_cached_proofs(signed_worker):
@@ -114,20 +111,3 @@ def test_when_servers_fall_silent_what_was_validated_is_told_as_stale(signed_wor
         reply = ask(worker, "n2.example.", want_dnssec=True)
         assert addresses(reply) == ["192.0.2.2"] and codes(reply) == [3]
         assert any(each.rdtype == dns.rdatatype.RRSIG for each in reply.answer)
-
-
-@pytest.mark.parametrize("name", ["n1", "some"])
-def test_the_resolver_is_only_given_back_what_clients_can_validate(name):
-    with SignedUpstream("n1 A 192.0.2.1\n* A 192.0.2.2\n") as server:
-        query = dns.message.make_query(f"{name}.example.", "A", want_dnssec=True)
-        reply = server.reply_to(query)
-    reply.flags |= dns.flags.AD
-    resolver = Resolver(ResolverSettings(), lambda bits: 0)
-    question = Question(bytes((len(name),)) + name.encode() + ZONE, A)
-    for is_do in (False, True):
-        import_native_reply(resolver, question, reply.to_wire(), 100.0, 130.0, is_do=is_do)
-        found = resolver.cache.find(question.qname, A, 130.0)
-        if name == "n1" and is_do:
-            assert found.kept.security is Security.SECURE and found.kept.rrset.signatures
-        else:
-            assert found is None

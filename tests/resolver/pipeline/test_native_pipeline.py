@@ -1,4 +1,4 @@
-"""The native core asks by itself where it was told that it may."""
+"""The native core resolves queries by itself, and Python continues those that fall back."""
 
 import socket
 
@@ -6,18 +6,8 @@ import dns.flags
 import dns.message
 import dns.rrset
 import pytest
-from dns_node.resolver.pipeline.native_miss import import_native_reply
 
-from dns_node.config.worker_settings import Identity, WorkerSettings
-from dns_node.dns.answer.query import parse
-from dns_node.dns.answer.respond import AnswerSettings, Client, Recurse
-from dns_node.dns.answer.sections import Sections
-from dns_node.resolver.cache.message_cache import MessageKey
-from dns_node.resolver.iterator.resolver import Resolver
-from dns_node.resolver.pipeline.client_reply import compose_reply
-from dns_node.resolver.question import Question
-from dns_node.resolver.settings import ResolverSettings
-from dns_node.wire.rrset import RRset
+from dns_node.transports.native_core import CHOICE_VARIABLE, NATIVE, PYTHON
 from tests.needs import need
 from tests.resolver.pipeline.clients import (
     addresses,
@@ -28,8 +18,9 @@ from tests.resolver.pipeline.clients import (
     send_many,
     until,
 )
+from tests.resolver.pipeline.test_views import LAB, with_lab
 from tests.resolver.pipeline.upstream import Upstream, forward, stub
-from tests.transports.worker_process import WorkerProcess
+from tests.transports.worker_process import WorkerProcess, settings_of
 
 
 @pytest.fixture
@@ -47,7 +38,7 @@ def natively(worker):
 
 
 @pytest.mark.parametrize("mode", [stub, forward])
-def test_after_the_first_question_of_a_zone_the_core_asks_its_servers(native_worker, mode):
+def test_the_core_asks_servers_from_random_ports(native_worker, mode):
     with Upstream() as server, native_worker(mode(server)) as worker:
         ask(worker, "first.example.")
         for number in range(20):
@@ -66,26 +57,107 @@ def test_after_the_first_question_of_a_zone_the_core_asks_its_servers(native_wor
         assert len(set(ports)) > 20 and min(ports) >= 1024
 
 
+def fallbacks(worker):
+    prefix, counts = "recursion_fallback_", worker.count().items()
+    return {name.removeprefix(prefix): n for name, n in counts if n and name.startswith(prefix)}
+
+
 @pytest.mark.slow
-def test_the_core_takes_the_late_reply_of_the_only_forwarder(native_worker):
+def test_a_late_reply_to_the_core_still_answers_after_the_fallback(native_worker):
     with Upstream() as server, native_worker(forward(server)) as worker:
         ask(worker, "first.example.")
-        server.delay_s = 1.5
-        assert addresses(ask(worker, "slow.example.")) == ["192.0.2.1"]
-        assert natively(worker) == 1
+        server.holds = True
+        [waits] = send_many(worker, ["slow.example."])
+        until(lambda: server._waiting, "the core has asked")
+        server.delay_s = None  # Only that query gets a reply.
+        until(lambda: fallbacks(worker) == {"timeout": 1}, "Python takes over")
+        server.holds = False
+        waits.close()
+        assert addresses(ask(worker, "slow.example.", tcp=True)) == ["192.0.2.1"]
 
 
-def test_the_core_asks_nobody_when_ttls_are_to_be_raised(native_worker):
-    settings = {"cache": {"ttl_min_s": 60}}
-    with Upstream() as server, native_worker(stub(server, **settings)) as worker:
-        for number in range(5):
-            assert addresses(ask(worker, f"n{number}.example.")) == ["192.0.2.1"]
-        assert natively(worker) == 0
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"cache": {"ttl_min_s": 600}},
+        {"mode": "parallel"},
+        {"policy": {"blocked_names": ["ads.example"], "allowed_names": ["n1.example"]}},
+        {"policy": {"safe_search": True}},
+        {"policy": {"rebinding_protection": True}},
+        {"policy": {"paused_until": "2999-01-01T00:00:00Z", "blocked_names": ["example"]}},
+    ],
+    ids=str,
+)
+def test_common_settings_keep_questions_in_the_core(native_worker, settings):
+    with Upstream() as one, Upstream() as two:
+        one.address = two.address = "198.51.100.1"
+        with native_worker(forward(one, two, **settings)) as worker:
+            ask(worker, "first.example.")
+            before = natively(worker)
+            for number in range(5):
+                assert addresses(ask(worker, f"n{number}.example.")) == ["198.51.100.1"]
+            assert natively(worker) == before + 5
+
+
+def test_the_core_blocks_a_name_and_counts_it(native_worker):
+    policy = {"blocked_names": ["ads.example"]}
+    with Upstream() as server, native_worker(forward(server, policy=policy)) as worker:
+        ask(worker, "first.example.")
+        before = natively(worker)
+        for _ in range(2):
+            reply = ask(worker, "ads.example.")
+            assert reply.rcode() == 3 and codes(reply) == [15]
+        count = worker.count()
+        assert (count["recursion_blocked"], count["recursion_policy"]) == (2, 1)
+        assert natively(worker) == before + 1 and len(server.asked) == 1
+
+
+def test_the_core_keeps_equal_questions_of_two_views_apart(native_worker):
+    with Upstream() as usual, Upstream() as own, native_worker(with_lab(usual, own)) as worker:
+        own.address = "192.0.2.2"
+        ask(worker, "first.example.")
+        before, usual.holds = natively(worker), True
+        waiting = send_many(worker, ["web.example."])
+        assert addresses(ask(worker, "web.example.", source=LAB)) == ["192.0.2.2"]
+        usual.holds = False
+        assert addresses(replies_of(waiting)[0]) == ["192.0.2.1"]
+        assert natively(worker) == before + 2
+
+
+def test_an_answer_that_may_not_be_cached_needs_no_fallback(native_worker):
+    with Upstream(ttl_s=0) as server, native_worker(forward(server)) as worker:
+        ask(worker, "first.example.")
+        before = natively(worker)
+        assert [ask(worker, "web.example.").answer[0].ttl for _ in range(2)] == [0, 0]
+        assert natively(worker) == before + 2 and server.asked.count(("web.example.", 1)) == 2
+
+
+def test_fallbacks_are_counted_by_reason_and_repeat_no_query(native_worker):
+    with Upstream() as server, native_worker(forward(server)) as worker:
+        ask(worker, "first.example.", tcp=True)
+        ask(worker, "away.ours.")
+        server.rcode = 2
+        assert ask(worker, "broken.example.").rcode() == 2
+        assert server.asked.count(("broken.example.", 1)) == 1
+        assert fallbacks(worker) == {"transport": 1, "own_zone": 1, "server": 1}
+
+
+def test_an_answer_is_not_cached_if_its_name_was_blocked_meanwhile(native_worker):
+    with Upstream() as server, native_worker(forward(server)) as worker:
+        ask(worker, "first.example.")
+        server.holds = True
+        waiting = send_many(worker, ["ads.example."])
+        until(lambda: len(server.asked) == 2, "the core has asked")
+        blocking = forward(server, policy={"blocked_names": ["ads.example"]})
+        worker.send({"do": "settings", "settings": settings_of(**blocking)})
+        server.holds = False
+        replies_of(waiting)
+        assert ask(worker, "ads.example.").rcode() == 3
 
 
 def test_equal_questions_are_asked_once_and_all_are_answered(native_worker):
     with Upstream(delay_s=0.1) as server, native_worker(stub(server)) as worker:
-        ask(worker, "first.example.")
+        ask(worker, "first.example.", tcp=True)
         sockets = send_many(worker, ["web.example.", "WEB.example."] * 30)
         replies = replies_of(sockets)
         assert all(addresses(reply) == ["192.0.2.1"] for reply in replies)
@@ -148,7 +220,7 @@ def test_a_guess_is_no_answer_and_brings_the_question_to_tcp(native_worker):
     with Guesser() as server, native_worker(stub(server)) as worker:
         ask(worker, "first.example.")
         assert addresses(ask(worker, "web.example.")) == ["192.0.2.1"]
-        assert server.over_tcp >= 1 and natively(worker) == 0
+        assert server.over_tcp >= 1 and fallbacks(worker)["response"] == 1
         assert worker.count()["upstream_near_misses"] >= 1
 
 
@@ -158,7 +230,7 @@ def test_our_own_zones_answer_before_and_lead_on_through_python(native_worker):
         assert addresses(ask(worker, "www.ours.")) == ["192.0.2.80"]
         away = ask(worker, "away.ours.")
         assert away.answer[0].rdtype == 5 and addresses(away) == ["192.0.2.1"]
-        assert natively(worker) == 0
+        assert fallbacks(worker)["own_zone"] == 1
 
 
 @pytest.mark.parametrize("has_route", [False, True])
@@ -218,45 +290,24 @@ WAYS = [
 ]
 
 
-def test_a_reply_is_the_definition_s_octet_for_octet(native_worker):
-    with Upstream() as server, native_worker(stub(server)) as worker:
-        ask(worker, "first.example.")
-        client = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-        client.settimeout(20)
-        client.connect(("127.0.0.1", worker.port))
-        for number, way in enumerate(WAYS):
-            name = f"Web{number}.exaMple."
-            query = dns.message.make_query(name, "A", **{"use_edns": 0, **way}).to_wire()
-            client.send(query)
-            reply = client.recv(4096)
-            assert reply == define(query, server), way
-        client.close()
-        assert natively(worker) > 0
+def test_the_core_sends_the_same_octets_as_python(native_worker, monkeypatch):
+    queries = [
+        dns.message.make_query(f"{label}{number}.exaMple.", "A", **{"use_edns": 0, **way}).to_wire()
+        for number, way in enumerate(WAYS)
+        for label in ("Web", "No")
+    ]
 
+    def replies(data_path):
+        monkeypatch.setenv(CHOICE_VARIABLE, data_path)
+        with (
+            Upstream() as server,
+            native_worker(stub(server)) as worker,
+            socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as client,
+        ):
+            client.settimeout(20)
+            client.connect(("127.0.0.1", worker.port))
+            found = [client.send(query) and client.recv(4096) for query in queries]
+            assert bool(natively(worker)) == (data_path == NATIVE)
+            return found
 
-def define(query, server):
-    """Return what the definition makes of the server's reply to the question of *query*."""
-    parsed = parse(query)
-    settings = ResolverSettings(validates=False, has_cookies=False)
-    question = Question(parsed.qname, parsed.qtype)
-    resolver = Resolver(settings, lambda bits: 0)
-    asked = dns.message.from_wire(query)
-    message = server.reply_to(dns.message.make_query(asked.question[0].name, "A")).to_wire()
-    now_s = 1_000_000.0
-    import_native_reply(resolver, question, message, now_s, now_s)
-    [outcome] = resolver.resolve(question, now_s).begin(now_s)
-    recurse = Recurse(parsed, parsed.qname, Sections(), Client("127.0.0.1", 4000))
-    identity = AnswerSettings(config=WorkerSettings(identity=Identity(server_id="0")))
-    return compose_reply(recurse, outcome, identity).reply.octets
-
-
-def test_what_was_kept_as_a_reply_the_resolver_knows_as_what_servers_said():
-    resolver = Resolver(ResolverSettings(validates=False), lambda bits: 0)
-    key = MessageKey(b"\3web\7example\0", 1, 1)
-    query = dns.message.make_query("web.example.", "A", use_edns=False)
-    message = Upstream().reply_to(query).to_wire()
-    import_native_reply(resolver, Question(key.qname, 1), message, 100.0, 130.0)
-    found = resolver.cache.find(key.qname, 1, 130.0)
-    assert found.kept.rrset == RRset(1, 30, (bytes([192, 0, 2, 1]),))
-    assert resolver.cache.find(key.qname, 1, 170.0) is None
-    assert resolver.cache.find(key.qname, 1, 170.0, allows_stale=True).is_stale
+    assert replies(NATIVE) == replies(PYTHON)
