@@ -1,6 +1,4 @@
-//! Building blocks of `resolver`: limits on clients, name decompression, system calls and keys.
+//! Building blocks of `resolver`: the limits on clients, and the system calls.
 
 pub mod admission;
-pub mod names;
 pub mod watch;
-pub mod zone_key;

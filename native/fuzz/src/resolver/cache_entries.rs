@@ -13,7 +13,7 @@ use dns_node_core::resolver::question::{
 use dns_node_core::rrtypes::A;
 
 use crate::resolver::seeds::{NOW_S, SEEDS};
-use crate::resolver::steps::compose;
+use crate::resolver::steps::{compose, is_name};
 use crate::resolver::validation::genuine_claims;
 
 const OWNER: &[u8] = b"\x03www\x07example\0";
@@ -56,6 +56,8 @@ fn check(input: &[u8], composer: &mut Composer) -> Option<()> {
     cache.load(entry, NOW_S);
     let question = Question::new(OWNER, if rrtype == WHOLE_NAME { A } else { rrtype });
     assert_eq!(cache.look_up(&question, expires_s, false, ROOT), None, "the entry has expired");
+    let alias = cache.look_up(&Question::new(OWNER, A), NOW_S, false, ROOT);
+    assert!(alias.and_then(|alias| alias.target).is_none_or(|target| is_name(&target)));
     let found = cache.look_up(&question, NOW_S, false, ROOT)?;
     assert_eq!(found, data);
     let LookupResult { rcode, answer, authority, .. } = found;

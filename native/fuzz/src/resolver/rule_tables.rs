@@ -8,7 +8,7 @@ use dns_node_core::resolver::question::{Outcome, OwnedRRset, Question, Security}
 use dns_node_core::rrtypes::A;
 
 use crate::resolver::seeds::SEEDS;
-use crate::resolver::steps::{apply, compose, policy_of};
+use crate::resolver::steps::{apply, compose, is_name, policy_of};
 
 /// One name for each kind of rule in the seeds, and one without a rule.
 const PREFIXES: [&[u8]; 5] = [b"\x01a", b"\x01x\x01b", b"\x01c", b"\x01d", b"\x01e"];
@@ -40,6 +40,7 @@ pub fn checker() -> impl FnMut(&[u8]) -> bool {
 }
 
 fn resolve(question: &Question) -> Outcome {
+    assert!(is_name(&question.qname), "a malformed name is resolved");
     let (owner, rdatas) = (question.qname.clone(), vec![vec![192, 0, 2, 1]]);
     let answer = vec![OwnedRRset { owner, rrtype: A, ttl_s: 60, rdatas, ..OwnedRRset::default() }];
     Outcome { answer, security: Security::Secure, ttl_s: 60, ..Outcome::default() }

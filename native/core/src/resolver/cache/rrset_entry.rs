@@ -1,7 +1,9 @@
 //! The entries of the RRset cache (`dns_node.resolver.cache.rrset_entry`).
 
+use crate::name::name_size;
 use crate::resolver::cache::packing::{unpack_negative, unpack_rrset};
 use crate::resolver::question::{Credibility, LookupResult, Security, NXDOMAIN};
+use crate::rrtypes::{CNAME, DNAME, NS};
 
 /// The type in the key of an NXDOMAIN; no record type has this number.
 pub const WHOLE_NAME: u16 = 0;
@@ -120,6 +122,10 @@ impl RRsetEntry {
         let ttl_s = match state.kind {
             Kind::RRset => {
                 let rrset = unpack_rrset(packed, key.0, state.security)?;
+                let is_name = |rdata: &Vec<u8>| name_size(rdata) == Some(rdata.len());
+                if matches!(key.1, CNAME | DNAME | NS) && !rrset.rdatas.iter().all(is_name) {
+                    return None;
+                }
                 (rrset.rrtype == key.1 && !rrset.rdatas.is_empty()).then_some(rrset.ttl_s)?
             }
             Kind::Negative => unpack_negative(packed)?.0,

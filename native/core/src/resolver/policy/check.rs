@@ -112,7 +112,7 @@ impl Policy {
         if !decision.is_rewritten {
             if self.safe_search.has_rule(&request.question)? {
                 decision = self.safe_search.steps(request, matches, resolve).await?;
-            } else if !request.is_do && is_compact_nxdomain(&decision.outcome)? {
+            } else if !request.is_do && is_compact_nxdomain(&decision.outcome) {
                 decision.outcome.rcode = NXDOMAIN;
             } else if let Some(outcome) = self.protect(&decision.outcome) {
                 decision = Answered { outcome, has_rule: false, ..decision };

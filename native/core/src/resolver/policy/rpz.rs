@@ -4,7 +4,7 @@
 
 use std::net::IpAddr;
 
-use crate::name::NAME_OCTETS_MAX;
+use crate::name::{name_size, NAME_OCTETS_MAX};
 use crate::resolver::fallback::{Fallback, Result};
 use crate::resolver::policy::decision::{Answered, Match, PolicyRequest};
 use crate::resolver::policy::filters::Query;
@@ -232,7 +232,8 @@ impl<'h> Hit<'h> {
         qtype: u16,
         resolve: &impl AsyncFn(Question) -> Result<Outcome>,
     ) -> Result<Outcome> {
-        let mut target = alias.rdatas.first().ok_or(Fallback::Policy)?.clone();
+        let target = alias.rdatas.first().filter(|name| name_size(name) == Some(name.len()));
+        let mut target = target.ok_or(Fallback::Policy)?.clone();
         if let Some(suffix) = target.strip_prefix(WILDCARD) {
             target = [&self.name[..self.name.len() - 1], suffix].concat();
         }

@@ -12,7 +12,7 @@ mod ds_selection;
 pub mod keys;
 mod names;
 mod nsec3_proofs;
-mod proofs;
+pub(super) mod proofs;
 pub mod records;
 mod signature;
 pub mod validation;

@@ -70,7 +70,7 @@ pub fn parse_ds(rdata: &[u8]) -> Option<DsRecord> {
 
 /// Well-formed type bit maps (RFC 4034 section 4.1.2).
 #[derive(Clone, Copy)]
-pub(super) struct Types<'r>(&'r [u8]);
+pub(crate) struct Types<'r>(&'r [u8]);
 
 impl<'r> Types<'r> {
     fn parse(octets: &'r [u8]) -> Option<Self> {
@@ -100,7 +100,7 @@ impl<'r> Types<'r> {
 }
 
 /// An NSEC record with its owner name.
-pub(super) struct Nsec<'r> {
+pub(crate) struct Nsec<'r> {
     pub owner: &'r [u8],
     pub next_name: Cow<'r, [u8]>,
     pub types: Types<'r>,
@@ -112,7 +112,7 @@ pub(super) fn parse_nsec<'r>(owner: &'r [u8], rdata: &'r [u8]) -> Option<Nsec<'r
 }
 
 /// An NSEC3 record. The hashes are in base32hex, which preserves their order.
-pub(super) struct Nsec3<'r> {
+pub(crate) struct Nsec3<'r> {
     pub owner_hash: Label,
     pub next_hash: Label,
     pub is_opt_out: bool,
