@@ -240,7 +240,8 @@ def test_only_the_query_path_writes_past_the_reactor():
         for path in MODULES
         if any(imported == "dns_node.transports.sending" for _, imported in imports_of(path))
     }
-    outside = sorted(name for name in importers if not name.startswith("transports/"))
+    query_path = "transports/", "resolver/upstreams/streams"
+    outside = sorted(name for name in importers if not name.startswith(query_path))
     assert not outside, f"{', '.join(outside)}: call transport.write instead."
 
 

@@ -1,4 +1,4 @@
-"""Sends the replies of a worker to a TCP connection in the current iteration of the reactor.
+"""Sends a worker's DNS messages to a TCP connection in the current iteration of the reactor.
 
 This is only for the query path.  It relies on members of Twisted's `tcp.Connection` that
 `ITransport` does not promise: `dataBuffer`, `producerPaused`, `disconnecting`, `connected`,

@@ -26,6 +26,7 @@ from dns_node.resolver.upstreams.faults import OverloadError, QueryError
 from dns_node.resolver.upstreams.message import is_reply
 from dns_node.resolver.upstreams.tls_client import TlsClient, make_context
 from dns_node.transports.framing import frame, take_message
+from dns_node.transports.sending import write_now
 from dns_node.wire.transport import HTTPS, QUIC, TCP, TLS, UDP, Transport
 
 if TYPE_CHECKING:
@@ -212,7 +213,7 @@ class _Connection(Protocol):
     def _send_octets(self, octets: bytes) -> None:
         if octets:
             self._ack_timer.is_running = False
-            self.transport.write(octets if self._tls is None else self._tls.encrypt(octets))
+            write_now(self.transport, octets if self._tls is None else self._tls.encrypt(octets))
 
     def _close(self) -> None:
         if self.is_open and self.is_silent:
@@ -258,7 +259,7 @@ class _Connection(Protocol):
     def _decrypt(self, tls: TlsClient, octets: bytes) -> None:
         plaintext, to_send = tls.receive(octets)
         if to_send:
-            self.transport.write(to_send)
+            write_now(self.transport, to_send)
         if not self._is_ready and tls.is_established:
             self._on_ready()
         if plaintext:
