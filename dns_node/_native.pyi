@@ -82,6 +82,18 @@ class Core:
         queries_max: int,
         wants_answers: bool,
     ) -> tuple[int, int, bytes, str, list[AnsweredQuery] | None]: ...
+    def serve_connections(
+        self,
+        sockets: Sequence[tuple[int, str, int, tuple[str, int]]],
+        now_s: float,
+        queries_max: int,
+        wants_answers: bool,
+    ) -> list[
+        tuple[
+            tuple[int, str, int, tuple[str, int]],
+            tuple[int, bytes, bytes, str, list[AnsweredQuery] | None],
+        ]
+    ]: ...
     def respond(
         self,
         octets: bytes,

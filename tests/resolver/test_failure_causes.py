@@ -3,7 +3,6 @@
 import errno
 
 import pytest
-from OpenSSL import SSL
 from twisted.internet.error import ConnectError
 
 from dns_node.features.resolver.alarms import (
@@ -14,8 +13,8 @@ from dns_node.features.resolver.alarms import (
 )
 from dns_node.resolver.failure_causes import Cause, cause_of_failures, time_text
 from dns_node.resolver.iterator.root_probe import probe_lost_servers, probe_root_servers
-from dns_node.resolver.question import Failed
-from dns_node.resolver.upstreams.faults import classify
+from dns_node.resolver.question import Failed, Fault
+from dns_node.resolver.upstreams.faults import QueryError, classify
 from dns_node.resolver.upstreams.server_sets import AFTER_REPLY_S
 from dns_node.wire import edns_codes
 from tests.resolver.scenario.exchange import Exchange
@@ -196,8 +195,8 @@ def test_the_domains_of_all_workers_count_together():
         (TimeoutError(), Cause.SILENT),
         (OSError(errno.ECONNREFUSED, ""), Cause.CLOSED),
         (ConnectError(errno.ECONNREFUSED), Cause.CLOSED),
-        (SSL.Error([("SSL routines", "", "wrong version number")]), Cause.NO_TLS),
-        (SSL.Error([("SSL routines", "", "certificate verify failed")]), Cause.CERTIFICATE),
+        (QueryError(Fault.TLS_ERROR, ""), Cause.NO_TLS),
+        (QueryError(Fault.BAD_CERTIFICATE, ""), Cause.CERTIFICATE),
     ],
 )
 def test_an_address_family_without_a_route_is_no_cause_by_itself(error, cause):

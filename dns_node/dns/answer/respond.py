@@ -188,7 +188,7 @@ class AnswerSettings(msgspec.Struct, frozen=True):
 
     def may_be_named(self, client: Client) -> bool:
         """Return whether more than its address may identify *client*, because it is a listed router
-        or has sent a listed id. Only Python answers such clients."""
+        or has sent a listed id."""
         has_id = bool(client.claimed_id) and self.views.has_id(client.claimed_id)
         return has_id or self.routers.lists(client.address)
 

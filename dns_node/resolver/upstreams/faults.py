@@ -1,13 +1,10 @@
-"""Classifies the errors of sockets, Twisted and OpenSSL that end an outgoing query."""
+"""Classifies the errors of sockets and Twisted that end an outgoing query."""
 
 import errno
 from typing import Final
 
-from OpenSSL import SSL
-from service_identity import CertificateError, VerificationError
 from twisted.internet.error import ConnectError, ConnectionClosed
 
-from dns_node.resolver.failure_causes import BAD_CERTIFICATE, NO_TLS
 from dns_node.resolver.question import Fault
 
 _BY_ERRNO: Final[dict[int | None, Fault]] = {
@@ -45,14 +42,4 @@ def classify(error: Exception) -> tuple[Fault, str]:
             return _BY_ERRNO.get(error.osError, Fault.OTHER), line
         case ConnectionClosed():
             return Fault.CONNECTION_LOST, line
-        case VerificationError() | CertificateError():
-            return Fault.BAD_CERTIFICATE, f"{BAD_CERTIFICATE}: it is for another name"
-        # pyOpenSSL reports the reason only as text.
-        case SSL.Error() if "certificate verify failed" in text:
-            why = "it is expired, not yet valid or from an unknown issuer"
-            return Fault.BAD_CERTIFICATE, f"{BAD_CERTIFICATE}: {why}"
-        case SSL.Error() if "certificate required" in text:
-            return Fault.CLIENT_CERTIFICATE_REQUIRED, f"{NO_TLS}: {line}"
-        case SSL.Error():
-            return Fault.TLS_ERROR, f"{NO_TLS}: {line}"
     return Fault.OTHER, line

@@ -4,11 +4,9 @@ import dns.flags
 import dns.message
 import dns.rcode
 import pytest
-from OpenSSL import SSL
 
 from dns_node.resolver.pipeline.server_trial import Candidate, evaluate
-from dns_node.resolver.question import Failed, Replied, Server
-from dns_node.resolver.upstreams.faults import classify
+from dns_node.resolver.question import Failed, Fault, Replied, Server
 from dns_node.wire.names import parse_name
 from dns_node.wire.transport import TLS, UDP
 
@@ -33,10 +31,9 @@ def test_a_server_works_only_if_it_can_do_its_job(candidate, flags, rcode, works
     assert evaluate(candidate, Replied(0, reply.to_wire(), 0.01))[0] == works
 
 
-@pytest.mark.parametrize("why", ["wrong version number", "certificate verify failed"])
-def test_the_text_of_openssl_is_not_passed_on(why):
-    fault, reason = classify(SSL.Error([("SSL routines", "", why)]))
-    failed = Failed(0, False, reason, fault=fault)
+@pytest.mark.parametrize("fault", [Fault.TLS_ERROR, Fault.BAD_CERTIFICATE])
+def test_the_text_of_openssl_is_not_passed_on(fault):
+    failed = Failed(0, False, "ssl routines", fault=fault)
     works, text = evaluate(Candidate(SERVER, TLS), failed)
     assert not works
     assert "routines" not in text
