@@ -79,7 +79,7 @@ def test_a_late_reply_to_the_core_still_answers_after_the_fallback(native_worker
 @pytest.mark.parametrize(
     "settings",
     [
-        {"cache": {"ttl_min_s": 600}},
+        {"cache": {"ttl_min_s": 120}},
         {"mode": "parallel"},
         {"policy": {"blocked_names": ["ads.example"], "allowed_names": ["n1.example"]}},
         {"policy": {"safe_search": True}},
