@@ -79,7 +79,7 @@ def _look_up_addresses(
     if found:
         state.delegations.add_servers(delegation, found)
     else:
-        until_s = now_s + (ABSENT_S if is_certain else UNKNOWN_S)
+        until_s = state.now_s + (ABSENT_S if is_certain else UNKNOWN_S)
         delegation.absent = {**delegation.absent, name: until_s}
 
 

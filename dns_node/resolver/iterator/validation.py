@@ -53,7 +53,9 @@ def validate(
             fetched = yield from fetch_needed(
                 state, need, depth, avoided if need.is_fresh else _NO_SERVERS
             )
-            if state.answered_by is not None:
+            # The DS of an old referral is fetched again through no fault of any server.
+            has_expired = fetched is not None and fetched.at(now_s) is None
+            if state.answered_by is not None and not has_expired:
                 fetched_from[asked] = avoided | {state.answered_by}
             if need.is_fresh:
                 fresh[asked] = fetched
