@@ -172,7 +172,9 @@ class _Classifier:
                 # After a DNAME, servers follow it even when a CNAME was asked for (RFC 6672 section
                 # 3.2).
                 return UnusableResponse("an answer comes with NXDOMAIN", serves_zone=True)
-            proofs = self._proofs() if any(owned.rrset.signatures for owned in found) else ()
+            # An alias from a signed wildcard needs its proofs even if its target is unsigned.
+            is_signed = any(owned.rrset.signatures for owned in (*self.aliases, *found))
+            proofs = self._proofs() if is_signed else ()
             aliases, credibility = tuple(self.aliases), self._credibility(len(self.aliases) + 1)
             return PositiveAnswer(
                 aliases, target, proofs, credibility, self.trusts_dname, answer=found

@@ -182,7 +182,9 @@ impl<'a> Classifier<'a> {
         if self.response.rcode == NXDOMAIN {
             return Err(Fallback::Server);
         }
-        let is_signed = !found.signatures.is_empty();
+        // An alias from a signed wildcard needs its proofs even if its target is unsigned.
+        let is_signed = !found.signatures.is_empty()
+            || self.aliases.iter().any(|alias| !alias.signatures.is_empty());
         let proofs = if is_signed { self.proofs(&self.group_authority()) } else { Vec::new() };
         let answer = self.into_answer(AnswerKind::Positive, proofs)?;
         Ok(Answer { answer: vec![found.owned_rrset()], ..answer })
