@@ -155,6 +155,18 @@ def test_an_answer_is_not_cached_if_its_name_was_blocked_meanwhile(native_worker
         assert ask(worker, "ads.example.").rcode() == 3
 
 
+def test_a_fallback_after_new_settings_does_not_use_the_old_upstream(native_worker):
+    with Upstream() as old, Upstream() as new, native_worker(forward(old)) as worker:
+        ask(worker, "first.example.")
+        old.holds, old.truncates, new.address = True, True, "192.0.2.2"
+        waiting = send_many(worker, ["web.example."])
+        until(lambda: len(old.asked) == 2, "the core has asked")
+        worker.send({"do": "settings", "settings": settings_of(**forward(new))})
+        old.holds = False
+        replies_of(waiting)
+        assert addresses(ask(worker, "web.example.")) == ["192.0.2.2"]
+
+
 def test_equal_questions_are_asked_once_and_all_are_answered(native_worker):
     with Upstream(delay_s=0.1) as server, native_worker(stub(server)) as worker:
         ask(worker, "first.example.", tcp=True)

@@ -6,8 +6,10 @@ use std::time::Duration;
 
 use dns_node_core::clock::Now;
 use dns_node_core::resolver::fallback::Fallback;
-use dns_node_core::resolver::pipeline::questions::{ForPython, Questions};
+use dns_node_core::resolver::iterator::resolution_state::ResolutionState;
+use dns_node_core::resolver::pipeline::questions::Questions;
 use dns_node_core::resolver::pipeline::task::{Scope, Task};
+use dns_node_core::serve::Server;
 use pyo3::prelude::*;
 use pyo3::types::PyList;
 use pyo3::IntoPyObjectExt;
@@ -83,17 +85,20 @@ impl Pipeline {
         let core = &mut *self.core.borrow_mut(py);
         let mut told = Told::new(py, wants_answers).logging_to(&mut core.lines, now_s);
         core.server.resume(Now { s: now_s, us: now_us }, &mut told);
-        let work = work_to_python(py, core.server.take_for_python(), now_s)?;
+        let work = take_work(py, &mut core.server, now_s)?;
         told.error.map_or(Ok((told.resolved, work)), Err)
     }
 
     /// Resolve no more questions; those in progress fall back.
     fn stop<'py>(&self, py: Python<'py>, now_s: f64) -> PyResult<Option<Object<'py>>> {
-        self.with(py, |questions| questions.expire(Duration::ZERO));
+        self.with(py, |questions| {
+            questions.configure(Vec::new());
+            questions.expire(Duration::ZERO);
+        });
         let server = &mut self.core.borrow_mut(py).server;
-        let work = server.take_for_python();
+        let work = take_work(py, server, now_s);
         server.questions = None;
-        work_to_python(py, work, now_s)
+        work
     }
 }
 
@@ -103,8 +108,13 @@ impl Pipeline {
     }
 }
 
-/// Return *work* as `dns_node._native.Work`; None if there is none.
-fn work_to_python(py: Python<'_>, work: ForPython, now_s: f64) -> PyResult<Option<Object<'_>>> {
+/// Take the work that waits for Python, as `dns_node._native.Work`; None if there is none.
+fn take_work<'py>(
+    py: Python<'py>,
+    server: &mut Server,
+    now_s: f64,
+) -> PyResult<Option<Object<'py>>> {
+    let work = server.take_for_python();
     if work.asks.is_empty() && work.fallbacks.is_empty() {
         return Ok(None);
     }
@@ -113,7 +123,8 @@ fn work_to_python(py: Python<'_>, work: ForPython, now_s: f64) -> PyResult<Optio
         asks.push((task, ask_to_python(py, &ask, now_s)?, ask.client.clone()));
     }
     for (task, reason) in work.fallbacks {
-        fallbacks.push(fallback_to_python(py, &task, reason, now_s)?);
+        let is_current = server.questions.as_ref().is_some_and(|all| all.is_current(&task));
+        fallbacks.push(fallback_to_python(py, &task, is_current, reason, now_s)?);
     }
     for flight in work.flights {
         let (ask, client) = (ask_to_python(py, &flight.ask, now_s)?, flight.ask.client.clone());
@@ -131,12 +142,17 @@ fn work_to_python(py: Python<'_>, work: ForPython, now_s: f64) -> PyResult<Optio
 fn fallback_to_python<'py>(
     py: Python<'py>,
     task: &Task,
+    is_current: bool,
     reason: Fallback,
     now_s: f64,
 ) -> PyResult<Object<'py>> {
     let key = task.key.message_key();
     let key = (key.qname, key.qtype, key.qclass, key.is_do, key.is_cd, key.scope);
-    let handover = handover_to_python(py, &task.resolution.state, reason.label(), now_s)?;
+    // After new settings, a client may belong to another view. It must not take along what the
+    // servers of its old view have said, so its question starts afresh.
+    let fresh = ResolutionState::new(task.scope.resolver.clone(), now_s, &[], false, false);
+    let state = if is_current { &task.resolution.state } else { &fresh };
+    let handover = handover_to_python(py, state, reason.label(), now_s)?;
     let mut waiters = Vec::new();
     for waiter in &task.waiters {
         let query = Told::new(py, false).punt(
