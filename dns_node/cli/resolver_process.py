@@ -1,7 +1,8 @@
 """``dns-node resolver --scenario FILE``: a standalone resolver in the foreground, for scripted
 tests.
 
-It runs without a cluster, zones, the native core or a saved cache. FILE is a JSON object::
+It runs without a cluster, zones or a saved cache. It uses the native core's iterator and
+validator if they are available. FILE is a JSON object::
 
     {"listen": "127.0.0.1", "port": 53,
      "root_hints": [["k.root-servers.net.", "193.0.14.129"]],
@@ -38,6 +39,7 @@ from dns_node.diagnostics.printable import say
 from dns_node.dns.answer.access import ANYONE
 from dns_node.dns.answer.respond import AnswerSettings
 from dns_node.dns.zone.snapshot import SourceHeader, SourceKey, ZoneHeader
+from dns_node.native_module import find_module
 from dns_node.resolver.from_config import wire_name
 from dns_node.resolver.pipeline.deferred_start import DRAIN_S
 from dns_node.resolver.pipeline.worker_resolver import Resolving
@@ -207,7 +209,9 @@ class ResolverProcess:
         self._answering = Answering(Counters(), _report)
         self._answering.settings = AnswerSettings(recursion=ANYONE)
         self._answering.reader = NoZones()
-        self._resolving = Resolving(self._answering, reactor, listening=((listen, port),))
+        self._resolving = Resolving(
+            self._answering, reactor, listening=((listen, port),), native=find_module()
+        )
         self._resolving.configure(ANYONE, settings, QuestionLimitsSection())
         assert self._resolving.pipeline is not None, "there are clients"
         self._resolving.pipeline.policy = Policy(PolicySettings(has_special_names=False))

@@ -262,13 +262,13 @@ class Pipeline:
                 self._on_internal_error(pending, error)
 
         handover, pending.handover = pending.handover, None
-        if handover is not None and handover.reason == "policy" and not handover.exchanges:
+        if handover is not None and handover.reason == "policy" and not handover.spent.queries:
             handover = None  # Only the rule needs Python: the core can still do the resolving.
         shared = self.questions.find(step.question, is_cd, self.resolver)
         has_joined = shared is not None
         # The outcome comes within `begin` only if the RRset cache has all that is needed.
         is_at_once = not has_joined and step.question == pending.question
-        is_at_once &= handover is None or not handover.exchanges
+        is_at_once &= handover is None or not handover.spent.queries
         if shared is not None:
             self._counters.add(_JOINED)
             self.questions.join(shared, take)

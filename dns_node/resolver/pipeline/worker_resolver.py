@@ -83,9 +83,12 @@ class Resolving:
         worker: int = 0,
         listening: Iterable[tuple[str, int]] = (),
         count_waiting: Callable[[], int] = lambda: 0,
+        native: Any = None,
     ):
         self.answering = answering
         self._own = OwnAddresses(listening)
+        self._module = native
+        """The native module for the resolvers of a process that answers without the core."""
         self._directory = data_directory
         self._files: ResolverFiles | None = None
         if data_directory is not None:
@@ -332,7 +335,7 @@ class Resolving:
             self._watch.have_changed()
 
     def _resolver(self, settings: ResolverSettings, partition: CachePartition) -> Resolver:
-        own, native = self._own, None if self.answering.native is None else loaded_module()
+        own, native = self._own, self._module if self.answering.native is None else loaded_module()
         resolver = Resolver(
             settings, self._rng, lambda server: (server.address, server.port) in own, native=native
         )
