@@ -199,11 +199,15 @@ def cache_result(
         if not (may_store and cache.put(owned, credibility, now_s, until_s)):
             cache.put_tombstone(keys[-1], credibility, owned.security, now_s)
     if isinstance(classified, NoDataResponse | NxDomainResponse):
-        rrtype = WHOLE_NAME if result.rcode == NXDOMAIN else question.qtype
+        rcode, security = result.rcode, result.security
+        if validated is not None and validated.denial_zone is not None:
+            # A proven denial is secure even if an unsigned alias has led to it.
+            rcode, security = validated.rcode, Security.SECURE
+        rrtype = WHOLE_NAME if rcode == NXDOMAIN else question.qtype
         keys.append(key_of(classified.target, rrtype))
-        negative = NegativeAnswer(classified.target, rrtype, result.authority, result.security)
+        negative = NegativeAnswer(classified.target, rrtype, result.authority, security)
         if not cache.put_negative(negative, classified.ttl_s, classified.credibility, now_s):
-            cache.put_tombstone(keys[-1], classified.credibility, result.security, now_s)
+            cache.put_tombstone(keys[-1], classified.credibility, security, now_s)
     return keys
 
 

@@ -92,8 +92,7 @@ class ComparedValidator(Validator):
                 self._validate_twin(claim, twin_budget, now_s, recording)
             raise
         found = self._validate_twin(claim, twin_budget, now_s, recording)
-        ignored = {"steps": (), "denial_zone": None}
-        assert replace(found, **ignored) == replace(expected, **ignored)
+        assert replace(found, steps=()) == replace(expected, steps=())
         if not self.has_fallen_back:
             assert twin_budget.hashes == budget.hashes and twin_budget.checks >= budget.checks
         assert self.twin.anchors.rows() == self.anchors.rows()

@@ -201,14 +201,13 @@ fn ds_from_python(record: &Object<'_>) -> PyResult<DsRecord> {
 }
 
 fn result_to_python<'py>(result: &ValidationResult, py: Python<'py>) -> PyResult<Object<'py>> {
-    let denial_zone = py.None();
     let fields = (
         result.security.to_python(py)?,
         result.answer.to_python(py)?,
         result.authority.to_python(py)?,
         result.errors.to_python(py)?,
         result.rcode,
-        denial_zone,
+        &result.denial_zone,
         result.is_wildcard,
     );
     construct!(py, CLAIM, "ValidationResult", fields)

@@ -77,9 +77,9 @@ impl ResolutionState {
         if !found.answer.aliases.is_empty() {
             return Err(Fallback::Response);
         }
-        let records = unvalidated(found.take_claim());
-        let result = self.to_result(&found, records);
-        self.cache_result(&found, &result, false);
+        let mut records = unvalidated(found.take_claim());
+        let result = self.to_result(&found, &mut records);
+        self.cache_result(&found, &result, &records);
         Ok(self.servers_of(&result.answer))
     }
 

@@ -121,10 +121,9 @@ impl ResolutionState {
             _ => unvalidated(claim),
         };
         validated.errors.drain(..).for_each(|error| self.explain(error));
-        let is_wildcard = validated.is_wildcard;
-        let result = self.to_result(&found, validated);
+        let result = self.to_result(&found, &mut validated);
         if !self.resolver.delegations.is_parent_side(&found.asked) {
-            for (owner, rrtype) in self.cache_result(&found, &result, is_wildcard) {
+            for (owner, rrtype) in self.cache_result(&found, &result, &validated) {
                 self.resolver.cache.borrow_mut().note_learnt(owner, rrtype);
             }
         }

@@ -49,14 +49,15 @@ impl ServerAnswer {
 }
 
 impl ResolutionState {
-    /// Return the *validated* records of *found*, with TTLs within the configured bounds.
+    /// Take the *validated* records of *found*, with TTLs within the configured bounds.
     pub(super) fn to_result(
         &self,
         found: &ServerAnswer,
-        validated: ValidationResult,
+        validated: &mut ValidationResult,
     ) -> LookupResult {
         let settings = &self.resolver.settings.cache;
-        let ValidationResult { security, mut answer, authority, .. } = validated;
+        let (mut answer, authority) = (take(&mut validated.answer), take(&mut validated.authority));
+        let security = validated.security;
         let mut ttl_s = settings.ttl_max_s;
         if found.is_negative() {
             let has_soa = authority.iter().any(|owned| owned.rrtype == SOA);
@@ -89,7 +90,7 @@ impl ResolutionState {
         &self,
         found: &'a ServerAnswer,
         result: &'a LookupResult,
-        is_wildcard: bool,
+        validated: &ValidationResult,
     ) -> Vec<(&'a [u8], u16)> {
         let (mut cache, now_s) = (self.resolver.cache.borrow_mut(), self.now());
         let (mut keys, credibility) = (Vec::new(), found.answer.credibility);
@@ -97,15 +98,20 @@ impl ResolutionState {
             keys.push((&owned.owner[..], owned.rrtype));
             let until_s = found.delegation.limit_s(&owned.owner, owned.rrtype);
             // Validating clients need a wildcard expansion together with its proofs.
-            let stands_alone = owned.security != Security::Secure || !is_wildcard;
+            let stands_alone = owned.security != Security::Secure || !validated.is_wildcard;
             if !(stands_alone && cache.put(owned, credibility, now_s, until_s)) {
                 cache.put_tombstone(&owned.owner, owned.rrtype, credibility, owned.security, now_s);
             }
         }
         if found.is_negative() {
-            let rrtype = if result.rcode == NXDOMAIN { WHOLE_NAME } else { found.asked.qtype };
+            // A proven denial is secure even if an unsigned alias has led to it.
+            let (rcode, security) = match validated.denial_zone {
+                Some(_) => (validated.rcode, Security::Secure),
+                None => (result.rcode, result.security),
+            };
+            let rrtype = if rcode == NXDOMAIN { WHOLE_NAME } else { found.asked.qtype };
             let (owner, ttl_s) = (&found.answer.target[..], found.answer.negative_ttl_s);
-            let (authority, security) = (&result.authority, result.security);
+            let authority = &result.authority;
             keys.push((owner, rrtype));
             if !cache.put_negative(owner, rrtype, authority, security, ttl_s, credibility, now_s) {
                 cache.put_tombstone(owner, rrtype, credibility, security, now_s);

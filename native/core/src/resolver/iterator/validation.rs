@@ -10,7 +10,7 @@ use crate::rrtypes::DS;
 pub(super) fn unvalidated(claim: Claim) -> ValidationResult {
     let Claim { answer, authority, rcode, .. } = claim;
     let security = Security::Indeterminate;
-    ValidationResult { security, answer, authority, errors: Vec::new(), rcode, is_wildcard: false }
+    ValidationResult { security, answer, authority, rcode, ..Default::default() }
 }
 
 impl ResolutionState {

@@ -5,7 +5,7 @@ use std::pin::Pin;
 
 use crate::resolver::budget::Allowance;
 use crate::resolver::fallback::{Fallback, Result};
-use crate::resolver::question::{Claim, ExtendedError, OwnedRRset, Question, Security};
+use crate::resolver::question::{Claim, ExtendedError, Name, OwnedRRset, Question, Security};
 
 /// Fetches a DS or DNSKEY RRset without validating it. With the flag, a server has to be asked.
 pub type Fetch<'a> =
@@ -24,6 +24,8 @@ pub struct ValidationResult {
     pub errors: Vec<ExtendedError>,
     /// The response code. NXDOMAIN becomes NOERROR if the proofs show that the name exists.
     pub rcode: u16,
+    /// The zone that securely proved a negative answer.
+    pub denial_zone: Option<Name>,
     /// Whether part of the answer was expanded from a wildcard.
     pub is_wildcard: bool,
 }

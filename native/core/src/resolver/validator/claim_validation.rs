@@ -24,15 +24,13 @@ pub struct ClaimValidation<'a, 'f> {
     proofs: Vec<Rc<Proofs>>,
     /// The secure RRsets that were expanded from wildcards, each with its zone and wildcard.
     pub wildcards: Vec<(Rc<[u8]>, Name, OwnedRRset)>,
-    /// The zone that securely proved a negative answer.
-    pub denial_zone: Option<Rc<[u8]>>,
 }
 
 impl<'a, 'f> ClaimValidation<'a, 'f> {
     pub fn new(chain: ChainOfTrust<'a, 'f>, claim: Claim) -> Self {
         let (security, rcode) = (Security::Secure, claim.rcode);
         let result = ValidationResult { security, rcode, ..Default::default() };
-        Self { chain, claim, result, proofs: Vec::new(), wildcards: Vec::new(), denial_zone: None }
+        Self { chain, claim, result, proofs: Vec::new(), wildcards: Vec::new() }
     }
 
     /// Run the validation and return its result.
@@ -136,7 +134,7 @@ impl<'a, 'f> ClaimValidation<'a, 'f> {
         if proof.is_opt_out {
             self.result.security = Security::Insecure;
         } else {
-            self.denial_zone = Some(status.zone.clone());
+            self.result.denial_zone = Some(status.zone.to_vec());
         }
         Ok(soa.into_iter().chain(proofs.owned.iter().cloned()).collect())
     }

@@ -4,7 +4,7 @@ use std::cell::{RefCell, RefMut};
 
 use crate::resolver::budget::Budget;
 use crate::resolver::fallback::Result;
-use crate::resolver::question::{Claim, LookupResult, OwnedRRset, Question, Security};
+use crate::resolver::question::{Claim, LookupResult, Question, Security};
 use crate::resolver::settings::ResolverSettings;
 use crate::resolver::validator::aggressive_cache::AggressiveCache;
 use crate::resolver::validator::anchors::Anchors;
@@ -50,21 +50,21 @@ impl Validator {
         let mut validation = ClaimValidation::new(chain, claim);
         let result = validation.result().await?;
         if self.synthesizes && result.security == Security::Secure {
-            self.learn(validation, &result.authority, now_s);
+            self.learn(validation, &result, now_s);
         }
         Ok(result)
     }
 
-    fn learn(&self, validation: ClaimValidation, authority: &[OwnedRRset], now_s: f64) {
+    fn learn(&self, validation: ClaimValidation, result: &ValidationResult, now_s: f64) {
         // An alias chain may bring proofs from several zones, and none may speak for another.
         let signed_by = |zone: &[u8]| -> Vec<_> {
-            authority.iter().filter(|owned| has_signer(owned, zone)).collect()
+            result.authority.iter().filter(|owned| has_signer(owned, zone)).collect()
         };
         for (zone, wildcard, owned) in validation.wildcards {
             self.aggressive_cache().learn(&zone, &signed_by(&zone), &[(wildcard, owned)], now_s);
         }
-        if let Some(zone) = validation.denial_zone {
-            self.aggressive_cache().learn(&zone, &signed_by(&zone), &[], now_s);
+        if let Some(zone) = &result.denial_zone {
+            self.aggressive_cache().learn(zone, &signed_by(zone), &[], now_s);
         }
     }
 
