@@ -113,10 +113,11 @@ class Block(SharedBlock):
     """A shared block of one worker, with its descriptor."""
 
     def __init__(self):
-        self.descriptor = os.memfd_create("limits")
-        os.ftruncate(self.descriptor, block_size_octets(1))
-        os.pwrite(self.descriptor, compose_head(HASH_KEY), 0)
-        super().__init__(mmap.mmap(self.descriptor, 0), 0)
+        descriptor = os.memfd_create("limits")
+        os.ftruncate(descriptor, block_size_octets(1))
+        os.pwrite(descriptor, compose_head(HASH_KEY), 0)
+        super().__init__(mmap.mmap(descriptor, 0), 0)
+        self.descriptor = descriptor
         self._nothing = bytes(len(self.octets) - 24)
 
     def clear(self):

@@ -2,7 +2,7 @@
 
 import random
 import socket
-from types import SimpleNamespace
+from contextlib import closing
 
 import msgspec
 import pytest
@@ -10,6 +10,7 @@ from twisted.internet.task import Clock
 
 from dns_node.config.shared_cache_section import SharedCacheSection
 from dns_node.diagnostics.metrics import INDEX, Counters
+from dns_node.native_module import find_module
 from dns_node.resolver.cache.shared_cache_messages import SOCKET, Availability, compose_message
 from dns_node.resolver.iterator.resolver import Resolver
 from dns_node.resolver.pipeline.sharing import Sharing, counting_link
@@ -22,18 +23,15 @@ QUESTIONS = INDEX["recursion_questions"]
 class Worker:
     """The share of one worker whose cache process says that Redis answers."""
 
-    def __init__(self, directory):
-        self.now_s, self.counters, self.forgotten = 1000.0, Counters(), 0
-        self.resolver = Resolver(ResolverSettings(), random.random)
+    def __init__(self, directory, native):
+        self.now_s, self.counters = 1000.0, Counters()
+        self.resolver = Resolver(ResolverSettings(), random.getrandbits, native=native)
         self._listening = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         self._listening.bind(str(directory / SOCKET))
         self._listening.listen()
-        pipeline = SimpleNamespace(resolver=self.resolver)
         reactor = Clock()
         reactor.addReader = reactor.removeReader = lambda _: None
-        self.sharing = Sharing(
-            pipeline, counting_link(reactor, directory, self.counters), self.counters
-        )
+        self.sharing = Sharing(counting_link(reactor, directory, self.counters), self.counters)
         self.use("127.0.0.1:6379")
         self.second(0)
         self._process, _ = self._listening.accept()
@@ -45,15 +43,11 @@ class Worker:
         section = msgspec.convert(section_of(servers=list(servers)), SharedCacheSection)
         self.sharing.apply(section)
 
-    def forget_cuts(self):
-        """Count how often the core is told to ask nobody."""
-        self.forgotten += 1
-
-    def second(self, questions, *, has_core=True):
+    def second(self, questions):
         """Let a second with so many questions pass; return whether the others are asked now."""
         self.counters.add(QUESTIONS, questions)
         self.now_s += 1.0
-        self.sharing.look(self.now_s, self if has_core else None)
+        self.sharing.look(self.now_s, [self.resolver])
         return self.resolver.has_others
 
     def close(self):
@@ -64,21 +58,15 @@ class Worker:
         self._listening.close()
 
 
-@pytest.fixture
-def worker(tmp_path):
-    made = Worker(tmp_path)
-    yield made
-    made.close()
+@pytest.mark.needs("native")
+def test_a_busy_worker_leaves_its_questions_to_the_core_until_half_as_many_come(tmp_path):
+    with closing(Worker(tmp_path, find_module())) as worker:
+        assert worker.second(0) and worker.second(500)
+        assert not worker.second(501)
+        assert not worker.second(251), "it does not go to and fro"
+        assert worker.second(250)
 
 
-def test_a_busy_worker_leaves_its_questions_to_the_core_until_half_as_many_come(worker):
-    assert worker.second(0) and worker.second(500)
-    assert not worker.second(501)
-    assert not worker.second(251), "it does not go to and fro"
-    assert worker.forgotten == 1
-    assert worker.second(250)
-    assert worker.forgotten == 2, "the core can't ask the others, so it asks nobody"
-
-
-def test_without_the_core_a_busy_worker_still_asks_the_others(worker):
-    assert worker.second(5000, has_core=False)
+def test_without_the_core_a_busy_worker_still_asks_the_others(tmp_path):
+    with closing(Worker(tmp_path, None)) as worker:
+        assert worker.second(5000)
