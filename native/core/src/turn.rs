@@ -23,6 +23,7 @@ use crate::resolver::pipeline::questions::Questions;
 use crate::resolver::pipeline::task::{Scope, TaskKey, Waiter, IN};
 use crate::respond::respond_limited;
 use crate::return_address::ReturnAddress;
+use crate::rrtypes::{PTR, SVCB};
 use crate::sampler::Samples;
 use crate::scratch::Scratch;
 use crate::settings::Settings;
@@ -258,7 +259,7 @@ impl<'a> Turn<'a> {
         let scopes = self.questions.as_ref().map_or(&[][..], |questions| &questions.scopes);
         let Some(scope) = scopes.get(usize::from(key.scope)) else { return Decision::Punt };
         let has_client_rule = scope.policy.has_client_rule(self.scratch.real_address);
-        if !self.scratch.is_outside || key.qclass != IN || has_client_rule {
+        if !self.scratch.is_outside || is_answered_locally(&key, self.settings) || has_client_rule {
             return Decision::Punt;
         }
         let (facts, limits) = (self.scratch.facts(), &self.settings.config.recursion.limits);
@@ -319,6 +320,15 @@ impl<'a> Turn<'a> {
             self.samples.blocked.note(query, client, self.settings);
         }
     }
+}
+
+/// Whether `dns_node.dns.answer.respond` may answer *key* without the resolver, although the name is
+/// in none of our zones: other classes, designated resolvers (RFC 9462) and reverse names of DNS64.
+fn is_answered_locally(key: &Key<'_>, settings: &Settings) -> bool {
+    let has_dns64 = !settings.config.recursion.policy.dns64.is_empty();
+    key.qclass != IN
+        || key.qtype == SVCB && key.qname == b"\x04_dns\x08resolver\x04arpa\0"
+        || key.qtype == PTR && has_dns64 && key.qname.ends_with(b"\x03ip6\x04arpa\0")
 }
 
 fn compose_found(

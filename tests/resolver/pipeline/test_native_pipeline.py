@@ -4,6 +4,7 @@ import socket
 
 import dns.flags
 import dns.message
+import dns.reversename
 import dns.rrset
 import pytest
 
@@ -165,6 +166,14 @@ def test_a_fallback_after_new_settings_does_not_use_the_old_upstream(native_work
         old.holds = False
         replies_of(waiting)
         assert addresses(ask(worker, "web.example.")) == ["192.0.2.2"]
+
+
+def test_rfc6147_the_reverse_name_of_a_synthesized_address_is_an_alias(native_worker):
+    policy = {"dns64": ["64:ff9b::/96"]}
+    with Upstream() as server, native_worker(forward(server, policy=policy)) as worker:
+        ask(worker, "first.example.")
+        ask(worker, dns.reversename.from_address("64:ff9b::11.0.0.1"), "PTR")
+        assert server.asked[1] == ("1.0.0.11.in-addr.arpa.", 12)
 
 
 def test_equal_questions_are_asked_once_and_all_are_answered(native_worker):
