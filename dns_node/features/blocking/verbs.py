@@ -12,7 +12,7 @@ from dns_node.features.blocking.overview import BlockingGroup, BlockingOverview,
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.messages import ViewOptions
 from dns_node.service.actions.options import NAMES, VIEW, bad_line, split_scope
-from dns_node.service.actions.replies import table
+from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Verb, verb
 from dns_node.service.actions.words import scope_first
 

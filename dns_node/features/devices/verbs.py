@@ -7,7 +7,7 @@ from dns_node.config.devices_section import parse_address, parse_mac
 from dns_node.features.devices import actions
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.options import NAMES, VIEW, bad_line, split_scope
-from dns_node.service.actions.replies import table
+from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Verb, verb
 from dns_node.service.actions.words import split_quoted
 

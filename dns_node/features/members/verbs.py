@@ -16,7 +16,8 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import JoinToken
 from dns_node.service.actions.options import bad_line
-from dns_node.service.actions.replies import VerbReply, refused, reply_to, table
+from dns_node.service.actions.replies import VerbReply, refused, reply_to
+from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Verb, verb
 from dns_node.service.actions.words import read_no_words, read_words
 from dns_node.service.changes.answer import Answer, Done

@@ -36,7 +36,8 @@ from dns_node.service.actions.options import (
     bad_line,
     split_scope,
 )
-from dns_node.service.actions.replies import DONE, REFUSED, VerbReply, table
+from dns_node.service.actions.replies import DONE, REFUSED, VerbReply
+from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Verb
 from dns_node.service.actions.words import (
     read_name,

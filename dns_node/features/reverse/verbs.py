@@ -7,7 +7,7 @@ from dns_node.diagnostics.printable import counted
 from dns_node.features.reverse import actions
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.options import NAMES, bad_line
-from dns_node.service.actions.replies import table
+from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Verb, verb
 from dns_node.service.actions.words import read_name
 

@@ -25,6 +25,14 @@ class Transaction:
     lines: int = 0
 
 
+@dataclass(frozen=True, slots=True)
+class Terminal:
+    """The terminal on which replies are shown."""
+
+    columns: int
+    has_colour: bool
+
+
 @dataclass(slots=True)
 class Conversation:
     """The state of one user's console session. *is_silent* omits output meant only for humans.
@@ -46,3 +54,5 @@ class Conversation:
     """Progress of the most recent line."""
     interface: str = ""
     """The interface whose verbs are available, if it is not the actor's."""
+    terminal: Terminal | None = None
+    """None if replies go to a file or a pipe, where they are neither wrapped nor coloured."""

@@ -65,16 +65,19 @@ class Session:
         self.talk = talk
         self.table = verb_table(tuple(talk.features.listed))
 
-    async def handle(self, line: str, working_dir: str = "") -> VerbReply:
+    async def handle(
+        self, line: str, working_dir: str = "", arguments: Sequence[str] = ()
+    ) -> VerbReply:
         """Return the reply to one line; never raises.
 
         Relative file names are resolved against *working_dir*; '' is the node's own directory.
+        *arguments* are shell arguments that follow *line*; each is one word.
         """
         self.talk.working_dir = working_dir
         self.talk.lines += 1
         self.talk.progress = Progress()
         try:
-            reply = await self._answer(line)
+            reply = await self._answer(line, arguments)
         except Exception as error:
             reply = await self.explain(line, error)
         lines: list[str] = []
@@ -110,6 +113,8 @@ class Session:
                 return _render_error(error, request)
             raise
         reply = await _render(result, request, call)
+        warnings = (f"warning: {each}" for each in invocation.warnings)
+        reply = structs.replace(reply, lines=(*warnings, *reply.lines))
         if isinstance(invocation.body, Change) and invocation.body.legacy:
             change = invocation.body
             lines = (*self._echo(change), *self._confirm((change,), result, request), *reply.lines)
@@ -150,11 +155,11 @@ class Session:
             UNKNOWN,
         )  # fmt: skip
 
-    async def _answer(self, line: str) -> VerbReply:
+    async def _answer(self, line: str, arguments: Sequence[str]) -> VerbReply:
         if self.talk.transaction is not None:
-            return await self._answer_in_transaction(line, self.talk.transaction)
+            return await self._answer_in_transaction(line, arguments, self.talk.transaction)
         try:
-            request = self._parse(line)
+            request = self._parse(line, arguments)
         except InputError as error:
             if not is_meant_as_begin(self.table, line):
                 raise
@@ -176,13 +181,15 @@ class Session:
             refusal = await self.talk.api.store.refuse_if_behind()
             if refusal is not None and request.options.operation is None:
                 raise StoreError(" ".join(refusal.reasons))
-            request = self._parse(line) or request  # The default may have changed.
+            request = self._parse(line, arguments) or request  # The default may have changed.
         return await self._run(request)
 
-    async def _answer_in_transaction(self, line: str, transaction: Transaction) -> VerbReply:
+    async def _answer_in_transaction(
+        self, line: str, arguments: Sequence[str], transaction: Transaction
+    ) -> VerbReply:
         """Add a change to the transaction, or record its error. Read-only verbs run immediately."""
         try:
-            request = self._parse(line)
+            request = self._parse(line, arguments)
             if request is None:
                 return VerbReply()
             if request.verb.name not in ("COMMIT", "ABORT"):
@@ -233,12 +240,12 @@ class Session:
         transaction.changes.append(change)
         return VerbReply(self._echo(change))
 
-    def _parse(self, line: str) -> Request | None:
+    def _parse(self, line: str, arguments: Sequence[str]) -> Request | None:
         octets_max = LONG_LINE_OCTETS_MAX if _IS_SETTINGS.match(line) else LINE_SIZE_OCTETS_MAX
-        if len(line.encode(errors="replace")) > octets_max:
+        if len(" ".join((line, *arguments)).encode(errors="replace")) > octets_max:
             most = f"at most {octets_max} octets are allowed."
             raise bad_line(f"line {self.talk.lines} is too long; {most}")
-        return self.table.parse(line, self.talk.api.settings.default_ttl_s)
+        return self.table.parse(line, self.talk.api.settings.default_ttl_s, arguments)
 
     async def _run(self, request: Request) -> VerbReply:
         verb, interface = request.verb, self.talk.interface or self.talk.actor.interface

@@ -12,8 +12,11 @@ import msgspec
 from msgspec import structs
 
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
+from dns_node.interfaces.console.matching import attempts, usage_error
 from dns_node.service.actions.action import Action
-from dns_node.service.actions.options import ADDING, bad_line, split_options
+from dns_node.service.actions.grammar import DEFAULT_TTL, Form
+from dns_node.service.actions.options import ADDING, bad_line, options_from, split_options
+from dns_node.service.actions.tokens import Word, shell_word, split_line
 from dns_node.service.actions.verb import INTERACTIVE, Invocation, Verb
 from dns_node.service.actions.words import read_no_words, read_words
 from dns_node.service.changes.request import FORCE, NAME_ONLY, NO_OPTIONS, Options
@@ -114,6 +117,10 @@ class VerbTable:
             if function in actions:
                 self._actions[verb.name] = function, actions[function][0].route
             verbs.append(verb if function in actions else replace(verb, read=function))
+        self.forms: dict[str, list[Form]] = {}
+        for form, _, _ in declarations(features, Form):
+            self.forms.setdefault(form.verb.name, []).append(form)
+        verbs += (forms[0].verb for forms in self.forms.values())
         declared = {verb.name for verb in verbs}
         assert len(declared) == len(verbs), "two verbs have the same name"
         self.verbs = {verb.name: verb for verb in sorted(verbs, key=lambda verb: verb.rank)}
@@ -155,7 +162,9 @@ class VerbTable:
             return None, ""
         return self.find(match[1]), match[2]
 
-    def parse(self, line: str, default_ttl_s: int = 3600) -> Request | None:
+    def parse(
+        self, line: str, default_ttl_s: int = 3600, arguments: Sequence[str] = ()
+    ) -> Request | None:
         """Parse one line; return None for a blank line or a ``#`` comment.
 
         *default_ttl_s* applies to a new RRset that is added without a TTL. Raises InputError, with
@@ -164,10 +173,14 @@ class VerbTable:
         verb, rest = self._split_verb(line)
         if verb is None:
             return None
-        if not verb.has_data and (why := describe_invalid_utf8(line)):
+        if not verb.has_data and (why := describe_invalid_utf8(" ".join((line, *arguments)))):
             raise bad_line(f"{why}.", "Only TXT data may hold such octets.")
         if rest.strip() == "?":
             return Request(self.verbs["HELP"], Invocation(body=verb.name))
+        if verb.name in self.forms:
+            words = [*split_line(rest), *map(shell_word, arguments)]
+            return self._match(verb, words, default_ttl_s)
+        rest = " ".join((rest, *arguments))
         if not verb.options:
             return Request(verb, self._read(verb, rest, default_ttl_s))
         may_force = FORCE in verb.options and (verb.may_force is None or verb.may_force(rest))
@@ -175,6 +188,19 @@ class VerbTable:
             rest, may_force=may_force, may_add=NAME_ONLY in verb.options, scope=verb.scope
         )
         return Request(verb, self._read(verb, rest, default_ttl_s), options, given)
+
+    def _match(self, verb: Verb, words: Sequence[Word], default_ttl_s: int) -> Request:
+        tried = attempts(self.forms[verb.name], words)
+        best = tried[0]
+        if best.options.wants_help:
+            return Request(self.verbs["HELP"], Invocation(body=verb.name))
+        if best.values is None or best.option_errors():
+            raise usage_error(tried)
+        form, change = best.form, best.options.change
+        context = {DEFAULT_TTL: default_ttl_s} if form.needs_default_ttl else {}
+        invocation = form.handler(**best.values, **context)
+        verb = replace(verb, is_write=form.is_write, options=form.change_options)
+        return Request(verb, invocation, options_from(change), tuple(change))
 
     def _read(self, verb: Verb, text: str, default_ttl_s: int) -> Invocation:
         function, route = self._actions.get(verb.name, (None, ""))

@@ -2,9 +2,10 @@
 
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Generic
 
 import msgspec
+from typing_extensions import TypeVar
 
 from dns_node.cluster.operations.comments import zone_of, zones_of
 from dns_node.cluster.operations.needs import plain
@@ -23,6 +24,10 @@ from dns_node.wire.rrset import WireName
 
 FIXED_PARTS = 3
 """Number of leading path segments, including the empty first one, that are never variables."""
+
+Query_co = TypeVar("Query_co", covariant=True, default=Any)
+Body_co = TypeVar("Body_co", covariant=True, default=Any)
+_ABSENT: Any = None
 
 
 class NoQuery(msgspec.Struct, forbid_unknown_fields=True):
@@ -60,9 +65,10 @@ class Upload:
     JSON."""
 
 
-class Call(msgspec.Struct, frozen=True):
+class Call(msgspec.Struct, Generic[Query_co, Body_co], frozen=True):
     """The context passed to an action: the node's *api*, the authenticated caller (*actor*), and
-    the request's path variables, query and body.
+    the request's path variables, query and body. An action that reads the last two names their
+    types, as in ``Call[ChangeOptions, NewZone]``.
 
     *operation* is the operation id derived from the Idempotency-Key. *headers* have lower-case
     names. *session* is the session secret, or '' for token authentication. *is_secure* says whether
@@ -73,8 +79,8 @@ class Call(msgspec.Struct, frozen=True):
     api: NodeApi
     actor: Actor
     path: Mapping[str, str] = {}
-    query: Any = None
-    body: Any = None
+    query: Query_co = _ABSENT
+    body: Body_co = _ABSENT
     operation: bytes | None = None
     headers: Mapping[str, str] = {}
     session: str = ""

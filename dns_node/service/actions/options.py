@@ -1,7 +1,7 @@
 """Parses the options of a change, which are typed at the beginning or the end of a console line."""
 
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from msgspec import structs
@@ -29,6 +29,9 @@ VIEW, ZONE = "view", "zone"
 NAMES = ("wait", "if-revision", "dry-run", "reason", "operation")
 ADDING = (*NAMES, FORCE, NAME_ONLY)
 """The options of verbs that add records."""
+DRY_RUN = "dry-run"
+FLAGS = (DRY_RUN, FORCE, NAME_ONLY)
+"""The options that take no value."""
 _FIELDS = {
     "wait": "wait", "if-revision": "if_revision", "dry-run": "is_dry_run", "reason": "reason",
     "operation": "operation", FORCE: "is_forced", NAME_ONLY: "is_name_only",
@@ -150,10 +153,17 @@ def _add(found: dict[str, Any], text: str) -> None:
     name = name.lower()
     if name in found:
         raise bad_line(f"{name} is given twice.")
-    found[name] = _read(name, value)
+    if value.startswith('"'):
+        value = re.sub(r"\\(.)", r"\1", value[1:-1], flags=re.DOTALL)
+    found[name] = read_option(name, value)
 
 
-def _read(name: str, value: str) -> str | int | bytes:
+def options_from(values: Mapping[str, Any]) -> Options:
+    """Return the `Options` that have *values*, which are given by the options' names."""
+    return structs.replace(NO_OPTIONS, **{_FIELDS[name]: values[name] for name in values})
+
+
+def read_option(name: str, value: str) -> str | int | bytes:
     """Parse and validate the *value* of the option *name*; options without a value give True."""
     match name:
         case "wait":
@@ -179,8 +189,6 @@ def _operation_id(value: str) -> bytes:
 
 
 def _reason(value: str) -> str:
-    if value.startswith('"'):
-        value = re.sub(r"\\(.)", r"\1", value[1:-1], flags=re.DOTALL)
     if why := describe_invalid_utf8(value):
         raise bad_line(f"in the reason, {why}.")
     if len(value.encode()) > REASON_OCTETS_MAX:

@@ -1,7 +1,6 @@
 """Formats the results of changes as console text, with the exit statuses of ``dns-node ctl``."""
 
-from collections.abc import Iterable, Iterator, Sequence
-from itertools import chain
+from collections.abc import Iterable, Iterator
 
 import msgspec
 
@@ -216,17 +215,6 @@ def describe_consequence(consequence: Consequence) -> Iterator[str]:
                 f"warning: the mode {mode} needs upstreams, and there are none; until then names "
                 "are resolved from the root servers. Write SETTINGS recursion.upstreams 9.9.9.9"
             )
-
-
-def table(
-    heads: tuple[str, ...], rows: Sequence[tuple[str, ...]], widths: Sequence[int] = ()
-) -> Iterator[str]:
-    """Yield *heads* and *rows* as aligned columns, without trailing padding. Pass *widths* for
-    large tables, where computing them is slow."""
-    widths = widths or [max(len(row[i]) for row in [heads, *rows]) for i in range(len(heads))]
-    for row in chain([heads], rows):
-        cells = [cell.ljust(width) for cell, width in zip(row, widths, strict=True)]
-        yield "  ".join(cells).rstrip()
 
 
 def worst(statuses: Iterable[int]) -> int:

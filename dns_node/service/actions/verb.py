@@ -4,6 +4,7 @@ A verb that stands for one action is declared with it, as ``@action(..., verb=Ve
 with several forms is declared with `verb` on the function that reads its line and picks the action.
 """
 
+import enum
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final, TypeVar
@@ -40,6 +41,7 @@ class Invocation(msgspec.Struct, frozen=True):
       no options.
     - *for_json* is called instead by ``ctl -o json``, for the few listings whose text is truncated
       or much cheaper to produce than their JSON document.
+    - *warnings* are about the line itself, and are shown with the result.
     """
 
     action: Callable[..., Awaitable[Any]] | None = None
@@ -52,12 +54,26 @@ class Invocation(msgspec.Struct, frozen=True):
     is_text_only: bool = False
     read_only_form: str = ""
     for_json: "Invocation | None" = None
+    warnings: tuple[str, ...] = ()
 
 
 Read = Callable[[str, int], Invocation]
 """A verb's argument parser, called with the text and the default TTL. Raises InputError."""
 
 Reader = TypeVar("Reader", bound=Read)
+
+
+class Topic(enum.Enum):
+    """The tasks by which HELP groups the verbs, in its order."""
+
+    RECORDS = "Records"
+    ZONES = "Zones"
+    HISTORY = "Transactions and history"
+    BLOCKING = "Blocking, views and devices"
+    RESOLVER = "Resolver"
+    ACCESS = "Accounts, keys and certificates"
+    CLUSTER = "Node and cluster"
+    CONSOLE = "Console"
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +86,8 @@ class Verb:
     """More text for ``HELP verb``."""
     rank: int = 900
     """HELP lists the verbs in the order of their ranks."""
+    topic: Topic | None = None
+    """HELP leaves out a verb without a topic, which is only an older spelling of another one."""
     read: Read | None = None
     """Parses the arguments. By default, one word is read for each variable in the action's
     route."""
@@ -99,6 +117,11 @@ class Verb:
     choices, such as ``on|off``."""
     flags: tuple[str, ...] = ()
     """For tab completion, other words that may follow the arguments."""
+
+    @property
+    def spelling(self) -> str:
+        """The verb as help shows it, such as ``ADD:``."""
+        return self.usage.partition(" ")[0]
 
     @property
     def name(self) -> str:

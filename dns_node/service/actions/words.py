@@ -2,9 +2,10 @@
 
 import shlex
 
+from dns_node.service.actions.arguments import read_name as read_name
+from dns_node.service.actions.arguments import read_type as read_type
+from dns_node.service.actions.arguments import refuse_address as refuse_address
 from dns_node.service.actions.options import VIEW, ZONE, bad_line, split_scope
-from dns_node.wire.names import ParseError, parse_name, reverse_name
-from dns_node.wire.rdata import parse_type
 from dns_node.wire.rrset import WireName
 
 
@@ -31,29 +32,6 @@ def read_no_words(text: str) -> None:
     if rest := text.strip()[:40]:
         hint = "A comment needs a line of its own." if rest.startswith("#") else ""
         raise bad_line(f'"{rest}" is unexpected: the verb takes no arguments.', hint)
-
-
-def refuse_address(text: str) -> None:
-    """Raise InputError, with the name to use, when *text* is an IP address in place of a name."""
-    if reverse := reverse_name(text):
-        raise bad_line(f"{text} is an IP address, not a name.", f"Its name is {reverse}.")
-
-
-def read_name(text: str) -> WireName:
-    """Return the domain name in *text*."""
-    refuse_address(text)
-    try:
-        return parse_name(text)
-    except ParseError as error:
-        raise bad_line(f"{error}.") from None
-
-
-def read_type(text: str) -> int:
-    """Return the record type in *text*."""
-    try:
-        return parse_type(text)
-    except ParseError as error:
-        raise bad_line(f"{error}.") from None
 
 
 def read_scope(text: str) -> tuple[str, WireName | None, str]:

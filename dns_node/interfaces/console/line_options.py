@@ -1,0 +1,184 @@
+"""Separates the options of a console line from its positional words."""
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from difflib import get_close_matches
+from typing import Any, Final, NamedTuple
+
+from msgspec import structs
+
+from dns_node.diagnostics.errors import InputError
+from dns_node.service.actions.grammar import Argument, Form, Pattern, Remainder, leaves
+from dns_node.service.actions.options import DRY_RUN, FLAGS, bad_line, read_option
+from dns_node.service.actions.tokens import Word
+from dns_node.service.changes.request import FORCE
+
+END_OF_OPTIONS: Final = "--"
+HELP: Final = "help"
+_OPTION: Final = re.compile(
+    r"([-\u2010-\u2015\u2212]{0,2})([a-z][a-z0-9_-]{0,39})(?:=(.*))?", re.IGNORECASE | re.DOTALL
+)
+"""Also matches the typographic dashes that word processors make of ``--``."""
+_SPELLINGS: Final = {"dryrun": DRY_RUN, "h": HELP}
+_LIKENESS: Final = 0.8
+
+
+class Spelled(NamedTuple):
+    """A word that has the shape of an option; *value* is None if it has no equals sign."""
+
+    dashes: str
+    name: str
+    value: str | None
+
+
+def as_option(word: Word) -> Spelled | None:
+    """Return the parts of *word* if it could be an option."""
+    match = None if word.is_quoted or word.is_after_options else _OPTION.fullmatch(word.text)
+    if match is None:
+        return None
+    name = match[2].lower().replace("_", "-")
+    return Spelled(match[1], _SPELLINGS.get(name, name), match[3])
+
+
+@dataclass(slots=True)
+class Separated:
+    """The words of a line, as one pattern of *form* reads them."""
+
+    form: Form
+    positional: list[Word] = field(default_factory=list)
+    values: dict[str, Any] = field(default_factory=dict)
+    """The form's own options, by parameter."""
+    change: dict[str, Any] = field(default_factory=dict)
+    """The options of the change, by name."""
+    errors: list[InputError] = field(default_factory=list)
+    wants_help: bool = False
+
+    def accepts(self, name: str) -> bool:
+        """Return whether the form has the option *name*."""
+        return name in self.form.options or name in self.form.change_options
+
+    def takes_value(self, name: str) -> bool:
+        """Return whether the form has the option *name*, and it is not a flag."""
+        own = self.form.options.get(name)
+        return own.kind is not None if own else self.accepts(name) and name not in FLAGS
+
+    def add(self, option: Spelled, word: Word) -> None:
+        """Take *option*, or record why it is wrong."""
+        try:
+            self._add(option, word)
+        except InputError as error:
+            self.errors.append(error)
+
+    def _add(self, option: Spelled, word: Word) -> None:
+        name, value = option.name, option.value
+        if not self.accepts(name):
+            self._add_universal(option, word)
+        elif word.has_open_quote:
+            raise bad_line("a closing double quote is missing.")
+        elif self.takes_value(name) == (value is None):
+            raise bad_line(f"{name} {'needs a' if value is None else 'takes no'} value.")
+        elif (own := self.form.options.get(name)) is None:
+            _put_once(self.change, name, read_option(name, value or ""), name)
+        elif own.kind is None:
+            _put_once(self.values, own.parameter, True, name)
+        elif own.is_repeated:
+            self.values.setdefault(own.parameter, []).append(own.kind.parse(value or ""))
+        else:
+            _put_once(self.values, own.parameter, own.kind.parse(value or ""), name)
+
+    def _add_universal(self, option: Spelled, word: Word) -> None:
+        """Handle the options that every verb takes, even if it has nothing to force or preview."""
+        if option.name == HELP:
+            self.wants_help = True
+        elif option.name == DRY_RUN and self.form.is_write:
+            raise bad_line(f"this form of {self.form.verb.name} has no dry run; nothing was done.")
+        elif option.name not in (DRY_RUN, FORCE) or not option.dashes:
+            raise unknown_option(self.form, word)
+
+
+def _put_once(values: dict[str, Any], key: str, value: object, name: str) -> None:
+    if key in values:
+        raise bad_line(f"{name} is given twice.")
+    values[key] = value
+
+
+def unknown_option(form: Form, word: Word) -> InputError:
+    """Return the error for a *word* that looks like an option which *form* does not have."""
+    name = word.text.partition("=")[0][:40]
+    near = _similar_option(form, name.lstrip("-").lower())
+    hint = f"Did you mean {near}?" if near else f"Usage: {form.usage}"
+    return bad_line(f'"{name}" is not an option here.', hint)
+
+
+def _similar_option(form: Form, name: str) -> str:
+    return "".join(get_close_matches(name, (*form.options, *form.change_options), 1, _LIKENESS))
+
+
+def separate(form: Form, pattern: Pattern, words: Sequence[Word]) -> Separated:
+    """Take the options of *form* out of *words*. Mistakes are recorded, not raised."""
+    found = Separated(form)
+    remainder, start = _remainder(pattern)
+    unread = iter(words)
+    for word in unread:
+        inside = remainder if len(found.positional) > start else None
+        is_text = bool(remainder and remainder.is_free_text and len(found.positional) >= start)
+        if word.raw == END_OF_OPTIONS and (word.is_from_shell or not (inside and is_text)):
+            _take_trailing(found, remainder, start)
+            found.positional += (structs.replace(each, is_after_options=True) for each in unread)
+        elif (option := as_option(word)) is None:
+            found.positional.append(word)
+        elif option.dashes and _is_dashed_option(found, option, is_text):
+            if option.value is None and found.takes_value(option.name):
+                option = option._replace(value=_value_of(next(unread, None)))
+            found.add(option, word)
+        elif _is_bare_option(found, option) and (
+            not inside or (option.name == DRY_RUN and not is_text)
+        ):
+            found.add(option, word)
+        else:
+            found.positional.append(word)
+    _take_trailing(found, remainder, start)
+    return found
+
+
+def _value_of(word: Word | None) -> str | None:
+    """Return the value that follows ``--name``. Another option is never that value."""
+    option = word and as_option(word)
+    if word is None or (option and (option.dashes or option.name == DRY_RUN)):
+        return None
+    return word.text
+
+
+def _remainder(pattern: Pattern) -> tuple[Remainder | None, int]:
+    """Return the kind that takes the rest of the line, and the number of words before it."""
+    for at, element in enumerate(leaves(pattern)):
+        if isinstance(element, Argument) and isinstance(element.kind, Remainder):
+            return element.kind, at
+    return None, 0
+
+
+def _is_dashed_option(found: Separated, option: Spelled, is_text: bool) -> bool:
+    if option.dashes == "-":  # As in the -all of an SPF record.
+        is_known = option.name in (HELP, FORCE) or found.accepts(option.name)
+        return option.name == DRY_RUN or (is_known and not is_text)
+    is_universal = option.name in (HELP, FORCE, DRY_RUN)
+    return not is_text or is_universal or bool(_similar_option(found.form, option.name))
+
+
+def _is_bare_option(found: Separated, option: Spelled) -> bool:
+    has_value = option.value is not None
+    fits = found.accepts(option.name) and found.takes_value(option.name) == has_value
+    return not option.dashes and (fits or option.name == DRY_RUN)
+
+
+def _take_trailing(found: Separated, remainder: Remainder | None, start: int) -> None:
+    """Take the options without dashes that follow the *remainder*."""
+    while remainder and len(found.positional) > start:
+        word = found.positional[-1]
+        option = as_option(word)
+        if not option or not _is_bare_option(found, option) or option.name in remainder.data_keys:
+            return
+        if word.is_from_shell and option.name != "reason" and len(word.raw.split()) > 1:
+            return  # The shell has removed the quotes around this text.
+        found.add(option, found.positional.pop())
