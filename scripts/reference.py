@@ -19,6 +19,7 @@ from dns_node.config.typed_values import REQUIRED
 from dns_node.interfaces.console.verb_table import verb_table
 from dns_node.processes.node.features import FEATURES
 from dns_node.service.access.rules import VERBS as RIGHTS
+from dns_node.service.actions.verb import Topic
 
 Field = dataclasses.Field[Any]
 
@@ -132,8 +133,12 @@ def settings() -> Iterator[str]:
 
 def verbs() -> Iterator[str]:
     """Yield the lines of the table of the console's verbs."""
-    rows = ((f"`{verb.usage}`", verb.summary) for verb in verb_table(FEATURES).verbs.values())
-    yield from table(("verb", "what it does"), rows)
+    declared = verb_table(FEATURES)
+    for number, topic in enumerate(Topic):
+        names = (name for name, verb in declared.verbs.items() if verb.topic is topic)
+        forms = (form for name in names for form in declared.forms[name] if form.summary)
+        yield from [""] * bool(number)
+        yield from table((topic.value, ""), ((f"`{form.usage}`", form.summary) for form in forms))
 
 
 def rights() -> Iterator[str]:

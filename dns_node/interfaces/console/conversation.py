@@ -22,6 +22,7 @@ class Transaction:
     given: tuple[str, ...] = ()
     changes: list[Change] = field(default_factory=list)
     problems: list[str] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
     lines: int = 0
 
 

@@ -1,6 +1,7 @@
 """``dns-node ctl -o json``: prints the results of console commands as the HTTP API's JSON."""
 
 import json
+from collections.abc import Iterable
 from typing import Any
 
 import msgspec
@@ -12,6 +13,7 @@ from dns_node.interfaces.console.session import Session
 from dns_node.interfaces.console.verb_table import Request
 from dns_node.interfaces.refusal_statuses import problem_document
 from dns_node.service.actions.errors import ActionError, from_exception
+from dns_node.service.actions.messages import Changed
 from dns_node.service.actions.replies import DONE, REFUSED, UNKNOWN, VerbReply
 from dns_node.service.actions.results import document_of
 from dns_node.service.slices import Slices
@@ -34,6 +36,10 @@ class JsonSession(Session):
         super().__init__(talk)
         talk.is_silent = True
 
+    def lay_out(self, lines: Iterable[str]) -> Iterable[str]:
+        """Return *lines* unchanged: JSON is the same on a terminal."""
+        return lines
+
     async def run(self, request: Request) -> VerbReply:
         """Run the command *request* and return its result as JSON."""
         try:
@@ -53,7 +59,13 @@ class JsonSession(Session):
             return _quote(await super().run(request))
         call = self.call_of(replace(request, invocation=invocation))
         result = await self.invoke(invocation, call)
-        return _quote(result) if isinstance(result, VerbReply) else document_of(result)
+        document = _quote(result) if isinstance(result, VerbReply) else document_of(result)
+        if isinstance(document, Changed):
+            document.notes = [
+                *(f"warning: {each}" for each in invocation.warnings),
+                *document.notes,
+            ]
+        return document
 
     async def explain(self, line: str, error: Exception) -> VerbReply:
         """Return the RFC 9457 problem document for a *line* that failed with *error*."""

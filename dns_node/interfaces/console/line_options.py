@@ -54,6 +54,11 @@ class Separated:
     errors: list[InputError] = field(default_factory=list)
     wants_help: bool = False
 
+    def as_option(self, word: Word) -> Spelled | None:
+        """Like the function `as_option`, but with the option's regular name."""
+        option = as_option(word)
+        return option and option._replace(name=self.form.aliases.get(option.name, option.name))
+
     def accepts(self, name: str) -> bool:
         """Return whether the form has the option *name*."""
         return name in self.form.options or name in self.form.change_options
@@ -126,7 +131,7 @@ def separate(form: Form, pattern: Pattern, words: Sequence[Word]) -> Separated:
         if word.raw == END_OF_OPTIONS and (word.is_from_shell or not (inside and is_text)):
             _take_trailing(found, remainder, start)
             found.positional += (structs.replace(each, is_after_options=True) for each in unread)
-        elif (option := as_option(word)) is None:
+        elif (option := found.as_option(word)) is None:
             found.positional.append(word)
         elif option.dashes and _is_dashed_option(found, option, is_text):
             if option.value is None and found.takes_value(option.name):
@@ -176,7 +181,7 @@ def _take_trailing(found: Separated, remainder: Remainder | None, start: int) ->
     """Take the options without dashes that follow the *remainder*."""
     while remainder and len(found.positional) > start:
         word = found.positional[-1]
-        option = as_option(word)
+        option = found.as_option(word)
         if not option or not _is_bare_option(found, option) or option.name in remainder.data_keys:
             return
         if word.is_from_shell and option.name != "reason" and len(word.raw.split()) > 1:

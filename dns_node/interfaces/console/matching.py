@@ -140,7 +140,7 @@ def _looks_like_option(word: Word) -> bool:
 def attempts(forms: Iterable[Form], words: Sequence[Word]) -> list[Attempt]:
     """Return the attempts whose keywords fit *words* best, the most successful first."""
     tried = [Attempt(form, pattern, words) for form in forms for pattern in form.patterns]
-    if len(tried) == 1:
+    if len(tried) <= 1:
         return tried
     best = max(each.keyword_rank for each in tried)
     return sorted(

@@ -14,11 +14,11 @@ from dns_node.cluster.operations.overlays import InView, uses_default_ttl
 from dns_node.cluster.operations.records import Add, Replace
 from dns_node.config.cluster_settings import LARGE_TEXT_MAX
 from dns_node.diagnostics.errors import DnsNodeError, InputError, StoreError
-from dns_node.diagnostics.printable import printable
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.interfaces.console.conversation import Conversation, Transaction
+from dns_node.interfaces.console.layout import lay_out
 from dns_node.interfaces.console.transaction_lines import is_meant_as_begin
-from dns_node.interfaces.console.verb_table import Request, verb_table
+from dns_node.interfaces.console.verb_table import SETTINGS, Request, verb_table
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.options import bad_line, join_options
@@ -82,10 +82,15 @@ class Session:
             reply = await self.explain(line, error)
         lines: list[str] = []
         slices = Slices()
-        for start in range(0, len(reply.lines), LINES_AT_ONCE):
-            await slices.rest()
-            lines += map(printable, reply.lines[start : start + LINES_AT_ONCE])
+        for shown in self.lay_out(reply.lines):
+            lines.append(shown)
+            if len(lines) % LINES_AT_ONCE == 0:
+                await slices.rest()
         return structs.replace(reply, lines=tuple(lines))
+
+    def lay_out(self, lines: Iterable[str]) -> Iterable[str]:
+        """Return the *lines* of a reply as they are to be printed."""
+        return lay_out(lines, self.talk.terminal)
 
     async def end(self) -> VerbReply:
         """Handle the end of the input; the reply is an error if a transaction is still open."""
@@ -114,7 +119,7 @@ class Session:
             raise
         reply = await _render(result, request, call)
         warnings = (f"warning: {each}" for each in invocation.warnings)
-        reply = structs.replace(reply, lines=(*warnings, *reply.lines))
+        reply = structs.replace(reply, lines=(*reply.lines[:-1], *warnings, *reply.lines[-1:]))
         if isinstance(invocation.body, Change) and invocation.body.legacy:
             change = invocation.body
             lines = (*self._echo(change), *self._confirm((change,), result, request), *reply.lines)
@@ -192,7 +197,7 @@ class Session:
             request = self._parse(line, arguments)
             if request is None:
                 return VerbReply()
-            if request.verb.name not in ("COMMIT", "ABORT"):
+            if not request.ends_transaction:
                 return await self._collect(request, transaction)
         except Exception as error:
             transaction.lines += 1
@@ -223,6 +228,8 @@ class Session:
         verb, change = request.verb, request.invocation.body
         if verb.name == "BEGIN":
             raise bad_line("a transaction has begun already.", "COMMIT or ABORT ends it.")
+        if _is_session_dry_run(request):
+            return await self._run(request)
         if verb.name == "QUIT":
             reply = await self._run(request)
             ended = await self.end()
@@ -238,7 +245,11 @@ class Session:
             raise bad_line(f"a transaction has {TRANSACTION_LINES_MAX} changes at most.")
         transaction.lines += 1
         transaction.changes.append(change)
-        return VerbReply(self._echo(change))
+        warnings = request.invocation.warnings
+        if self.talk.is_silent:
+            transaction.warnings += warnings
+            return VerbReply()
+        return VerbReply((*self._echo(change), *(f"warning: {each}" for each in warnings)))
 
     def _parse(self, line: str, arguments: Sequence[str]) -> Request | None:
         octets_max = LONG_LINE_OCTETS_MAX if _IS_SETTINGS.match(line) else LINE_SIZE_OCTETS_MAX
@@ -264,6 +275,9 @@ class Session:
     def _with_session_action(self, request: Request) -> Request:
         """Return *request*, with its action filled in if the session itself implements the verb."""
         match request.verb.name:
+            case name if _is_session_dry_run(request):
+                line = f"OK dry run: {name} would {request.verb.summary}"
+                invocation = Invocation(_return_body, body=VerbReply((line,)))
             case "BEGIN":
                 invocation = Invocation(self._begin, body=request.given)
             case "COMMIT":
@@ -278,7 +292,7 @@ class Session:
                 return request
         return structs.replace(request, invocation=invocation)
 
-    async def _begin(self, call: Call) -> VerbReply:
+    async def _begin(self, call: Call[object, tuple[str, ...]]) -> VerbReply:
         self.talk.transaction = Transaction(self.talk.lines, options_of(call), call.body)
         line = (
             "Transaction begun: COMMIT makes the lines that follow one change, ABORT discards them."
@@ -303,7 +317,10 @@ class Session:
             empty = VerbReply(("OK nothing to change: the transaction was empty",))
             return Invocation(_return_body, body=empty, for_json=Invocation(_submit, body=edits))
         return Invocation(
-            _submit, body=edits, render=partial(self._render_commit, changes, request)
+            _submit,
+            body=edits,
+            render=partial(self._render_commit, changes, request),
+            warnings=tuple(transaction.warnings),
         )
 
     def _render_commit(
@@ -326,8 +343,19 @@ class Session:
             (f"OK transaction of {transaction.lines} lines forgotten, nothing changed",)
         )
 
-    async def _help(self, call: Call) -> VerbReply:
-        return VerbReply(tuple(self.table.help_lines(call.body)))
+    async def _help(self, call: Call[object, tuple[str, ...]]) -> VerbReply:
+        """Explain a verb, else a setting, else list the forms that mention the word."""
+        name, *words = call.body or ("",)
+        if name and name.rstrip(":").upper() not in self.table.verbs:
+            try:
+                request = self.table.parse(SETTINGS, arguments=[name])
+            except InputError:
+                if re.search(r"\w[._]\w", name):
+                    raise
+            else:
+                if request and request.verb.name == SETTINGS and not request.verb.is_write:
+                    return await Session.run(self, request)
+        return VerbReply(tuple(self.table.help_lines(name or None, *words)))
 
     def _echo(self, change: Change) -> tuple[str, ...]:
         """Return the legacy line printed before a record change, for compatibility with early
@@ -350,11 +378,11 @@ def _confirmation(edit: Operation) -> str:
     return f"{'Added' if is_added else 'Removed'} resource record for this entry."
 
 
-async def _return_body(call: Call) -> Any:
+async def _return_body(call: Call) -> object:
     return call.body
 
 
-async def _submit(call: Call) -> Answer:
+async def _submit(call: Call[object, Edits]) -> Answer:
     return await submit(call, call.body)
 
 
@@ -390,9 +418,13 @@ def _subject(request: Request) -> str:
     return invocation.subject or " ".join((request.verb.name, *invocation.path.values()))
 
 
+def _is_session_dry_run(request: Request) -> bool:
+    return request.verb.name in ("ABORT", "QUIT") and request.options.is_dry_run
+
+
 def _is_standalone_write(request: Request) -> bool:
     """Return whether *request* may change something outside of a transaction."""
-    if request.verb.name in ("BEGIN", "COMMIT", "ABORT"):
+    if request.verb.name in ("BEGIN", "COMMIT", "ABORT", "QUIT"):
         return False
     return request.verb.is_write and not request.invocation.read_only_form
 

@@ -29,7 +29,15 @@ def is_meant_as_begin(table: VerbTable, line: str) -> bool:
         verb = table.verb_of(text)
     except InputError:
         return _resembles_begin(text)
-    return verb is not None and verb.name == "BEGIN" and not re.fullmatch(r"\w+[\s:]+\?", text)
+    return verb is not None and verb.name == "BEGIN" and not _asks_for_help(table, line)
+
+
+def _asks_for_help(table: VerbTable, line: str) -> bool:
+    try:
+        request = table.parse(line)
+    except InputError:
+        return False
+    return request is not None and request.verb.name == "HELP"
 
 
 def ends_transaction(table: VerbTable, line: str) -> bool:
@@ -38,7 +46,7 @@ def ends_transaction(table: VerbTable, line: str) -> bool:
         request = table.parse(line)
     except InputError:
         return False
-    return request is not None and request.verb.name in ("COMMIT", "ABORT")
+    return request is not None and request.ends_transaction
 
 
 def _resembles_begin(text: str) -> bool:

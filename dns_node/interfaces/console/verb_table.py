@@ -11,34 +11,38 @@ from typing import Any, Final
 import msgspec
 from msgspec import structs
 
+from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
+from dns_node.interfaces.console import help, session_verbs
 from dns_node.interfaces.console.matching import attempts, usage_error
 from dns_node.service.actions.action import Action
 from dns_node.service.actions.grammar import DEFAULT_TTL, Form
-from dns_node.service.actions.options import ADDING, bad_line, options_from, split_options
+from dns_node.service.actions.options import bad_line, options_from, split_options
 from dns_node.service.actions.tokens import Word, shell_word, split_line
-from dns_node.service.actions.verb import INTERACTIVE, Invocation, Verb
+from dns_node.service.actions.verb import Invocation, Verb
 from dns_node.service.actions.words import read_no_words, read_words
 from dns_node.service.changes.request import FORCE, NAME_ONLY, NO_OPTIONS, Options
 from dns_node.service.features import Feature, Features, declarations
 
-_OPTIONS_HELP = {
-    "wait": "wait=node|quorum|all   answer when this node, a majority or all live members serve it",
-    "if-revision": "if-revision=N          refuse unless the store's revision is N (see STATUS)",
-    "dry-run": "dry-run                say what would happen, change nothing",
-    "reason": 'reason="…"             kept in HISTORY',
-    "force": "force                  allow mass deletion, unsigning a zone, or hiding a domain",
-    "name-only": "name-only              if a zone is made for the name, it holds only this name",
-    "operation": "operation=ID           retry a write that was answered UNKNOWN",
-}
-
-_ALIASES = {"?": "HELP", "EXIT": "QUIT"}
+SETTINGS: Final = "SETTINGS"
+_SESSION: Final = Feature("console", (session_verbs,))
+_ALIASES = {"?": "HELP", "--HELP": "HELP", "-H": "HELP", "EXIT": "QUIT"}
 _SUGGESTIONS = {
-    "DELETE": "REMOVE", "DEL": "REMOVE", "RM": "REMOVE", "CREATE": "ADD", "INSERT": "ADD",
-    "NEW": "ADD", "SET": "REPLACE", "UPDATE": "REPLACE", "CHANGE": "REPLACE", "LIST": "ZONES",
-    "LS": "ZONES", "GET": "SHOW", "PRINT": "SHOW", "DIG": "SHOW", "LOOKUP": "WHY",
-    "NODES": "MEMBERS", "REVERT": "UNDO", "ROLLBACK": "ABORT", "IMPORT": "LOAD", "LOG": "HISTORY",
-    "INFO": "STATUS",
+    "DELETE": "REMOVE", "DEL": "REMOVE", "RM": "REMOVE", "CREATE": "ADD or ZONE add",
+    "INSERT": "ADD", "NEW": "ADD or ZONE add", "SET": "REPLACE or SETTINGS", "UPDATE": "REPLACE",
+    "CHANGE": "REPLACE", "EDIT": "REPLACE", "LS": "ZONE list", "DOMAIN": "ZONE", "GET": "SHOW",
+    "PRINT": "SHOW", "RECORD": "ADD or SHOW", "DIG": "WHY or SHOW", "LOOKUP": "WHY",
+    "NSLOOKUP": "WHY", "RESOLVE": "WHY", "QUERY": "WHY or QUERIES", "NODE": "MEMBER",
+    "CLUSTER": "MEMBER", "JOIN": "MEMBER add", "REVERT": "UNDO", "RESTORE": "UNDO",
+    "ROLLBACK": "ABORT", "CANCEL": "ABORT", "IMPORT": "LOAD", "LOG": "HISTORY or QUERIES",
+    "INFO": "STATUS", "HEALTH": "STATUS", "VERSION": "STATUS", "CONFIG": "SETTINGS",
+    "USER": "ACCOUNT", "TOKEN": "ACCOUNT", "TSIG": "ACCOUNT", "CLIENT": "DEVICE", "GROUP": "VIEW",
+    "FORWARD": "ROUTE", "FORWARDER": "ROUTE or SETTINGS recursion.upstreams", "SIGN": "DNSSEC",
+    "UNSIGN": "DNSSEC", "UNBLOCK": "BLOCK remove or ALLOW add", "WHITELIST": "ALLOW",
+    "DISALLOW": "ALLOW remove or BLOCK add", "UNALLOW": "ALLOW remove", "DENY": "BLOCK",
+    "BLACKLIST": "BLOCK", "BLOCKLIST": "LIST", "ADLIST": "LIST", "PAUSE": "BLOCKING pause",
+    "RESUME": "BLOCKING resume", "UNHIDE": "REMOVE with view=NAME", "UNLOAD": "ZONE remove",
+    "STOP": "QUIT", "CERT": "CERTIFICATE",
 }  # fmt: skip
 """Maps verbs familiar from other tools to the equivalent verb here, for suggestions."""
 
@@ -55,53 +59,11 @@ class Request(msgspec.Struct, frozen=True):
     options: Options = NO_OPTIONS
     given: tuple[str, ...] = ()
 
-
-def _read_help(text: str, default_ttl_s: int) -> Invocation:
-    words = read_words(text, 0, 2, "HELP [verb]")
-    return Invocation(body=words[0].rstrip(":").upper() if words else None)
-
-
-_SESSION_VERBS: Final = (
-    Verb(
-        "BEGIN",
-        "begin a transaction",
-        "The ADD, REMOVE, REPLACE, HIDE, COMMENT, DROP, KV SET, KV DEL and SETTINGS lines are\n"
-        "collected, over any zones; COMMIT makes them one atomic change, ABORT discards them.\n"
-        "Options are given at BEGIN or at COMMIT, and apply to the whole transaction.",
-        rank=60,
-        is_write=True,
-        options=ADDING,
-        interfaces=INTERACTIVE,
-    ),
-    Verb(
-        "COMMIT",
-        "apply the collected lines as one change",
-        "If one line was bad, or any change is refused, nothing changes.",
-        rank=70,
-        is_write=True,
-        options=ADDING,
-        may_lag=True,
-        interfaces=INTERACTIVE,
-    ),
-    Verb(
-        "ABORT",
-        "discard the collected lines",
-        rank=80,
-        is_write=True,
-        may_lag=True,
-        interfaces=INTERACTIVE,
-    ),
-    Verb("HELP [verb]", "explain a verb", rank=400, read=_read_help, may_lag=True, places="verb"),
-    Verb(
-        "QUIT",
-        "stop this node; in `./scripts/cluster`, stop all nodes",
-        "The other nodes go on; the node does not leave the cluster.",
-        rank=410,
-        may_lag=True,
-        interfaces=("console",),
-    ),
-)
-"""The built-in verbs, which `Session` implements rather than a feature."""
+    @property
+    def ends_transaction(self) -> bool:
+        """Whether this is COMMIT, or an ABORT that is not a dry run."""
+        name = self.verb.name
+        return name == "COMMIT" or (name == "ABORT" and not self.options.is_dry_run)
 
 
 class VerbTable:
@@ -112,15 +74,16 @@ class VerbTable:
         self._classes = {run: part for run, (_, part) in actions.items() if isinstance(part, type)}
         self._actions: dict[str, tuple[Callable[..., Any], str]] = {}
         """Maps a verb's name to its action's function and HTTP route."""
-        verbs = list(_SESSION_VERBS)
+        verbs = []
         for verb, function, _ in declarations(features, Verb):
             if function in actions:
                 self._actions[verb.name] = function, actions[function][0].route
             verbs.append(verb if function in actions else replace(verb, read=function))
         self.forms: dict[str, list[Form]] = {}
-        for form, _, _ in declarations(features, Form):
+        for form, _, _ in declarations((*features, _SESSION), Form):
             self.forms.setdefault(form.verb.name, []).append(form)
         verbs += (forms[0].verb for forms in self.forms.values())
+        self.forms |= {verb.name: [] for verb in verbs if verb.name not in self.forms}
         declared = {verb.name for verb in verbs}
         assert len(declared) == len(verbs), "two verbs have the same name"
         self.verbs = {verb.name: verb for verb in sorted(verbs, key=lambda verb: verb.rank)}
@@ -136,12 +99,8 @@ class VerbTable:
         verb = self.verbs.get(_ALIASES.get(word, word))
         if verb is not None:
             return verb
-        near = (
-            [_SUGGESTIONS[word]]
-            if word in _SUGGESTIONS
-            else difflib.get_close_matches(word, self.verbs, 1)
-        )
-        hint = f"Did you mean {near[0]}? HELP lists the verbs." if near else "HELP lists the verbs."
+        near = self._suggest(word)
+        hint = f"Did you mean {near}? " * bool(near) + "HELP lists the verbs."
         if word in ("CTL", "DNS-NODE", "./DNS-NODE"):
             hint = "This is the console already: type the verb alone, for example STATUS."
         elif word.startswith((";", "//", "--", "/*")):
@@ -149,6 +108,12 @@ class VerbTable:
         elif "." in word:
             hint = "To add a record, write: ADD: www.example.com A 192.0.2.1"
         raise bad_line(f'"{name[:40]}" is not a verb.', hint)
+
+    def _suggest(self, word: str) -> str:
+        if known := _SUGGESTIONS.get(word) or _SUGGESTIONS.get(word.removesuffix("S")):
+            return known
+        near = "".join(difflib.get_close_matches(word, self.verbs, 1, 0.7))
+        return "" if word.startswith(("UN", "DIS", "NO")) and near[:2] != word[:2] else near
 
     def verb_of(self, line: str) -> Verb | None:
         """Return the verb of *line*; None for a blank line or a comment.  Raises InputError."""
@@ -175,9 +140,9 @@ class VerbTable:
             return None
         if not verb.has_data and (why := describe_invalid_utf8(" ".join((line, *arguments)))):
             raise bad_line(f"{why}.", "Only TXT data may hold such octets.")
-        if rest.strip() == "?":
-            return Request(self.verbs["HELP"], Invocation(body=verb.name))
-        if verb.name in self.forms:
+        if " ".join((rest, *arguments)).strip().lower() in ("?", "help"):
+            return Request(self.verbs["HELP"], Invocation(body=(verb.name,)))
+        if self.forms[verb.name]:
             words = [*split_line(rest), *map(shell_word, arguments)]
             return self._match(verb, words, default_ttl_s)
         rest = " ".join((rest, *arguments))
@@ -193,7 +158,9 @@ class VerbTable:
         tried = attempts(self.forms[verb.name], words)
         best = tried[0]
         if best.options.wants_help:
-            return Request(self.verbs["HELP"], Invocation(body=verb.name))
+            return Request(
+                self.verbs["HELP"], Invocation(body=(verb.name, *(word.text for word in words)))
+            )
         if best.values is None or best.option_errors():
             raise usage_error(tried)
         form, change = best.form, best.options.change
@@ -219,29 +186,24 @@ class VerbTable:
         part = self._classes.get(function)
         return function if part is None else functools.partial(function, features.get(part))
 
-    def help_lines(self, name: str | None) -> list[str]:
-        """Return the lines of HELP, or of HELP *name*; InputError for an unknown verb."""
-        if name is not None:
-            verb = self.find(name)
-            lines = [verb.usage, f"  {verb.summary}"]
-            if verb.details:
-                lines += ["", *verb.details.split("\n")]
-            if verb.options:
-                lines += ["", *_options_help(verb.options)]
-            return lines
-        width = max(len(verb.usage) for verb in self.verbs.values())
-        lines = [f"{verb.usage.ljust(width)}  {verb.summary}" for verb in self.verbs.values()]
-        note = "Verbs are case-insensitive and the colon is optional; HELP verb shows details."
-        return [*lines, "", note, *_options_help(ADDING)]
+    def help_lines(self, name: str | None, *words: str) -> list[str]:
+        """Return the lines of HELP, of the help for the verb *name* and its keywords *words*, or
+        of a search for *name*. Raises InputError if nothing is found."""
+        if name is None:
+            return list(help.overview(self.verbs.values()))
+        try:
+            verb = self.find(name.rstrip(":"))
+        except InputError:
+            forms = (form for each in self.verbs for form in self.forms[each])
+            if found := help.search(forms, name[:40]):
+                return found
+            raise
+        if verb.topic is None:  # An older verb, such as ZONES or REMOVE-MEMBER.
+            verb = self.verbs.get(verb.name.rpartition("-")[2].removesuffix("S"), verb)
+        return list(help.explain(self.forms[verb.name], {word.lower() for word in words}))
 
 
 @functools.cache
 def verb_table(features: tuple[Feature, ...]) -> VerbTable:
     """Return the table of the verbs of *features*, which all sessions share."""
     return VerbTable(features)
-
-
-def _options_help(names: tuple[str, ...]) -> list[str]:
-    """Return the HELP lines that describe the options in *names*."""
-    head = "Options of writes, before or after the arguments (quoted text is never an option):"
-    return [head, *(f"  {_OPTIONS_HELP[name]}" for name in names)]

@@ -148,6 +148,7 @@ class Form:
     examples: tuple[str, ...]
     is_write: bool
     change_options: tuple[str, ...]
+    aliases: Mapping[str, str]
 
     @cached_property
     def parameters(self) -> dict[str, inspect.Parameter]:
@@ -203,18 +204,22 @@ def form(
     example: str | tuple[str, ...] = (),
     also: tuple[str, ...] = (),
     writes: tuple[str, ...] | None = None,
+    aliases: Mapping[str, str] | None = None,
 ) -> Callable[[Handler], Handler]:
     """Declare a function as a form of *verb*. It returns the `Invocation`, or raises InputError.
 
     *also* has other patterns that are accepted, but not taught by help and completion. Neither is
     a form without a *summary*. A form that changes anything lists in *writes* the options of
-    changes that it honours; its action finds them in `Call.options`.
+    changes that it honours; its action finds them in `Call.options`. *aliases* maps older
+    names of options to the regular ones.
     """
     examples = (example,) if isinstance(example, str) else example
 
     def decorate(handler: Handler) -> Handler:
         texts, is_write = (pattern, *also), writes is not None
-        declared = Form(verb, handler, texts, summary, examples, is_write, writes or ())
+        declared = Form(
+            verb, handler, texts, summary, examples, is_write, writes or (), aliases or {}
+        )
         return declare(declared)(handler)
 
     return decorate
