@@ -78,7 +78,8 @@ def _usages(forms: Iterable[Form]) -> Iterator[str]:
 
 def _paragraphs(text: str) -> Iterator[str]:
     """Yield *text* with its paragraphs wrapped; blank and indented lines stay as they are."""
-    for is_prose, lines in groupby(text.split("\n"), lambda line: bool(line[:1].strip())):
+    for is_prose, group in groupby(text.split("\n"), lambda line: bool(line[:1].strip())):
+        lines = list(group)
         yield from wrap(" ".join(lines), COLUMNS) if is_prose else lines
 
 

@@ -25,6 +25,7 @@ _STYLES: Final = {
     PARSE_ERROR.strip(): _RED,
     "UNKNOWN": _YELLOW,
     "warning:": _YELLOW,
+    "advice:": _BOLD,
     "note:": _BOLD,
 }
 _MESSAGE: Final = re.compile(rf"({'|'.join(_STYLES)})(?= |$)")

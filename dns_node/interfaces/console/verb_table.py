@@ -140,7 +140,7 @@ class VerbTable:
             return None
         if not verb.has_data and (why := describe_invalid_utf8(" ".join((line, *arguments)))):
             raise bad_line(f"{why}.", "Only TXT data may hold such octets.")
-        if " ".join((rest, *arguments)).strip().lower() in ("?", "help"):
+        if " ".join((rest, *arguments)).strip() == "?":
             return Request(self.verbs["HELP"], Invocation(body=(verb.name,)))
         if self.forms[verb.name]:
             words = [*split_line(rest), *map(shell_word, arguments)]
@@ -157,7 +157,8 @@ class VerbTable:
     def _match(self, verb: Verb, words: Sequence[Word], default_ttl_s: int) -> Request:
         tried = attempts(self.forms[verb.name], words)
         best = tried[0]
-        if best.options.wants_help:
+        is_help = best.values is None and [word.raw.lower() for word in words] == ["help"]
+        if best.options.wants_help or is_help:
             return Request(
                 self.verbs["HELP"], Invocation(body=(verb.name, *(word.text for word in words)))
             )
