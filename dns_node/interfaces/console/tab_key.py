@@ -1,10 +1,24 @@
 """The Tab key of a console: it completes an unfinished word, and otherwise separates fields."""
 
 from collections.abc import Sequence
+from typing import Final
+
+from dns_node.diagnostics.printable import printable
+
+LISTED_ROWS_MAX: Final = 20
+
+
+def last_word(line: str) -> str:
+    """Return the word at the end of *line* as it was typed; '' after a separator."""
+    from dns_node.service.actions.tokens import split_line  # `ctl` starts faster without msgspec.
+
+    words = split_line(line)
+    length = sum(len(word.space) + len(word.raw) for word in words)
+    return words[-1].raw if words and length == len(line) else ""
 
 
 def replacements(word: str, candidates: Sequence[str]) -> list[str]:
-    """Return the replacements that readline should offer for *word*, given its *candidates*.
+    """Return the replacements to offer for *word*, given its *candidates*.
 
     If *word* is already complete or has no completion, the result is the word itself plus a
     separator. So ``A`` followed by Tab stays the type A, although AAAA and ALIAS also match.
@@ -13,3 +27,18 @@ def replacements(word: str, candidates: Sequence[str]) -> list[str]:
     if exact:
         return [f"{word} "]
     return list(candidates) or [f"{word}\t"]
+
+
+def list_candidates(candidates: Sequence[str], columns: int) -> str:
+    """Return *candidates* in rows that fit a terminal with *columns*."""
+    words = [printable(each.rstrip()) for each in candidates]
+    width = max(map(len, words)) + 2
+    per_row = max(1, columns // width)
+    shown = words[: per_row * LISTED_ROWS_MAX]
+    rows = [
+        "".join(word.ljust(width) for word in shown[start : start + per_row]).rstrip()
+        for start in range(0, len(shown), per_row)
+    ]
+    if len(shown) < len(words):
+        rows.append("There are more; type another letter to narrow the list.")
+    return "\n".join(rows)

@@ -1,0 +1,55 @@
+"""The file that keeps typed console lines between sessions, one per line and without secrets."""
+
+import contextlib
+import os
+import re
+import tempfile
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Final
+
+NAME: Final = "console-history"
+LINES_MAX: Final = 1000
+_SECRET: Final = re.compile(
+    r"""passw|passphrase|secret|tsig|hmac|bearer|authorization|webhook|private.?key
+    | (token|key)\\?"?\s*[=:]
+    | ://[^\s/]*@ | ://[^\s?]{0,2000}\?  # a URL with credentials or a query
+    """,
+    re.IGNORECASE | re.VERBOSE,
+)
+
+
+def may_hold_secret(text: str) -> bool:
+    """Return whether *text* may contain a secret. The grammar is not consulted, because a mistyped
+    line contains the same secret as a valid one."""
+    return _SECRET.search(text) is not None
+
+
+def read_history(path: str | None) -> list[str]:
+    """Return the lines stored at *path*, oldest first; none if the file can't be read."""
+    try:
+        text = Path(path).read_text("utf-8", "replace") if path else ""
+    except OSError:
+        return []
+    return _worth_keeping(text.split("\n"))
+
+
+def append_history(path: str | None, text: str) -> None:
+    """Add the lines of *text* to the file at *path*, which only its owner may read. Never raises.
+
+    If any line may hold a secret, none is stored, because the value may be on the next line.
+    """
+    if not path or may_hold_secret(text):
+        return
+    lines = _worth_keeping([*read_history(path), *text.split("\n")])
+    folder, name = os.path.split(path)
+    with contextlib.suppress(OSError), tempfile.NamedTemporaryFile(dir=folder, prefix=name) as file:
+        file.write("".join(f"{line}\n" for line in lines).encode(errors="replace"))
+        file.flush()
+        if os.geteuid() == 0:  # Root's `ctl` must not take the file away from the node's user.
+            os.fchown(file.fileno(), os.stat(folder or ".").st_uid, -1)
+        os.replace(file.name, path)
+
+
+def _worth_keeping(lines: Iterable[str]) -> list[str]:
+    return [line for line in lines if line.strip() and not may_hold_secret(line)][-LINES_MAX:]
